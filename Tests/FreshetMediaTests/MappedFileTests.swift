@@ -54,6 +54,15 @@ import Testing
         }
     }
 
+    @Test func damageInsideADatagramIsCounted() throws {
+        var data = stream(200)
+        data[1316 * 70 + 188 * 3] = 0
+        let bench = Bench()
+        #expect(try bench.transportStream(options(try clips.write("f.ts", data))) == data)
+        let count = bench.context.counters[.malformed]
+        #expect(count > 0)
+    }
+
     /// A file that grows while it is read is given up to its end.
     @Test func aFileThatGrowsIsReadToItsEnd() throws {
         let data = stream(300)

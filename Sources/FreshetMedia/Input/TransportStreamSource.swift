@@ -84,8 +84,8 @@ final class TransportStreamSource {
         return true
     }
 
-    /// Gives seven packets at a time without reading them; false when there is none. Only the first of the seven is looked
-    /// at: who takes them apart sees to the rest. Unlike ``give(_:into:context:)`` it knows nothing of rounds, as only what
+    /// Gives seven packets at a time without reading them; false when there is none.
+    /// Unlike ``give(_:into:context:)`` it knows nothing of rounds, as only what
     /// is played once is lent, and counts once for all.
     private func lend(
         _ lender: MappedFile, to output: inout PacketBatch, context: inout StageContext
@@ -96,10 +96,10 @@ final class TransportStreamSource {
         // In a loop of its own: the bytes are far away, and so the processor waits for many of them at once.
         var alignedByteCount = 0
         while alignedByteCount < run.count, run[alignedByteCount] == TransportStreamProbe.syncByte {
-            alignedByteCount &+= size
+            alignedByteCount &+= TransportStreamSource.packetByteCount
         }
         var offset = 0
-        while offset < alignedByteCount, var packet = context.allocate() {
+        while offset &+ size <= alignedByteCount, var packet = context.allocate() {
             packet.unsafeLend(UnsafeRawBufferPointer(rebasing: run[offset..<offset &+ size]))
             packet.info.arrival = context.now
             output.append(packet)
