@@ -6,6 +6,7 @@
   --children N (default 4)   --rate MBIT (default 5)   --latency MS (default 800)   --stripes N   --seed N
   --late N   of the viewers join one by one, 20 a second, once the stream flows: how long until they have something
   --rtt MS   round trip between any two hosts, made by freshet emulate in the bridge's place; use a low rate with many nodes
+  --loss PERCENT   of the datagrams on their way to a viewer are lost, by chance (nftables)
   --kinds kill,stop,oneway,cut   which failures      --every S   seconds between two failures (default 4)
   --json FILE   all figures   --keep DIR   leave recordings and logs there
 
@@ -28,7 +29,7 @@ import tempfile
 import time
 
 ARGUMENTS = {"nodes": 100, "children": 4, "rate": 5.0, "seconds": 30, "latency": 800, "stripes": 1, "seed": 1, "failures": 0, "late": 0,
-             "rtt": 0.0,
+             "rtt": 0.0, "loss": 0.0,
              "every": 4.0, "kinds": "kill,stop,oneway,cut", "json": "", "keep": ""}
 
 
@@ -62,6 +63,11 @@ class Node:
         lines = [f"neigh replace {other.address} lladdr {other.station} dev eth0 nud permanent"
                  for other in others if other is not self]
         self.batch(lines)
+
+    def lose(self, percent):
+        """So many of the datagrams that come are dropped; the connection to the coordinator loses nothing."""
+        self.host.run("nft", "add table ip weather; add chain ip weather in { type filter hook input priority 0; }; "
+                      f"add rule ip weather in ip protocol udp numgen random mod 10000 < {round(percent * 100)} drop")
 
     def batch(self, lines):
         subprocess.run(self.host.enter + ["ip", "-batch", "-"], input="\n".join(lines) + "\n", text=True, check=True)
@@ -145,6 +151,9 @@ class Tree:
             node.number_it()
         for node in self.nodes:
             node.know(self.nodes)
+        if options["loss"]:
+            for node in self.nodes[1:]:
+                node.lose(options["loss"])
         self.url = None
         self.failures = []
 
@@ -392,6 +401,10 @@ def measure(tools, tree, options, path, sent):
           f"depth every 5 s {' '.join(map(str, looks))}; CPU % of a core: source {result['cpuSource']}, median "
           f"{result['cpuMedian']}, most {result['cpuMax']}; memory MB: source {result['memorySource']}, median {result['memoryMedian']}, most "
           f"{result['memoryMax']}; {result['failures']} failures")
+    if options["loss"]:
+        result["bytesPerByte"] = round(sum(node.sent()[0] for node in tree.nodes)
+                                       / (sum(map(tree.size, tree.nodes[1:])) * 1370 / 1316), 3)
+        print(f"all hosts together sent {result['bytesPerByte']} bytes for each of the datagrams that were recorded")
     if late:
         print(f"{len(late)} that came late: first packet after ms: {spread(tree.waits(late, 'firstPacketMs'))}; first whole "
               f"frame: {spread(tree.waits(late, 'firstFrameMs'))}")
