@@ -31,9 +31,10 @@ let package = Package(
         .target(name: "CFFmpeg", path: "Sources/System/CFFmpeg"),
         .target(name: "CWebSockets", path: "Sources/System/CWebSockets"),
         .target(name: "CISAL", path: "Sources/System/CISAL"),
+        .systemLibrary(name: "CPrefetch", path: "Sources/System/CPrefetch"),
 
         // Pure rooms: bytes, packets and instants; no clock, socket, thread, file or randomness of their own.
-        .target(name: "FreshetCore", swiftSettings: house),
+        .target(name: "FreshetCore", dependencies: ["CPrefetch"], swiftSettings: house),
         .target(name: "FreshetWire", dependencies: ["FreshetCore"], swiftSettings: pure),
         .target(name: "FreshetStages", dependencies: ["FreshetCore", "FreshetWire"], swiftSettings: pure),
 

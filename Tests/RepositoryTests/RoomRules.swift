@@ -3,8 +3,8 @@ enum RoomRules {
     /// Freshet's own modules that each room may import. A room that is not here is a finding, so that a new one is
     /// placed by somebody who thought about it.
     static let mayImport: [String: Set<String>] = [
-        // For InPlace alone, which needs a type that cannot be loaded; nothing here is shared by threads.
-        "FreshetCore": ["Synchronization"],
+        // Synchronization for InPlace alone, which needs a type that cannot be loaded; nothing here is shared by threads.
+        "FreshetCore": ["Synchronization", "CPrefetch"],
         "FreshetWire": ["FreshetCore"],
         "FreshetCoding": ["FreshetCore", "FreshetWire", "CISAL"],
         "FreshetStages": ["FreshetCore", "FreshetWire"],
