@@ -54,8 +54,15 @@ import Testing
         func asks(_ slack: Int64, isFirst: Bool) -> Int {
             policy.plan(slack: .milliseconds(slack), spent: 4, isFirst: isFirst, relayed).asks
         }
-        #expect(asks(500, isFirst: true) > 1 && asks(400, isFirst: false) == 1)
+        #expect(asks(400, isFirst: true) > 1 && asks(400, isFirst: false) == 1)
+        #expect(asks(500, isFirst: true) == 1, "three more rounds can make up for a request that is lost")
         #expect(asks(150, isFirst: false) > 1, "the last round is the last chance")
+    }
+
+    @Test func aRelayNextDoorIsAskedEverMoreSeldom() {
+        var near = link(1, latency: 800)
+        (near.soonest, near.latest, near.isRelayed) = (.microseconds(200), .milliseconds(1), true)
+        #expect((20...50).contains(rounds(800, near).count), "a request counts 127 rounds at most")
     }
 
     @Test func oneRoundCostsNoMoreThanItsShare() {

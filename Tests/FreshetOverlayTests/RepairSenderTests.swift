@@ -262,6 +262,16 @@ import Testing
         sender.reset()
     }
 
+    @Test func theTimeBeforeTheFirstPacketIsNoIntervalOfTheStream() {
+        var sender = RepairBench.sender()
+        let day = 86_400_000.0
+        RepairBench.feed(&sender, 0...9, pool: pool, from: RepairBench.instant(day))
+        sender.read(
+            RepairBench.request(4, [entry(0)]).span.bytes, from: Peer(1), now: RepairBench.instant(day + 9))
+        #expect(transmit(&sender, RepairBench.instant(day + 15)).peer == Peer(1), "the pause is told")
+        sender.reset()
+    }
+
     @Test func whenPeersAreToBeToldIsKnownWithoutAskingAllOfThem() {
         var sender = RepairBench.sender { $0.maximumPeers = 3 }
         var random = PRNG(seed: 11)

@@ -5,8 +5,8 @@ import Testing
 
 struct EventQueueTests {
     /// Events in order, whatever came between: some are put in while others are taken out.
-    private func check(spread: UInt64, chunk: Int) {
-        var queue = EventQueue<WorldEvent>(capacity: 16)
+    private func check(spread: UInt64, chunk: Int, spanShift: Int64 = 14) {
+        var queue = EventQueue<WorldEvent>(capacity: 16, spanShift: spanShift)
         var random = PRNG(seed: spread)
         var last: Event<WorldEvent>?
         var taken = 0
@@ -34,6 +34,18 @@ struct EventQueueTests {
     func order(spread: UInt64) {
         check(spread: spread, chunk: 5000)
         check(spread: spread, chunk: 7)
+        check(spread: spread, chunk: 5000, spanShift: 19)
+    }
+
+    @Test("The next events of a span can be seen before their turn")
+    func peek() {
+        var queue = EventQueue<WorldEvent>()
+        for time in [30, 10, 20] as [Int32] {
+            queue.insert(.fault, at: Instant(nanoseconds: Int64(time)), target: time)
+        }
+        _ = queue.popFirst()
+        let seen = (0...2).map { queue.peek(behind: $0)?.target }
+        #expect(seen == [20, 30, nil])
     }
 
     @Test("An event after the end asked for stays where it is")

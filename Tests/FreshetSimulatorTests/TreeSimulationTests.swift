@@ -92,6 +92,20 @@ struct TreeSimulationTests {
     }
 
     @Test(
+        "Few packets come twice in a deep tree, where most holes are those of somebody above",
+        arguments: [1, 4])
+    func duplicates(stripes: Int) throws {
+        var plan = try scenario(
+            #"loss: "3%", uplinks: "equal", packets: 100, stripes: \#(stripes)"#, duration: 12)
+        plan.children = 3
+        plan.sourceChildren = 3
+        let result = TreeResult(running: plan, seed: 2)
+        #expect(result.violation == nil)
+        #expect(result.totals.inTimeCount * 1000 >= result.totals.dueCount * 999, "\(result.report.table)")
+        #expect(result.totals.duplicateCount * 100 < result.totals.deliveredCount, "\(result.report.table)")
+    }
+
+    @Test(
         "A tree is whole again whatever breaks",
         arguments: ["crash", "region", "relays", "deaf", "primary", "coordinator"])
     func strikes(strike: String) throws {

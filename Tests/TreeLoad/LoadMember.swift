@@ -101,7 +101,7 @@ final class LoadMember {
             var span = message.mutableSpan
             var bytes = span.mutableBytes
             guard let count = repair.nextTransmit(into: &bytes, now: now) else { return }
-            guard let link = node.repairLink(stripe: 0, attempt: 0), let address = links[link] else {
+            guard let link = node.repairLink(stripe: 0, detour: 0), let address = links[link] else {
                 continue
             }
             _ = socket.send(message.span.bytes.extracting(first: count), to: address)

@@ -66,13 +66,7 @@ extension TreeMember {
         case .consumed: break
         case .rejected: if final == nil { context.counters.add(.malformed) }
         case .neighbour(let link):
-            if node.isAbove(link) {
-                let arrival = port.reader.arrival
-                repair.read(packet.bytes, arrival: arrival, now: max(arrival, context.now)) {
-                    node.repairLink(stripe: $0, attempt: 0) == link
-                }
-            }
-            if node.isBelow(link) { repair.answer(packet.bytes, to: link, now: context.now) }
+            repair.read(packet.bytes, from: link, node: node, arrival: port.reader.arrival, now: context.now)
         }
         // What a message opened must be known before the packets behind it come.
         handleEvents(context: &context)
@@ -237,6 +231,7 @@ extension TreeMember {
     }
 
     private func handle(_ event: TreeEvent, context: inout StageContext) {
+        repair.follow(event, of: node, now: context.now)
         switch event {
         case .linkOpened(let link, let peer, _): open(link, SocketAddress(peer))
         case .linkMoved(let link, let peer):
@@ -249,14 +244,12 @@ extension TreeMember {
             replay.begin(UInt16(link), stripes, from: first, now: context.now)
             mustRebuild = true
         case .childrenChanged: mustRebuild = true
-        case .parentChanged(let stripe, _): repair.changeParent(of: stripe, now: context.now)
+        case .parentChanged: break
         case .parentReplaced(_, let noticed, let replaced):
             let times = (noticed.count / 1_000_000, replaced.count / 1_000_000)
             context.report(
                 .notice("a parent fell silent: noticed after \(times.0) ms, replaced after \(times.1) ms"))
-        case .ended(let sequence):
-            final = (sequence, context.now)
-            if !node.isSource { repair.noteHighest(sequence, now: context.now) }
+        case .ended(let sequence): final = (sequence, context.now)
         case .punch(let peer):
             let nothing: [UInt8] = [0]
             _ = port.send(nothing.span.bytes, to: SocketAddress(peer))
@@ -327,6 +320,33 @@ extension TreeMember {
             if missed > sent / TreeMember.missedShare { node.noteDropped(min(missed, sent), to: link) }
             node.noteSent(sent, to: link)
         }
+    }
+
+    /// Sends what repair has due: packets that children asked for, requests, replies.
+    func runRepair(context: inout StageContext) {
+        let now = context.now
+        guard let due = repair.nextDeadline, due <= now else { return }
+        repair.advance(to: now)
+        if !node.isSource { context.counters[.roundTripNanoseconds] = Int(repair.roundTrip.count) }
+        while let answer = repair.nextRepair(pool: context.pool, now: now) {
+            let link = Int(answer.peer.number)
+            sendAgain(answer.takePacket(), link: link, context: &context)
+        }
+        while true {
+            var bytes = MutableRawSpan(_unsafeBytes: datagram)
+            guard let transmit = repair.nextTransmit(into: &bytes, node: node, now: now) else { return }
+            // Who is still being sent the history must not take what is still to come for lost.
+            if !transmit.isRequest, replay.isCatchingUp(UInt16(transmit.link)) { continue }
+            if transmit.isRequest { context.counters.add(.requestsOut) }
+            send(bytes.bytes.extracting(first: transmit.byteCount), link: transmit.link)
+        }
+    }
+
+    /// A function of its own: in the loop the compiler puts each repair on the heap.
+    private func sendAgain(_ packet: borrowing Packet, link: Int, context: inout StageContext) {
+        context.counters.add(.repairsOut)
+        context.counters.add(.repairBytesOut, packet.byteCount)
+        send(packet.bytes, link: link)
     }
 
     func runReplay(context: inout StageContext) {

@@ -14,18 +14,13 @@ final class TreeMember {
         /// The node's parameters, with what it says of itself.
         var node = TreeNodeConfiguration()
         /// Repair and history.
-        var repair = LinkRepair.Options()
+        var repair = HopRepair.Configuration()
         /// Where the UDP port is opened.
         var address = SocketAddress.any(.ipv4, port: 0)
         /// How long what comes may wait to be read, so that several packets leave together; zero: not at all.
         var batch = Nanoseconds.zero
         /// Where the coordinator is, when the routers on the way there are to be told and its mirrors to be asked.
         var coordinator: SocketAddress?
-
-        init() {
-            // After a second the coordinator gives a parent to children that no backup takes; they must hear of it first.
-            node.handoverInterval = .milliseconds(1_500)
-        }
     }
 
     /// The most system calls of one turn that receive.
@@ -48,7 +43,7 @@ final class TreeMember {
     let port: LinkPort
     let control: MemberChannel
     private let monitor = InterfaceMonitor(hasRoutes: true)
-    let repair: LinkRepair
+    @exclusivity(unchecked) var repair: HopRepair
     let latency: Nanoseconds
     /// How often the links are read; zero: whenever something comes.
     let batch: Nanoseconds
@@ -97,7 +92,8 @@ final class TreeMember {
     @exclusivity(unchecked) private var readmission = Readmission()
     /// Asks for routers while the control channel shakes hands, which takes longer; nobody waits for it.
     @exclusivity(unchecked) private var route: RouteProbe?
-    let datagram = UnsafeMutableRawBufferPointer.allocate(byteCount: 256, alignment: 8)
+    let datagram = UnsafeMutableRawBufferPointer.allocate(
+        byteCount: HopRepair.transmitByteLimit, alignment: 8)
 
     /// Opens the port; `control` leads to the coordinator.
     init(_ options: Options, control: MemberChannel, context: inout StageContext) throws(StageError) {
@@ -114,7 +110,7 @@ final class TreeMember {
         configuration.coordinator = options.coordinator?.peerAddress
         let isSource = configuration.join.role == .source
         node = TreeNode(configuration: configuration, random: context.random.split(by: 17), now: context.now)
-        repair = LinkRepair(options.repair, isSource: isSource, random: &context.random)
+        repair = HopRepair(options.repair, isSource: isSource, random: &context.random)
         epoch = isSource ? configuration.join.epoch : 0
         figuresAt = context.now
         if let coordinator = options.coordinator, !coordinator.isLoopback, !isSource {
@@ -167,13 +163,7 @@ final class TreeMember {
         // A child must be told yes before its first packets come.
         transmit()
         runReplay(context: &context)
-        repair.run(
-            context: &context, target: { node.repairLink(stripe: $0, attempt: $1) },
-            { bytes, link in
-                // Who is still being sent the history must not take what is still to come for lost.
-                if TreeMember.isControl(bytes.uint16(at: 0)), replay.isCatchingUp(UInt16(link)) { return }
-                send(bytes, link: link)
-            })
+        runRepair(context: &context)
         transmit()
         handleEvents(context: &context)
         if mustRebuild { rebuild(now: now) }
@@ -214,7 +204,7 @@ final class TreeMember {
 
     /// When it wants to be called next.
     var deadline: Instant? {
-        var deadline = earliest(earliest(node.nextDeadline, repair.deadline), replay.deadline)
+        var deadline = earliest(earliest(node.nextDeadline, repair.nextDeadline), replay.deadline)
         deadline = earliest(deadline, outlet.deadline)
         if batch > .zero { deadline = earliest(deadline, readDeadline) }
         for fanOut in fanOuts { deadline = earliest(deadline, fanOut.retryDeadline) }

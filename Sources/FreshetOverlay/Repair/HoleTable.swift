@@ -28,6 +28,11 @@ public struct Hole: Sendable {
     public var isFilled: Bool
     /// Parity may stand in for copies.
     public var allowsParity: Bool
+    /// Rounds begun since the source alone seemed not to help.
+    var lateRounds: UInt8 = 0
+
+    /// Who is asked in this round: 0 for the source, from 1 on others that have the stream, by turns with the source.
+    var detour: UInt8 { lateRounds & 1 == 1 ? lateRounds / 2 + 1 : 0 }
 
     /// A hole that was not asked for yet.
     public init(sequence: Int64, noticed: Instant, deadline: Instant, nextRound: Instant) {
@@ -142,8 +147,13 @@ public struct HoleTable: Sendable {
         if !first.isFilled { openCount -= 1 }
         head = (head + 1) & mask
         count -= 1
+        // Holes are few: they keep to the first places, which stay in the caches.
+        if count == 0 { head = 0 }
         return first
     }
+
+    /// Where the oldest hole lies, to have it fetched.
+    var front: (place: ArrayPlace<Hole>, index: Int) { (ArrayPlace(storage), head) }
 
     /// Forgets all.
     public mutating func removeAll() {

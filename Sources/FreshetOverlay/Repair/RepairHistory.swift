@@ -5,10 +5,16 @@ public import FreshetCore
 /// A table indexed by sequence number of second tickets to packets on their way out; nothing is copied. The
 /// pool that they come from needs as many slots more.
 public struct RepairHistory: ~Copyable {
-    private var slots: FixedSlots<Packet>
-    private var sentAt: [Instant]
-    /// Packets that came behind later ones.
-    private var isLate: [Bool]
+    // Not private: Swift 6.3 cannot link a debug build then.
+    struct Entry: ~Copyable {
+        var packet: Packet
+        var sentAt: Instant
+        /// It came behind later ones.
+        var isLate: Bool
+    }
+
+    private var slots: FixedSlots<Entry>
+    private var lastSent = Instant.zero
     private let mask: Int64
     private let duration: Nanoseconds
     private var oldest: Int64 = 0
@@ -23,8 +29,6 @@ public struct RepairHistory: ~Copyable {
     public init(capacity: Int, duration: Nanoseconds) {
         let size = capacity.roundedUpToPowerOfTwo(atLeast: 64)
         slots = FixedSlots(capacity: size)
-        sentAt = Array(repeating: .zero, count: size)
-        isLate = Array(repeating: false, count: size)
         mask = Int64(size - 1)
         self.duration = duration
     }
@@ -45,10 +49,14 @@ public struct RepairHistory: ~Copyable {
             }
             jump(to: sequence)
         }
-        slots.put(packet.share(), at: Int(sequence & mask))
-        sentAt[Int(sequence & mask)] = now
-        isLate[Int(sequence & mask)] = false
+        keep(packet, sequence, now, isLate: false)
         highest = sequence
+    }
+
+    @inline(__always)
+    private mutating func keep(_ packet: borrowing Packet, _ sequence: Int64, _ now: Instant, isLate: Bool) {
+        slots.put(Entry(packet: packet.share(), sentAt: now, isLate: isLate), at: Int(sequence & mask))
+        lastSent = max(lastSent, now)
         count &+= 1
     }
 
@@ -57,10 +65,7 @@ public struct RepairHistory: ~Copyable {
         guard sequence >= floor, slots.isEmpty(Int(sequence & mask)) else { return }
         // A stream whose parts come by different ways may begin with a packet that is not its first.
         oldest = min(oldest, sequence)
-        slots.put(packet.share(), at: Int(sequence & mask))
-        sentAt[Int(sequence & mask)] = now
-        isLate[Int(sequence & mask)] = true
-        count &+= 1
+        keep(packet, sequence, now, isLate: true)
     }
 
     @inline(never)
@@ -94,20 +99,17 @@ public struct RepairHistory: ~Copyable {
 
     @inline(__always)
     private func isOldestExpired(_ now: Instant) -> Bool {
-        slots.isEmpty(Int(oldest & mask)) || now - sentAt[Int(oldest & mask)] >= duration
+        slots.withElement(Int(oldest & mask)) { now - $0.sentAt >= duration } ?? true
     }
 
     /// When the last packet is to be let go, and with it all; `nil` when there is none. While packets come, those that are
     /// too old go with each one that comes: nobody need be woken for them.
-    public var nextExpiry: Instant? {
-        guard count > 0, let highest else { return nil }
-        // A late one may outlast the highest.
-        return max(sentAt[Int(oldest & mask)], sentAt[Int(highest & mask)]) + duration
-    }
+    public var nextExpiry: Instant? { count > 0 ? lastSent + duration : nil }
 
     /// When the packet with this number was sent, if it was sent behind later ones; `nil` for all others.
     public func lateSince(_ sequence: Int64) -> Instant? {
-        contains(sequence) && isLate[Int(sequence & mask)] ? sentAt[Int(sequence & mask)] : nil
+        guard contains(sequence) else { return nil }
+        return slots.withElement(Int(sequence & mask)) { $0.isLate ? $0.sentAt : nil } ?? nil
     }
 
     /// True when the packet with this number is kept.
@@ -134,7 +136,13 @@ public struct RepairHistory: ~Copyable {
     /// Looks at the packet with this number; `nil` when it is not kept.
     public func withPacket<Result>(_ sequence: Int64, _ body: (borrowing Packet) -> Result) -> Result? {
         guard contains(sequence) else { return nil }
-        return slots.withElement(Int(sequence & mask), body)
+        return slots.withElement(Int(sequence & mask)) { body($0.packet) }
+    }
+
+    /// `sequence` will be kept, or asked for, in a moment.
+    func prefetch(_ sequence: Int64) {
+        slots.prefetch(Int(sequence & mask))
+        slots.prefetch(Int((sequence &+ 1) & mask))
     }
 
     /// Lets all go.

@@ -2,12 +2,10 @@ internal import FreshetCore
 
 /// One receiver that asks, as the sender knows it.
 struct RepairPeer: Sendable {
-    var peer: Peer
     var lastHeard: Instant
     var budget: RepairBudget
     /// The round trip that the peer told in its last request.
     var toldRoundTrip = Nanoseconds.zero
-    var echo = EchoExchange()
     /// True for a peer that asks the RIST way: its round trip is ours to measure.
     var wantsEcho = false
     /// True once it sent one of Freshet's requests: it understands heartbeats.
@@ -21,7 +19,7 @@ struct RepairPeer: Sendable {
     /// When it is told the highest number again, in the pause that began with the packet of that instant.
     var heartbeatDue = Instant.distantFuture
     var heartbeatPause = Instant.distantFuture
-    /// Packets it has asked for, repeats among them, since somebody last looked.
+    /// Packets that it was promised again since somebody last looked.
     var missedCount = 0
 
     /// Requests of a plain RIST receiver that were answered since `askedSince` packets had been sent, and the share of
@@ -29,13 +27,13 @@ struct RepairPeer: Sendable {
     private var askedCount = 0
     private var askedSince: UInt64 = 0
     private var askedShare = 0
+    var echo = EchoExchange()
 
     static let allowanceLimit = 20_000
     /// From which share on a copy alone will not do: the answer is lost as often as the packet was.
     private static let copyFrom = 30_000
 
-    init(_ peer: Peer, now: Instant, mediaBytes: Int, floor: Int) {
-        self.peer = peer
+    init(now: Instant, mediaBytes: Int, floor: Int) {
         lastHeard = now
         allowanceAt = now
         budget = RepairBudget(mediaBytes: mediaBytes, floor: floor)

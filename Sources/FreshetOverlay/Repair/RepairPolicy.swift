@@ -100,6 +100,12 @@ public struct RepairPolicy: Sendable {
         return min(8, 1 + Int((slack - link.soonest).count / max(link.latest.count, 1)))
     }
 
+    /// True when a hole with `slack` left is asked for at others beside the source, a relay: once half of its time is over.
+    /// The relay sends on what it missed itself as soon as it has that, so whatever others give comes twice.
+    static func asksOthers(slack: Nanoseconds, _ link: Link) -> Bool {
+        link.isRelayed && slack <= link.latency / 2
+    }
+
     /// How many transmissions in a row are all lost with a chance of at most `target` in 10⁹.
     static func transmissions(loss: Int, target: Int) -> Int {
         var chance = 1_000_000_000
@@ -147,12 +153,16 @@ public struct RepairPolicy: Sendable {
     ) -> Plan {
         // The rounds share the slack evenly; waiting longer than needed for an answer saves asking in vain.
         let even = (slack - link.soonest) / Int64(rounds)
-        let next = max(link.latest, min(even, link.latest + link.latest / 4))
+        var next = max(link.latest, min(even, link.latest + link.latest / 4))
         var repeats = max(2, RepairPolicy.transmissions(loss: loss, target: 1_000_000))
         // Where losses come in bursts, requests are lost in bursts too: they are sent until an answer should be here.
         if link.burst > 1 { repeats = 64 }
-        // A relay that has not answered by now hardly has the packet.
-        if link.isRelayed, !isFirst { repeats = 1 }
+        if link.isRelayed {
+            // Most holes below a relay are its own too, and are filled unasked: requests are not repeated where another
+            // round can make up for a lost one, and rounds grow with the wait, as far as that leaves time for some more.
+            if !isFirst || rounds >= 4 { repeats = 1 }
+            next = max(next, min((link.latency - slack) / 2, slack / 4))
+        }
         return Plan(
             choice: quarters > 4 ? .askTwice : .ask, quarterCopies: quarters,
             asks: link.answersOnce ? repeats : max(1, quarters / 4), nextRound: next, askWindow: next)

@@ -124,9 +124,11 @@ extension RepairReceiver {
 
     private mutating func beginRound(_ index: Int, _ now: Instant, _ link: RepairPolicy.Link) {
         var hole = holes[index]
+        let slack = wanted(hole) - now
         let plan = configuration.policy.plan(
-            slack: wanted(hole) - now, spent: Int(hole.spentQuarters), isFirst: hole.rounds == 0, link)
+            slack: slack, spent: Int(hole.spentQuarters), isFirst: hole.rounds == 0, link)
         statistics.choices[plan.choice.rawValue] += 1
+        if hole.rounds > 0, RepairPolicy.asksOthers(slack: slack, link) { hole.lateRounds &+= 1 }
         hole.nextRound = plan.nextRound.map { now + $0 } ?? .distantFuture
         hole.asksLeft = Int16(plan.asks)
         hole.askEnd = now + plan.askWindow
@@ -177,6 +179,7 @@ extension RepairReceiver {
     /// its length; `nil` when there is none. To be called until it says so.
     public mutating func nextTransmit(into bytes: inout MutableRawSpan, now: Instant) -> Int? {
         guard let ssrc = mediaSSRC else { return nil }
+        requestDetour = nil
         if owedEcho != nil { return count(writeEchoResponse(into: &bytes, ssrc, now)) }
         if isAskDue {
             let length = writeRequest(into: &bytes, ssrc, now)
@@ -213,7 +216,7 @@ extension RepairReceiver {
         ageTolerance(now)
         if configuration.fitsLatency { fitLatency(now) }
         let block = report.block(
-            ssrc: ssrc, highest: highest, stride: configuration.stride, now: now)
+            ssrc: ssrc, highest: highest, stride: stride, now: now)
         var writer = CompoundWriter(&bytes)
         begin(&writer, block)
         writer.write(echo.request(mediaSSRC: ssrc, now: now, random: &random))
@@ -277,12 +280,14 @@ extension RepairReceiver {
         var used = 0
         var index = holes.index(from: askCursor)
         while index < holes.count {
+            // What another is asked for goes into the next datagram.
+            if used > 0, holes[index].asksLeft > 0, holes[index].detour != requestDetour { break }
             guard takeAsk(index, now, link) else {
                 index += 1
                 continue
             }
             let hole = holes[index]
-            if used == 0 { base = hole.sequence }
+            if used == 0 { (base, requestDetour) = (hole.sequence, hole.detour) }
             guard add(hole, base: base, now, link, used: &used) else { break }
             index += 1
         }
@@ -340,6 +345,7 @@ extension RepairReceiver {
         isAskDue = index < holes.count
         if isAskDue { askCursor = holes[index].sequence }
         if used == 0 { return 0 }
+        requestDetour = 0
         var writer = CompoundWriter(&bytes)
         begin(&writer)
         if configuration.usesRanges {

@@ -90,44 +90,50 @@ public struct RepairReceiver: ~Copyable {
         public subscript(choice: RepairPolicy.Choice) -> Int { choices[choice.rawValue] }
     }
 
+    // What every packet needs comes first, in few lines of the caches.
+    /// The source whose packets come, retransmission bit clear; `nil` before the first.
+    public internal(set) var mediaSSRC: UInt32?
+    /// Requests are due: holes above the cursor are still to be put into datagrams.
+    var isAskDue = false
+    /// True once the source has shown a Freshet heartbeat.
+    public internal(set) var isFreshetPeer = false
+    /// When the holes must be looked at again.
+    var nextVisit = Instant.distantFuture
+    var nextReport = Instant.distantFuture
+    var owedEcho: (stamp: UInt64, arrival: Instant)?
+    var highest: Int64 = .min
+    let stride: Int64
+    var lastArrival = Instant.zero
+    var meanInterval: Int64 = 0
+    var suspect: Int64?
+    var holes: HoleTable
+    var entries: [RepairEntry]
+    var loss = LossEstimate()
+    var report = ReceptionReport()
+    var standstills: Standstills
+
     let configuration: Configuration
     /// How long a missing packet is waited for; may change on the way.
     public internal(set) var latency: Nanoseconds
     var random: PRNG
-    var holes: HoleTable
-    var echo = EchoExchange()
-    var loss = LossEstimate()
-    var report = ReceptionReport()
     /// What happened so far.
     public internal(set) var statistics = Statistics()
-    /// Completion times of repairs and lateness, for a latency that fits itself.
-    public internal(set) var latencyControl: LatencyControl
-    /// The source whose packets come, retransmission bit clear; `nil` before the first.
-    public internal(set) var mediaSSRC: UInt32?
-    /// True once the source has shown a Freshet heartbeat.
-    public internal(set) var isFreshetPeer = false
 
-    var highest: Int64 = .min
     var firstSequence: Int64 = 0
     var firstArrival = Instant.zero
     var isHeadKnown = false
-    var lastArrival = Instant.zero
-    var meanInterval: Int64 = 0
-    var standstills: Standstills
-    var suspect: Int64?
     /// How long to wait before asking, since packets overtake each other that much.
     var tolerance = Nanoseconds.zero
-    /// When the holes must be looked at again.
-    var nextVisit = Instant.distantFuture
-    /// Requests are due: holes above the cursor are still to be put into datagrams.
-    var isAskDue = false
     var askCursor: Int64 = .min
     var lastAsk = Instant.zero
-    var nextReport = Instant.distantFuture
-    var owedEcho: (stamp: UInt64, arrival: Instant)?
-    var entries: [RepairEntry]
+    /// Whom the datagram written last asks (see `Hole.detour`); `nil` when it is no request.
+    var requestDetour: UInt8?
     var nackEntries: [NACKEntry]
     var nackRanges: [NACKRange]
+    var echo = EchoExchange()
+    /// Completion times of repairs and lateness, for a latency that fits itself.
+    public internal(set) var latencyControl: LatencyControl
+
     private let inPlace = InPlace()
 
     /// A receiver that has seen nothing; its chance comes from `random`.
@@ -135,7 +141,8 @@ public struct RepairReceiver: ~Copyable {
         self.configuration = configuration
         self.random = random
         latency = configuration.latency
-        standstills = Standstills(stride: configuration.stride)
+        stride = configuration.stride
+        standstills = Standstills(stride: stride)
         latencyControl = LatencyControl(initial: configuration.latency)
         holes = HoleTable(capacity: configuration.maximumHoles)
         let none = RepairEntry(offset: 0, round: 0, window: 0)
@@ -165,7 +172,7 @@ public struct RepairReceiver: ~Copyable {
         sequence: Int64, isRetransmission: Bool, mediaSSRC ssrc: UInt32, byteCount: Int, arrival: Instant
     ) -> Verdict {
         standstills.noteArrival(arrival, sequence: sequence)
-        if sequence == highest &+ configuration.stride, !isRetransmission, suspect == nil {
+        if isNext(sequence), !isRetransmission, suspect == nil {
             highest = sequence
             meanInterval &+= ((arrival - lastArrival).count &- meanInterval) >> 6
             lastArrival = arrival
@@ -175,6 +182,9 @@ public struct RepairReceiver: ~Copyable {
         }
         return noteOther(sequence, isRetransmission, ssrc, arrival)
     }
+
+    /// True when `sequence` follows on the highest number.
+    func isNext(_ sequence: Int64) -> Bool { sequence == highest &+ stride }
 
     @inline(never)
     private mutating func noteOther(
@@ -208,7 +218,7 @@ public struct RepairReceiver: ~Copyable {
     }
 
     private mutating func noteAhead(_ sequence: Int64, _ arrival: Instant) {
-        let jumpLimit = RepairReceiver.jumpLimit * configuration.stride
+        let jumpLimit = RepairReceiver.jumpLimit * stride
         if sequence &- highest > jumpLimit {
             guard let other = suspect, abs(sequence &- other) <= jumpLimit else {
                 suspect = sequence
@@ -217,9 +227,9 @@ public struct RepairReceiver: ~Copyable {
         }
         suspect = nil
         // Numbers that are no multiple of the stride apart are a liar's.
-        let missing = max(0, Int((sequence &- highest) / configuration.stride &- 1))
+        let missing = max(0, Int((sequence &- highest) / stride &- 1))
         loss.note(lostBefore: missing)
-        open(through: sequence &- configuration.stride, at: arrival, patience: tolerance)
+        open(through: sequence &- stride, at: arrival, patience: tolerance)
         highest = sequence
         let interval = (arrival - lastArrival).count / Int64(missing + 1)
         meanInterval &+= (interval &- meanInterval) >> 6
@@ -231,9 +241,9 @@ public struct RepairReceiver: ~Copyable {
     public mutating func noteHighest(_ sequence: Int64, now: Instant) {
         isFreshetPeer = true
         guard highest != .min, sequence > highest else { return }
-        let ahead = (sequence &- highest) / configuration.stride
+        let ahead = (sequence &- highest) / stride
         guard ahead > 0, ahead <= Int64(holes.capacity) else { return }
-        let last = highest &+ ahead &* configuration.stride
+        let last = highest &+ ahead &* stride
         // Media may be on the way still, behind the control packet that told of it.
         let patience = max(tolerance, Nanoseconds(min(meanInterval * 2, 5_000_000)))
         open(through: last, at: now, patience: patience)
@@ -241,7 +251,6 @@ public struct RepairReceiver: ~Copyable {
     }
 
     private mutating func open(through last: Int64, at now: Instant, patience: Nanoseconds) {
-        let stride = configuration.stride
         var sequence = highest &+ stride
         let count = Int((last &- highest) / stride)
         if count <= 0 { return }
@@ -269,19 +278,19 @@ public struct RepairReceiver: ~Copyable {
     /// is there from the start; others want what comes, not what was.
     public mutating func noteFirst(_ sequence: Int64, now: Instant) {
         guard highest != .min, sequence < firstSequence, now - firstArrival < latency else { return }
-        let missing = (firstSequence &- sequence) / configuration.stride
+        let missing = (firstSequence &- sequence) / stride
         guard missing > 0, missing <= Int64(holes.capacity - holes.count) else { return }
         for step in 1...missing {
-            let number = firstSequence &- step &* configuration.stride
+            let number = firstSequence &- step &* stride
             holes.prepend(hole(number, noticed: firstArrival, begin: now))
         }
-        firstSequence &-= missing &* configuration.stride
+        firstSequence &-= missing &* stride
         nextVisit = min(nextVisit, now)
     }
 
     /// A packet came that was sent before the first one: what lies between them is missing.
     private mutating func noteEarlier(_ sequence: Int64, _ arrival: Instant) {
-        noteFirst(sequence &+ configuration.stride, now: arrival)
+        noteFirst(sequence &+ stride, now: arrival)
         firstSequence = sequence
     }
 
@@ -291,7 +300,7 @@ public struct RepairReceiver: ~Copyable {
                 if sequence < firstSequence { noteEarlier(sequence, arrival) }
                 return .original
             }
-            guard highest &- sequence < Int64(holes.capacity) * 4 * configuration.stride else {
+            guard highest &- sequence < Int64(holes.capacity) * 4 * stride else {
                 statistics.unasked += 1
                 return .unasked
             }
@@ -306,7 +315,7 @@ public struct RepairReceiver: ~Copyable {
         }
         let wait = arrival - hole.noticed
         holes.fill(place)
-        latencyControl.note(completion: wait)
+        if configuration.fitsLatency { latencyControl.note(completion: wait) }
         if isRetransmission {
             statistics.recovered += 1
             return .repair
@@ -342,7 +351,7 @@ public struct RepairReceiver: ~Copyable {
     /// A missing packet came some other way (parity, a second path): it is not asked for any more.
     public mutating func noteFilled(_ sequence: Int64, arrival: Instant) {
         guard let place = holes.find(sequence), !holes[place].isFilled else { return }
-        latencyControl.note(completion: arrival - holes[place].noticed)
+        if configuration.fitsLatency { latencyControl.note(completion: arrival - holes[place].noticed) }
         holes.fill(place)
         statistics.recovered += 1
     }
@@ -353,7 +362,7 @@ public struct RepairReceiver: ~Copyable {
         highest = .min
         suspect = nil
         meanInterval = 0
-        standstills = Standstills(stride: configuration.stride)
+        standstills = Standstills(stride: stride)
         mediaSSRC = nil
         isFreshetPeer = false
         isAskDue = false
@@ -371,6 +380,8 @@ public struct RepairReceiver: ~Copyable {
         nextReport = min(nextReport, now)
         for index in 0..<holes.count where !holes[index].isFilled {
             holes[index].nextRound = now
+            // An even one comes next: the source's.
+            if holes[index].lateRounds > 0 { holes[index].lateRounds |= 1 }
             nextVisit = now
         }
     }

@@ -21,28 +21,37 @@ extension RepairSender {
 
     /// Where `peer` stands in the table; it is put there when it is new.
     private mutating func place(of peer: Peer, _ now: Instant) -> Int {
+        if let place = roll.firstIndex(of: peer) {
+            peers[place].lastHeard = now
+            return place
+        }
+        let place = peers.count < configuration.maximumPeers ? peers.count : stalestPlace
+        seat(peer, at: place, heard: now)
+        return place
+    }
+
+    /// Of those for whom nothing waits, who was not heard for longest.
+    private var stalestPlace: Int {
         var stalest = 0
-        for index in peers.indices {
-            if peers[index].peer == peer {
-                peers[index].lastHeard = now
-                return index
-            }
-            let isIdle = peers[index].queuedCount == 0
-            if isIdle, peers[index].lastHeard < peers[stalest].lastHeard || peers[stalest].queuedCount > 0 {
+        for index in peers.indices where peers[index].queuedCount == 0 {
+            if peers[index].lastHeard < peers[stalest].lastHeard || peers[stalest].queuedCount > 0 {
                 stalest = index
             }
         }
-        let new = RepairPeer(
-            peer, now: now, mediaBytes: statistics.mediaBytes, floor: configuration.budgetFloor)
-        if peers.count < configuration.maximumPeers {
-            peers.append(new)
-            return peers.count - 1
-        }
-        let queued = peers[stalest].queuedCount
-        peers[stalest] = new
-        peers[stalest].queuedCount = queued
-        settlePeers()
         return stalest
+    }
+
+    /// `peer`, of which nothing is known, has `place` from now on: somebody's, or the next new one.
+    mutating func seat(_ peer: Peer, at place: Int, heard: Instant) {
+        var new = RepairPeer(now: heard, mediaBytes: statistics.mediaBytes, floor: configuration.budgetFloor)
+        guard place < peers.count else {
+            roll.append(peer)
+            return peers.append(new)
+        }
+        new.queuedCount = peers[place].queuedCount
+        roll[place] = peer
+        peers[place] = new
+        settlePeers()
     }
 
     private mutating func take(_ echo: RoundTripEcho, _ place: Int, _ now: Instant) {
@@ -86,7 +95,7 @@ extension RepairSender {
         let holdOff = RoundHoldOff(roundTrip: peers[place].toldRoundTrip, window: window)
         while mask != 0 {
             if mask & 1 != 0, mayAsk(sequence, place, now) {
-                let peer = peers[place].peer.number
+                let peer = roll[place].number
                 if !isUnderWay(sequence, place, now),
                     answers.take(
                         sequence, peer: peer, round: Int32(entry.round), holdOff: holdOff, now: now)
@@ -105,6 +114,7 @@ extension RepairSender {
         _ sequence: Int64, _ entry: RepairEntry, _ spacing: Nanoseconds, _ window: Nanoseconds, _ place: Int,
         _ now: Instant
     ) {
+        peers[place].missedCount += 1
         let copies = wholeCopies(entry.quarterCopies)
         guard entry.allowsParity, copies > 1, parity != nil else {
             // The last leaves a little before it would be too late: where losses come in bursts, others leave with it.
@@ -114,7 +124,7 @@ extension RepairSender {
         }
         // One copy at once; the rest as parity, late enough to serve what will be missed until then.
         enqueue(sequence, 1, .zero, due: now, end: now + window, place)
-        parity?.want(sequence, peer: peers[place].peer.number, until: now + window, now: now)
+        parity?.want(sequence, peer: roll[place].number, until: now + window, now: now)
         for step in 1..<copies {
             let due = now + Nanoseconds(window.count * Int64(step) / Int64(copies))
             enqueue(QueuedRepair.parity, 1, .zero, due: due, end: now + window, place)
@@ -194,10 +204,11 @@ extension RepairSender {
     private mutating func answerOnce(_ sequence: Int64, _ place: Int, _ now: Instant) {
         guard mayAsk(sequence, place, now) else { return }
         let holdOff = peers[place].holdOff
-        guard answers.take(sequence, peer: peers[place].peer.number, holdOff: holdOff, now: now) else {
+        guard answers.take(sequence, peer: roll[place].number, holdOff: holdOff, now: now) else {
             statistics.repeated += 1
             return
         }
+        peers[place].missedCount += 1
         let copies = peers[place].takeCopies(packetCount: packetCount)
         let spacing = Nanoseconds(min(max(meanInterval * 2, 1_000_000), 10_000_000))
         enqueue(sequence, copies, spacing, due: now, end: now + .milliseconds(500), place)
@@ -206,7 +217,6 @@ extension RepairSender {
     /// True when the packet is there to be asked for and the peer within its allowance.
     private mutating func mayAsk(_ sequence: Int64, _ place: Int, _ now: Instant) -> Bool {
         statistics.asked += 1
-        peers[place].missedCount += 1
         guard peers[place].takeAllowance(now) else {
             statistics.refused += 1
             return false
@@ -282,7 +292,7 @@ extension RepairSender {
         if isControlDue {
             for index in peers.indices {
                 if let length = writeEchoes(into: &bytes, index, now) {
-                    return Transmit(byteCount: length, peer: peers[index].peer)
+                    return Transmit(byteCount: length, peer: roll[index])
                 }
             }
             isControlDue = false
@@ -293,7 +303,7 @@ extension RepairSender {
             peers[index].heartbeatDue = now + max(pause, .milliseconds(5))
             peers[index].heartbeatPause = lastMedia
             settlePeers()
-            return Transmit(byteCount: writeHeartbeat(into: &bytes), peer: peers[index].peer)
+            return Transmit(byteCount: writeHeartbeat(into: &bytes), peer: roll[index])
         }
         return nil
     }

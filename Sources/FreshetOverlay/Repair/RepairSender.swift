@@ -89,28 +89,30 @@ public struct RepairSender: ~Copyable {
         public var mediaBytes = 0
     }
 
-    let configuration: Configuration
-    var random: PRNG
+    // What every packet needs comes first, in few lines of the caches.
     var history: RepairHistory
-    var answers: AnswerTable
     var queue: RepairQueue
-    var parity: ParityMaker?
-    var peers: [RepairPeer] = []
-    /// What happened so far.
-    public internal(set) var statistics = Statistics()
     private var stream = StreamIdentity()
     var packetCount: UInt64 = 0
     var lastMedia = Instant.zero
     var meanInterval: Int64 = 1_000_000
-    var quietUntil = Instant.distantFuture
-    var heartbeatStep = Nanoseconds.zero
-    var isControlDue = false
     /// What ``settlePeers()`` found: asked for after every packet, and changed by what peers say alone.
     var nextEcho: Instant?
+    var isControlDue = false
     var hasFreshetPeer = false
     var plannedHeartbeat: Instant?
     /// The pause that ``plannedHeartbeat`` is of: it began with the packet of this instant.
     var plannedPause = Instant.distantFuture
+    var peers: [RepairPeer] = []
+    /// Who stands at each place of `peers`, close together: it is searched for every datagram.
+    var roll: [Peer] = []
+    /// What happened so far.
+    public internal(set) var statistics = Statistics()
+
+    let configuration: Configuration
+    var random: PRNG
+    var answers: AnswerTable
+    var parity: ParityMaker?
     private let inPlace = InPlace()
 
     /// A sender that keeps nothing yet; its chance comes from `random`.
@@ -122,6 +124,7 @@ public struct RepairSender: ~Copyable {
         answers = AnswerTable(capacity: configuration.historyCapacity)
         queue = RepairQueue(capacity: configuration.queueCapacity)
         peers.reserveCapacity(configuration.maximumPeers)
+        roll.reserveCapacity(configuration.maximumPeers)
         if configuration.makesParity {
             parity = ParityMaker(
                 packetByteCount: configuration.parityPacketByteCount,
@@ -140,9 +143,9 @@ public struct RepairSender: ~Copyable {
         let stream = StreamIdentity(info)
         if stream != self.stream || packetCount == 0 { start(stream) }
         history.note(packet, sequence: info.extendedSequence, now: now)
+        if packetCount > 0 { meanInterval &+= ((now - lastMedia).count &- meanInterval) >> 6 }
         packetCount &+= 1
         statistics.mediaBytes &+= packet.byteCount
-        meanInterval &+= ((now - lastMedia).count &- meanInterval) >> 6
         lastMedia = now
     }
 
@@ -174,11 +177,17 @@ public struct RepairSender: ~Copyable {
     /// The source's SSRC; 0 before there is a packet.
     var ssrc: UInt32 { stream.ssrc }
 
-    /// How many packets `peer` has asked for since the last call, repeats among them.
+    /// How often a packet was promised to `peer` again since the last call: what was lost on the way there. Requests that
+    /// come twice, and those for what is missing here too, say nothing of that way.
     public mutating func takeMissedCount(of peer: Peer) -> Int {
-        guard let place = peers.firstIndex(where: { $0.peer == peer }) else { return 0 }
+        guard let place = roll.firstIndex(of: peer) else { return 0 }
         defer { peers[place].missedCount = 0 }
         return peers[place].missedCount
+    }
+
+    /// `peer` is gone: it is told nothing any more, and whoever has its number next begins anew.
+    public mutating func forget(_ peer: Peer) {
+        if let place = roll.firstIndex(of: peer) { seat(peer, at: place, heard: .zero) }
     }
 
     // MARK: Time
@@ -229,12 +238,12 @@ public struct RepairSender: ~Copyable {
         }
         statistics.repairs += 1
         statistics.repairBytes += byteCount
-        return Repair(packet: packet, peer: peers[place].peer, isParity: false)
+        return Repair(packet: packet, peer: roll[place], isParity: false)
     }
 
     private mutating func sendParity(_ next: QueuedRepair, _ pool: PacketPool, _ now: Instant) -> Repair? {
         let place = Int(next.peer)
-        let number = peers[place].peer.number
+        let number = roll[place].number
         guard let window = parity?.window(of: number, now: now),
             let longest = history.withPacket(window.lowerBound, { $0.byteCount })
         else { return nil }
@@ -247,7 +256,7 @@ public struct RepairSender: ~Copyable {
         statistics.repairs += 1
         statistics.parity += 1
         statistics.repairBytes += packet.byteCount
-        return Repair(packet: packet, peer: peers[place].peer, isParity: true)
+        return Repair(packet: packet, peer: roll[place], isParity: true)
     }
 
     private mutating func spend(_ byteCount: Int, _ place: Int) -> Bool {

@@ -18,13 +18,10 @@ struct Farewells {
     /// More at once are said once only.
     static let limit = 64
 
-    private var pending: [Farewell] = []
+    private var pending: [Farewell] = [] { didSet { due = pending.lazy.map(\.due).min() } }
 
     /// When one is to be said again; `nil` when none is.
-    var due: Instant? {
-        if pending.isEmpty { return nil }
-        return pending.reduce(nil as Instant?) { earliest($0, $1.due) }
-    }
+    private(set) var due: Instant?
 
     /// `stripes` were left for the first time.
     mutating func note(
@@ -47,7 +44,7 @@ struct Farewells {
 
     /// One that is to be said again at `now`; `nil` when there is none.
     mutating func next(now: Instant) -> (message: LinkMessage, address: PeerAddress)? {
-        guard let place = pending.firstIndex(where: { $0.due <= now }) else { return nil }
+        guard due != nil, let place = pending.firstIndex(where: { $0.due <= now }) else { return nil }
         let farewell = pending[place]
         pending[place].left -= 1
         pending[place].due = now + Farewells.interval

@@ -15,10 +15,10 @@ struct Punches {
     /// More at once are not kept: the children ask again and again themselves.
     static let limit = 256
 
-    private var pending: [Punch] = []
+    private var pending: [Punch] = [] { didSet { deadline = pending.lazy.map(\.due).min() } }
 
     /// When one is due; `nil` when none is.
-    var deadline: Instant? { pending.reduce(nil as Instant?) { earliest($0, $1.due) } }
+    private(set) var deadline: Instant?
 
     /// A child is about to come from `address`.
     mutating func begin(_ address: PeerAddress, now: Instant) {
@@ -31,7 +31,7 @@ struct Punches {
 
     /// The next one at `now`; `nil` when there is none.
     mutating func next(now: Instant) -> PeerAddress? {
-        guard let place = pending.firstIndex(where: { $0.due <= now }) else { return nil }
+        guard deadline != nil, let place = pending.firstIndex(where: { $0.due <= now }) else { return nil }
         let address = pending[place].address
         pending[place].left -= 1
         pending[place].due = now + Punches.interval

@@ -1,3 +1,5 @@
+import FreshetCore
+
 /// Which of the last packets have come, by extended sequence number: one bit each in a ring. Older ones are taken for
 /// copies: nobody waits for them any more.
 struct ReceivedWindow: ~Copyable {
@@ -46,6 +48,9 @@ struct ReceivedWindow: ~Copyable {
         }
         highest = sequence
     }
+
+    /// `sequence` will come in a moment.
+    func prefetch(_ sequence: Int64) { ArrayPlace(words).prefetch(from: Int(sequence & mask) >> 6) }
 
     /// Forgets all.
     mutating func removeAll() {

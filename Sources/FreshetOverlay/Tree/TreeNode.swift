@@ -14,18 +14,31 @@ public import FreshetWire
 /// The child's side is in TreeNodeUpstream.swift, the parent's in TreeNodeDownstream.swift, the coordinator in
 /// TreeNodeControl.swift, what time brings in TreeNodeUpkeep.swift.
 public struct TreeNode: ~Copyable {
+    // What every packet needs comes first, in few lines of the caches.
+    var now: Instant
+    /// Stripes, parity not counted.
+    public internal(set) var stripeCount = 1
+    var stripes: [UpstreamStripe] = [UpstreamStripe()]
+    var links: [TreeLink?] = []
+    var window: ReceivedWindow
+    /// False while nothing can be waiting to go out: that is asked after every packet.
+    private var mayHaveOutput = false
+    /// True for the node that makes the stream.
+    public let isSource: Bool
+    /// The lowest number that has come, and when the first packet did; `nil` before.
+    var first: (lowest: Int64, at: Instant)?
+    /// What happened so far.
+    public internal(set) var tally = Tally()
+
     /// The parameters.
     public internal(set) var configuration: TreeNodeConfiguration
     var random: PRNG
-    var now: Instant
     let cookies: CookieMaker
 
     /// Its number; nobody before it is welcome.
     public internal(set) var member = MemberID.none
     /// The stream's SSRC; 0 before it is known.
     public internal(set) var epoch: UInt32 = 0
-    /// Stripes, parity not counted.
-    public internal(set) var stripeCount = 1
     var hasParity = false
     /// A stripe of parity is behind the others.
     public var hasParityStripe: Bool { hasParity }
@@ -33,18 +46,13 @@ public struct TreeNode: ~Copyable {
     var ticketKey = SipKey(low: 0, high: 0)
     var era: UInt32 = 0
 
-    var links: [TreeLink?] = []
     var freeLinks: [Int] = []
     var linkOfAddress: [PeerAddress: Int] = [:]
     /// Links that carry something in a direction, for the limit.
     var linkCount = 0
     /// An assignment is being taken: parents are asked once for all that is wanted of them.
     var isGathering = false
-    var stripes: [UpstreamStripe] = [UpstreamStripe()]
-    var window: ReceivedWindow
     var parityWindow: ReceivedWindow
-    /// The lowest number that has come, and when the first packet did; `nil` before.
-    var first: (lowest: Int64, at: Instant)?
     /// Stripe-children that it sends to, for the slots.
     public internal(set) var childCount = 0
     /// Which address used a ticket, by its tag: a second one is a thief. Serials begin anew with another coordinator.
@@ -82,8 +90,6 @@ public struct TreeNode: ~Copyable {
     var goodbyesLeft = 0
     var goodbyeDeadline: Instant?
 
-    /// False while nothing can be waiting to go out: that is asked after every packet.
-    private var mayHaveOutput = false
     var transmits: [(PeerAddress, LinkMessage)] = [] { didSet { mayHaveOutput = true } }
     var transmitHead = 0
     var goodbyes: [PeerAddress] = [] { didSet { mayHaveOutput = true } }
@@ -116,8 +122,6 @@ public struct TreeNode: ~Copyable {
         /// Their bytes, UDP and IP headers not counted.
         public var sentByteCount = 0
     }
-    /// What happened so far.
-    public internal(set) var tally = Tally()
     private let inPlace = InPlace()
 
     /// A node that is in no tree yet.
@@ -125,15 +129,13 @@ public struct TreeNode: ~Copyable {
         self.configuration = configuration
         self.random = random
         self.now = now
+        isSource = configuration.join.role == .source
         cookies = CookieMaker(key: SipKey(low: self.random.next(), high: self.random.next()))
         window = ReceivedWindow(packetCount: configuration.windowPacketCount)
         parityWindow = ReceivedWindow(packetCount: 1_024)
         // Coordinates are told from the source's at first: it is sure of its own.
-        if configuration.join.role == .source { coordinate.errorPerMille = 50 }
+        if isSource { coordinate.errorPerMille = 50 }
     }
-
-    /// True for the node that makes the stream.
-    public var isSource: Bool { configuration.join.role == .source }
 
     /// Stripes in all, parity counted.
     public var totalStripes: Int { stripes.count }

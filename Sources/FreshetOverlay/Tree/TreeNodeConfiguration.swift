@@ -32,8 +32,9 @@ public struct TreeNodeConfiguration: Sendable {
     public var neighbourLimit: Nanoseconds = .seconds(7)
     /// While backups do not help, the coordinator is told so often.
     public var starvingInterval: Nanoseconds = .milliseconds(500)
-    /// A node that leaves goes on forwarding for so long.
-    public var handoverInterval: Nanoseconds = .seconds(1)
+    /// A node that leaves goes on forwarding for so long at most. After a second the coordinator gives a parent to children
+    /// that no backup takes; they must hear of it first.
+    public var handoverInterval: Nanoseconds = .milliseconds(1_500)
     /// The coordinator's word for the end of the stream counts when no parent has said it for so long.
     public var endPatience: Nanoseconds = .milliseconds(1_500)
     /// Neighbours at most; a subscription beyond is refused.

@@ -11,22 +11,24 @@ extension TreeNode {
     }
 
     /// True when `link` leads to a child, fed or warm: it may ask for what it misses.
-    public func isBelow(_ link: Int) -> Bool { links.indices.contains(link) && links[link]?.down != nil }
+    public func isBelow(_ link: Int) -> Bool {
+        links.indices.contains(link) && links[link]?.down != nil
+    }
 
-    /// Whom to ask for what is missing, in its `attempt`-th round: the parent of `stripe` first, then its warm backups
-    /// and the parent by turns; `nil` when nobody is there to ask.
-    public func repairLink(stripe: Int, attempt: Int) -> Int? {
+    /// Whom to ask for what is missing on `stripe`: with `detour` 0 its parent, from 1 on its warm backups by turns; `nil`
+    /// when nobody is there to ask.
+    public func repairLink(stripe: Int, detour: Int) -> Int? {
         guard stripes.indices.contains(stripe) else { return nil }
         let parent = stripes[stripe].parent
         let candidate = stripes[stripe].candidate
         let first = stripes[stripe].isStarving && candidate >= 0 ? candidate : parent
-        if attempt > 0 {
-            let open = stripes[stripe].backups.filter { $0 != first && links[$0]?.up?.phase == .open }
-            let place = attempt % (open.count + 1)
-            if place > 0 { return open[place - 1] }
+        if detour == 0, first >= 0 { return first }
+        let backups = stripes[stripe].backups
+        for step in backups.indices {
+            let backup = backups[(max(detour - 1, 0) + step) % backups.count]
+            if backup != first, links[backup]?.up?.phase == .open { return backup }
         }
-        if first >= 0 { return first }
-        return stripes[stripe].backups.first { links[$0]?.up?.phase == .open }
+        return first >= 0 ? first : nil
     }
 
     /// True when somebody has said that the stream is over.

@@ -10,6 +10,27 @@ struct UpstreamStripe {
     var parent = -1
     /// Link index of who was asked and has not sent yet; -1 for nobody.
     var candidate = -1
+    /// Link indexes of the children that are sent this stripe.
+    var children: [UInt16] = []
+    /// The parent's last packet or pulse.
+    var heard = Instant.zero
+    /// Before this the parent is not missed: the node was itself held up when it was to be.
+    var excusedUntil = Instant.zero
+    /// The last packet from anybody.
+    var packetAt: Instant?
+    /// The usual gap between packets, a moving average, nanoseconds.
+    var gap: Int64 = 10_000_000
+    /// Highest number that came on this stripe.
+    var highest: Int64?
+    /// For reports: packets that came in time since the last, and where the last one ended.
+    var receivedCount = 0
+    /// When something was last forwarded or a pulse sent.
+    var forwarded = Instant.zero
+    /// Since when the parent says that it starves; `nil` while it does not.
+    var stayingSince: Instant?
+    /// Since when nobody sends; `nil` while somebody does.
+    var starvingSince: Instant?
+
     /// When the candidate must have sent.
     var candidateDeadline: Instant?
     /// Why the parent is left for the candidate; `nil` when the coordinator said so or there was no parent.
@@ -18,27 +39,11 @@ struct UpstreamStripe {
     var backups: [Int] = []
     /// The next of them to call.
     var nextBackup = 0
-    /// The parent's last packet or pulse.
-    var heard = Instant.zero
-    /// Before this the parent is not missed: the node was itself held up when it was to be.
-    var excusedUntil = Instant.zero
     /// When the parent was last heard, and when its silence was noticed; `nil` while nobody is missed.
     var missed: (since: Instant, noticed: Instant)?
-    /// The last packet from anybody.
-    var packetAt: Instant?
-    /// The usual gap between packets, a moving average, nanoseconds.
-    var gap: Int64 = 10_000_000
-    /// Highest number that came on this stripe.
-    var highest: Int64?
-    /// Since when the parent says that it starves; `nil` while it does not.
-    var stayingSince: Instant?
     /// How many levels above, from the parent on, wait for the branch's top.
     var stayLevel: Int64 = 0
-    /// Since when nobody sends; `nil` while somebody does.
-    var starvingSince: Instant?
     var toldStarving: Instant?
-    /// When something was last forwarded or a pulse sent.
-    var forwarded = Instant.zero
     /// Who is above; the parent last.
     var path = AncestorPath()
     /// What the candidate said of its own, for when it becomes the parent.
@@ -52,10 +57,6 @@ struct UpstreamStripe {
     var pathEpoch: UInt32 = 0
     /// When the children were last told of the path though it had not changed.
     var pathTold = Instant.zero
-    /// Link indexes of the children that are sent this stripe.
-    var children: [UInt16] = []
-    /// For reports: packets that came in time since the last, and where the last one ended.
-    var receivedCount = 0
     var reportedHighest: Int64?
 
     /// The coordinator has named another parent; the old one is there, as far as is known.

@@ -20,23 +20,23 @@ extension NetworkCoordinate {
         roundTripMicroseconds measured: Int32, to other: NetworkCoordinate, chance: inout PRNG
     ) {
         guard measured > 0, measured < 10_000_000, other.isSane else { return }
-        let predicted = Int64(distance(to: other))
+        var dx = Int64(x) - Int64(other.x)
+        var dy = Int64(y) - Int64(other.y)
+        var length = Int64(UInt64(dx * dx + dy * dy).squareRoot)
+        let heights = Int64(max(0, height)) + Int64(max(0, other.height))
         let ownError = Int64(max(1, errorPerMille))
         let weight = 1000 * ownError / (ownError + Int64(max(1, other.errorPerMille)))
-        let miss = Int64(measured) - predicted
+        let miss = Int64(measured) - length - heights
         let sample = min(1000, 1000 * abs(miss) / Int64(measured))
         errorPerMille = Int32(
             clamping: max(10, min(1000, (sample * weight + Int64(errorPerMille) * (4000 - weight)) / 4000)))
         let step = miss * weight / 4000
-        var dx = Int64(x) - Int64(other.x)
-        var dy = Int64(y) - Int64(other.y)
-        var length = Int64(UInt64(dx * dx + dy * dy).squareRoot)
         if length < 100 {
             dx = Int64(chance.below(2001)) - 1000
             dy = Int64(chance.below(2001)) - 1000
             length = max(1, Int64(UInt64(dx * dx + dy * dy).squareRoot))
         }
-        let total = max(1, length + Int64(max(0, height)) + Int64(max(0, other.height)))
+        let total = max(1, length + heights)
         let alongPlane = step * length / total
         x = Int32(clamping: Int64(x) + alongPlane * dx / length)
         y = Int32(clamping: Int64(y) + alongPlane * dy / length)

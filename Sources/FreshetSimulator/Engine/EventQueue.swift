@@ -25,8 +25,8 @@ struct Event<Kind: BitwiseCopyable> {
 struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
     typealias Item = Event<Kind>
 
-    /// Spans of 2^14 ns, 2^14 of them: a quarter of a second.
-    private static var shift: Int64 { 14 }
+    /// A span has 2^`shift` ns.
+    private let shift: Int64
     private static var spanCount: Int64 { 1 << 14 }
 
     /// Events of one span lie together, so many in a block: they are fetched from memory at once.
@@ -35,6 +35,8 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
     /// The events of the span whose turn it is, in order, and which of them is next.
     private var turn: [Item] = []
     private var next = 0
+    /// Where they stand while they are sorted.
+    private var unsorted: [Item] = []
     /// The number of that span since the world began.
     private var cursor: Int64 = -1
     /// The newest block of each span's list and how many events are in that block; -1 for none.
@@ -53,8 +55,11 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
     private var far: EventHeap<Kind>
     private var serial: UInt64 = 0
 
-    /// An empty queue with places for `capacity` events of the next quarter of a second.
-    init(capacity: Int = 1024) {
+    /// An empty queue with places for `capacity` events in the wheel. Its spans have 2^`spanShift` ns, and are best
+    /// shorter than the quickest link; the default makes a wheel of a quarter of a second.
+    init(capacity: Int = 1024, spanShift: Int64 = 14) {
+        precondition(spanShift >= Self.sliceShift)
+        shift = spanShift
         self.capacity = max(capacity / Self.blockCount, 16)
         blocks = .allocate(capacity: self.capacity * Self.blockCount)
         nextBlocks = .allocate(capacity: self.capacity)
@@ -87,7 +92,7 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
     mutating func insert(_ kind: Kind, at time: Instant, target: Int32, cargo: Int32 = -1, extra: Int32 = 0) {
         let event = Item(time: time, serial: serial, kind: kind, target: target, cargo: cargo, extra: extra)
         serial &+= 1
-        let span = time.nanoseconds >> Self.shift
+        let span = time.nanoseconds >> shift
         if span <= cursor {
             insertIntoTurn(event)
         } else if span &- cursor < Self.spanCount {
@@ -146,21 +151,25 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
         return first
     }
 
+    /// The event that comes behind `distance` others, unless more are put in; `nil` when that is not known yet.
+    @inline(__always)
+    func peek(behind distance: Int) -> Item? { next &+ distance < turn.count ? turn[next &+ distance] : nil }
+
     /// Makes it the turn of the next span that has events; false when there is none.
     @inline(never)
     private mutating func openNextSpan() -> Bool {
         let near = nextOccupied()
-        let distant = far.first.map { $0.time.nanoseconds >> Self.shift }
+        let distant = far.first.map { $0.time.nanoseconds >> shift }
         guard let span = near.map({ min($0, distant ?? .max) }) ?? distant else { return false }
         turn.removeAll(keepingCapacity: true)
         next = 0
         cursor = span
         if near == span { take(slot: Int(span & (Self.spanCount &- 1))) }
-        while let event = far.first, event.time.nanoseconds >> Self.shift == span {
+        while let event = far.first, event.time.nanoseconds >> shift == span {
             turn.append(event)
             far.removeFirst()
         }
-        if turn.count < 24 { sortFew() } else { turn.sort { $0 < $1 } }
+        if turn.count < Self.fewCount || sortBySlices() { sortFew() } else { turn.sort { $0 < $1 } }
         return true
     }
 
@@ -171,14 +180,44 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
         if occupied[slot >> 6] == 0 { occupiedWords[slot >> 12] &= ~(1 << UInt64((slot >> 6) & 63)) }
         while block >= 0 {
             let first = blocks + Int(block) &* Self.blockCount
+            let next = nextBlocks[Int(block)]
+            Prefetch.bytes(
+                at: blocks + Int(next) &* Self.blockCount,
+                byteCount: Self.blockCount * MemoryLayout<Item>.stride)
             turn.append(contentsOf: UnsafeBufferPointer(start: first, count: Int(count)))
             wheelCount &-= Int(count)
-            let next = nextBlocks[Int(block)]
             nextBlocks[Int(block)] = freeBlock
             freeBlock = block
             block = next
             count = Int32(Self.blockCount)
         }
+    }
+
+    /// So many are sorted quickest by insertion.
+    private static var fewCount: Int { 24 }
+    /// A span has 2^`sliceShift` slices.
+    private static var sliceShift: Int64 { 9 }
+
+    /// Sorts the turn by the slices of its span, by counting; true when that leaves few out of order in each.
+    private mutating func sortBySlices() -> Bool {
+        let width = shift - Self.sliceShift
+        var starts = InlineArray<512, Int32>(repeating: 0)
+        func slice(_ event: Item) -> Int { Int(event.time.nanoseconds &>> width) & 511 }
+        for event in turn { starts[slice(event)] &+= 1 }
+        var sum: Int32 = 0
+        for index in starts.indices {
+            if starts[index] >= Self.fewCount { return false }
+            (starts[index], sum) = (sum, sum &+ starts[index])
+        }
+        unsorted.removeAll(keepingCapacity: true)
+        unsorted.append(contentsOf: turn)
+        turn.withUnsafeMutableBufferPointer { [unsorted] sorted in
+            for event in unsorted {
+                sorted[Int(starts[slice(event)])] = event
+                starts[slice(event)] &+= 1
+            }
+        }
+        return true
     }
 
     private mutating func sortFew() {

@@ -68,6 +68,12 @@ struct Hold: ~Copyable {
         return cargo
     }
 
+    /// What is at `place` will be taken in a moment.
+    func prefetch(_ place: Int32) { Prefetch.value(at: storage + Int(place)) }
+
+    /// And its bytes will be read.
+    func prefetchBytes(_ place: Int32) { storage[Int(place)]?.packet.prefetch() }
+
     private mutating func grow() {
         let larger = UnsafeMutablePointer<Cargo?>.allocate(capacity: capacity * 2)
         larger.moveInitialize(from: storage, count: capacity)

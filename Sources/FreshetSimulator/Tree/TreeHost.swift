@@ -5,26 +5,37 @@ import FreshetWire
 /// A member of a simulated tree: the shipping node, the shipping repair of its hops, and what an edge keeps for
 /// both.
 struct TreeHost: ~Copyable {
-    var node: TreeNode
+    /// What a packet needs lies in the first so many bytes.
+    static var packetPathByteCount: Int { 128 + TreeNode.packetPathByteCount }
+
     var repair = Berth<HopRepair>()
     /// Who is at the other end of each link; -1 for nobody.
     var peers: [Int32] = []
     /// When each link's queue is empty again.
     var linkFree: [Instant] = []
+    /// And when all are.
+    var allLinksFree = Instant.zero
     /// The link that sends stripe 0 and who is there.
     var parentLink = -1
     var parentPeer: Int32 = -1
+    /// It hears nothing.
+    var isDeaf = false
     /// The earliest call in the queue.
     var wakeAt = Instant.distantFuture
-    /// The control connection; 0 for none.
-    var connection: UInt32 = 0
+    /// When the node and the repair wanted to be called when they were last asked; packets put the node's off.
+    var nodeDue = Instant.distantFuture
+    var repairDue = Instant.distantFuture
     /// Copies of packets 0…255 modulo 256 that it holds, a bit each.
     var held = PacketRow()
+    /// When the last packet of each stripe came, where there are several.
+    var heard: [Instant] = []
+    var node: TreeNode
+
+    /// The control connection; 0 for none.
+    var connection: UInt32 = 0
     /// Who it is to the coordinator, and the key of tickets for it.
     var member = MemberID.none
     var ticketKey = SipKey(low: 0, high: 0)
-    /// When the last packet of each stripe came, where there are several.
-    var heard: [Instant] = []
     /// What was asked for last: bits from 64 below that number.
     var pleaded: UInt64 = 0
     var pleadedNumber: Int64 = 0
@@ -33,12 +44,14 @@ struct TreeHost: ~Copyable {
     var isOverSince: Instant?
     /// It does nothing until then.
     var stalledUntil = Instant.zero
-    /// It hears nothing.
-    var isDeaf = false
     /// It did not for a while: its gaps are its own.
     var wasDeaf = false
 
     init(node: consuming TreeNode) { self.node = node }
+
+    /// Who is at the other end of `link`; -1 for nobody.
+    @inline(__always)
+    func peer(on link: Int) -> Int32 { link == parentLink ? parentPeer : peers[link] }
 
     /// The link to `peer`; -1 for none.
     @inline(__always)
@@ -98,43 +111,4 @@ struct PacketRow: BitwiseCopyable {
         number >= 0 && number <= highest && highest &- number < PacketRow.span
             && word(number) >> UInt64(number & 63) & 1 == 1
     }
-}
-
-/// The repair of one hop both ways: asks the parent, answers the children.
-struct HopRepair: ~Copyable {
-    var receiver: RepairReceiver
-    var sender: RepairSender
-
-    init(latency: Nanoseconds, packetRate: Int, ssrc: UInt32, random: PRNG) {
-        var asking = RepairReceiver.Configuration(
-            latency: latency, ssrc: ssrc, name: CanonicalName("simulated"))
-        asking.maximumHoles = 128
-        asking.isRelayed = true
-        asking.reportInterval = .seconds(1)
-        asking.assumedRoundTrip = .milliseconds(100)
-        receiver = RepairReceiver(asking, random: random.split(by: 1))
-        var answering = RepairSender.Configuration(name: CanonicalName("simulated"))
-        answering.historyCapacity = 128
-        answering.queueCapacity = 256
-        answering.historyDuration = .seconds(2)
-        sender = RepairSender(answering, random: random.split(by: 2))
-    }
-
-    // All of these are mutating so that they look at the value where it stands: what is only read through a
-    // pointer's `pointee` is copied whole by the compiler, kilobytes for one date.
-
-    /// When it wants to be called.
-    mutating func deadline() -> Instant? { earliest(receiver.nextDeadline, sender.nextDeadline) }
-
-    /// True when it wanted to be called by `now`.
-    mutating func isDue(_ now: Instant) -> Bool { isReceiverDue(now) || isSenderDue(now) }
-
-    /// The same of the asking side alone.
-    mutating func isReceiverDue(_ now: Instant) -> Bool { receiver.nextDeadline.map { $0 <= now } ?? false }
-
-    /// And of the answering side.
-    mutating func isSenderDue(_ now: Instant) -> Bool { sender.nextDeadline.map { $0 <= now } ?? false }
-
-    /// True while packets are missing.
-    mutating func hasHoles() -> Bool { receiver.openHoleCount > 0 }
 }

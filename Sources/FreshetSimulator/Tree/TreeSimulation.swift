@@ -8,6 +8,8 @@ struct TreeSimulation: ~Copyable {
     let scenario: TreeScenario
     let map: TreeMap
     let clock: StreamClock
+    /// The first packet that counts.
+    let measuredNumber: Int64
     /// CPU time, for the coordinator's share of it; told by the caller, and changing nothing.
     let threadTime: () -> Int64
     /// Hosts that may be there: the source, the viewers at first, the standbys, and room for those who come.
@@ -19,7 +21,7 @@ struct TreeSimulation: ~Copyable {
     let lives: UnsafeMutablePointer<Int32>
 
     var now = Instant.zero
-    var queue = EventQueue<TreeEventKind>(capacity: 1 << 16)
+    var queue = EventQueue<TreeEventKind>(capacity: 1 << 16, spanShift: 19)
     var digest = Digest()
     /// Chance of the network, of what breaks, and of the nodes.
     var weather: PRNG
@@ -30,6 +32,9 @@ struct TreeSimulation: ~Copyable {
     var packets: FixedSlots<Packet>
     var hold: Hold
     let pool: PacketPool
+    /// Where members write what they send.
+    let datagram = UnsafeMutableRawBufferPointer.allocate(
+        byteCount: HopRepair.transmitByteLimit, alignment: 8)
     var emitted: Int64 = 0
 
     var coordinator = Berth<Coordinator>()
@@ -76,6 +81,7 @@ struct TreeSimulation: ~Copyable {
         fate = chance.split(by: 3)
         nodeChance = chance.split(by: 4)
         clock = StreamClock(start: 300_000_000, interval: scenario.interval.count)
+        measuredNumber = clock.number(sentFrom: scenario.measureFrom.count)
         hosts = .allocate(capacity: hostCount)
         isAlive = .allocate(capacity: hostCount)
         isAlive.initialize(repeating: false, count: hostCount)
@@ -85,7 +91,7 @@ struct TreeSimulation: ~Copyable {
         lives.initialize(repeating: 0, count: hostCount)
         pool = PacketPool(slotCount: 1 << 20, slotByteCount: 1536, headroomByteCount: 0)
         hold = Hold(pools: [pool])
-        packets = FixedSlots(capacity: 256)
+        packets = FixedSlots(capacity: (16 * scenario.packetRate).roundedUpToPowerOfTwo())
         placeOfPresent = Array(repeating: -1, count: hostCount)
         freeSpots = (Int32(first)..<Int32(max(first, hostCount))).reversed()
         startCoordinator()
@@ -98,6 +104,7 @@ struct TreeSimulation: ~Copyable {
         isAlive.deallocate()
         views.deallocate()
         lives.deallocate()
+        datagram.deallocate()
     }
 
     private mutating func begin(_ first: Int) {
@@ -126,6 +133,7 @@ struct TreeSimulation: ~Copyable {
         while let event = queue.popFirst(through: end) {
             now = event.time
             if now < stallEnd, postpone(event) { continue }
+            lookAhead()
             handle(event)
             if violation != nil { break }
         }
@@ -213,11 +221,9 @@ struct TreeSimulation: ~Copyable {
         let chance = nodeChance.split(by: UInt64(UInt32(bitPattern: index)) << 32 | UInt64(life))
         (hosts + Int(index)).initialize(
             to: TreeHost(node: TreeNode(configuration: configuration, random: chance, now: now)))
-        if scenario.lossTo > 0, scenario.scheme == .freshet, scenario.stripeCount == 1 {
-            hosts[Int(index)].repair.put(
-                HopRepair(
-                    latency: scenario.latency, packetRate: scenario.packetRate,
-                    ssrc: 1000 + UInt32(index), random: chance.split(by: 7)))
+        if scenario.lossTo > 0, scenario.scheme == .freshet {
+            var random = chance.split(by: 7)
+            hosts[Int(index)].repair.put(makeRepair(isSource: index == 0, random: &random))
         }
         isAlive[Int(index)] = true
         views[Int(index)] = Viewing()
@@ -305,35 +311,42 @@ struct TreeSimulation: ~Copyable {
     private mutating func wake(_ index: Int32, life: Int32) {
         guard isAlive[Int(index)], lives[Int(index)] == life, hosts[Int(index)].wakeAt == now else { return }
         hosts[Int(index)].wakeAt = .distantFuture
-        if let due = hosts[Int(index)].node.nextDeadline, due <= now {
-            hosts[Int(index)].node.advance(to: now)
+        if hosts[Int(index)].nodeDue <= now {
+            hosts[Int(index)].nodeDue = hosts[Int(index)].node.nextDeadline ?? .distantFuture
         }
-        if let repair = hosts[Int(index)].repair.value, repair.pointee.isDue(now) { pumpRepair(index) }
-        settle(index)
+        if hosts[Int(index)].nodeDue <= now {
+            hosts[Int(index)].node.advance(to: now)
+            settleNode(index)
+        }
+        if hosts[Int(index)].repairDue <= now { settleRepair(index) } else { setAlarm(index) }
     }
 
-    /// Puts what a node gives on its way and notes its next deadline.
+    /// Puts what a node gives on its way, and has it called at its next deadline.
     mutating func settle(_ index: Int32) {
+        settleNode(index)
+        setAlarm(index)
+    }
+
+    private mutating func settleNode(_ index: Int32) {
         if hosts[Int(index)].node.hasOutput { drain(index) }
-        guard isAlive[Int(index)] else { return }
-        var deadline = hosts[Int(index)].node.nextDeadline
-        if let repair = hosts[Int(index)].repair.value {
-            deadline = earliest(deadline, repair.pointee.deadline())
-        }
-        guard let deadline, deadline < hosts[Int(index)].wakeAt else { return }
+        hosts[Int(index)].nodeDue = hosts[Int(index)].node.nextDeadline ?? .distantFuture
+    }
+
+    /// Has `index` called when its node or its repair wants that, unless it is called before.
+    @inline(__always)
+    mutating func setAlarm(_ index: Int32) {
+        let deadline = min(hosts[Int(index)].nodeDue, hosts[Int(index)].repairDue)
+        guard deadline < hosts[Int(index)].wakeAt else { return }
         let time = max(deadline, now)
         hosts[Int(index)].wakeAt = time
         queue.insert(.wake, at: time, target: index, cargo: lives[Int(index)])
     }
 
     private mutating func drain(_ index: Int32) {
-        while hosts[Int(index)].node.hasOutput {
-            var transmit: TreeNode.Transmit?
-            guard var packet = pool.allocate() else { preconditionFailure("the network is full") }
-            packet.append(byteCount: 256) { transmit = hosts[Int(index)].node.nextTransmit(into: &$0) }
-            guard let transmit else { break }
-            packet.removeLast(256 - transmit.byteCount)
-            sendDatagram(packet, from: index, to: host(at: transmit.address), .datagram)
+        while true {
+            var bytes = MutableRawSpan(_unsafeBytes: datagram)
+            guard let transmit = hosts[Int(index)].node.nextTransmit(into: &bytes) else { break }
+            sendWritten(transmit.byteCount, from: index, to: host(at: transmit.address), .datagram)
         }
         while let message = hosts[Int(index)].node.nextMessage() {
             petition(message, from: index)
@@ -342,6 +355,10 @@ struct TreeSimulation: ~Copyable {
     }
 
     private mutating func handle(_ event: TreeEvent, _ index: Int32) {
+        if let repair = hosts[Int(index)].repair.value {
+            repair.pointee.follow(event, of: hosts[Int(index)].node, now: now)
+            hosts[Int(index)].repairDue = repair.pointee.nextDeadline ?? .distantFuture
+        }
         switch event {
         case .linkOpened(let link, let address, _):
             while hosts[Int(index)].peers.count <= link {
@@ -370,10 +387,6 @@ struct TreeSimulation: ~Copyable {
         if stripe == 0 {
             hosts[Int(index)].parentLink = link
             hosts[Int(index)].parentPeer = peer
-        }
-        if let repair = hosts[Int(index)].repair.value {
-            repair.pointee.receiver.changeSource(
-                now: now, roundTrip: hosts[Int(index)].node.roundTrip(of: link))
         }
         totals.moveCount += 1
         checkLoop(index, stripe)

@@ -13,17 +13,7 @@ extension TreeSimulation {
         emitted += 1
         queue.insert(.emit, at: Instant(nanoseconds: clock.sent(emitted)), target: 0)
         guard isAlive[0] else { return }
-        if hosts[0].repair.value != nil, var packet = pool.allocate() {
-            packet.append(byteCount: RTPHeader.fixedByteCount) { bytes in
-                RTPHeader.write(
-                    sequenceNumber: UInt16(truncatingIfNeeded: TreeSimulation.firstSequence + number),
-                    timestamp: 0, ssrc: TreeSimulation.streamSSRC, into: &bytes)
-            }
-            packet.info.extendedSequence = TreeSimulation.firstSequence + number
-            packet.info.ssrc = TreeSimulation.streamSSRC
-            packet.info.flags = [.hasSequence]
-            packets.put(packet, at: Int(number & 255))
-        }
+        if hosts[0].repair.value != nil { shelve(number) }
         take(number, at: 0, link: nil, .original)
     }
 
@@ -46,25 +36,12 @@ extension TreeSimulation {
             _ = hosts[Int(index)].held.insert(number)
             if scenario.stripeCount > 1 { noteStripe(noted.stripe, index) }
             forward(number, noted.stripe, from: index)
+            keep(number, stripe: noted.stripe, at: index, passage)
         } else if now >= .zero + scenario.measureFrom {
             totals.duplicateCount += 1
         }
-        if let repair = hosts[Int(index)].repair.value {
-            if noted.isNew {
-                let now = now
-                _ = packets.withElement(Int(number & 255)) { repair.pointee.sender.note($0, now: now) }
-            }
-            if index > 0 {
-                let verdict = repair.pointee.receiver.note(
-                    sequence: sequence, isRetransmission: passage == .repair,
-                    mediaSSRC: TreeSimulation.streamSSRC, byteCount: scenario.packetByteCount, arrival: now)
-                if verdict != .original || repair.pointee.hasHoles() {
-                    pumpRepair(index)
-                    return settle(index)
-                }
-            }
-        }
-        if hosts[Int(index)].node.hasOutput || hosts[Int(index)].wakeAt == .distantFuture { settle(index) }
+        if hosts[Int(index)].node.hasOutput || hosts[Int(index)].nodeDue == .distantFuture { settle(index) }
+        settleRepair(index)
     }
 
     /// A packet that is new to `index` goes to its player.
@@ -86,9 +63,6 @@ extension TreeSimulation {
         if time - sent <= scenario.latency.count { totals.promptCount += 1 }
         if number & 15 == 0 { totals.way.add(time - sent) }
     }
-
-    /// The first packet that counts.
-    var measuredNumber: Int64 { clock.number(sentFrom: scenario.measureFrom.count) }
 
     private mutating func noteFirst(_ index: Int32) {
         let waited = now.nanoseconds - views[Int(index)].connectedAt
@@ -116,7 +90,10 @@ extension TreeSimulation {
         for link in links {
             wait += step
             let link = Int(link)
-            let departure = max(now + Nanoseconds(wait), hosts[Int(index)].linkFree[link])
+            var departure = now + Nanoseconds(wait)
+            if departure < hosts[Int(index)].allLinksFree {
+                departure = max(departure, hosts[Int(index)].linkFree[link])
+            }
             launch(number, from: index, to: hosts[Int(index)].peers[link], .packet, departure)
         }
         if scenario.scheme == .prm { forwardAtRandom(number, from: index) }
@@ -166,9 +143,17 @@ extension TreeSimulation {
             number += 1
         }
         hosts[Int(index)].linkFree[link] = departure
+        hosts[Int(index)].allLinksFree = max(hosts[Int(index)].allLinksFree, departure)
     }
 
     // MARK: Datagrams
+
+    /// Sends the first `byteCount` bytes of ``datagram``.
+    mutating func sendWritten(_ byteCount: Int, from index: Int32, to peer: Int32, _ kind: TreeEventKind) {
+        guard var packet = pool.allocate() else { preconditionFailure("the network is full") }
+        packet.append(RawSpan(_unsafeBytes: UnsafeRawBufferPointer(rebasing: datagram[..<byteCount])))
+        sendDatagram(packet, from: index, to: peer, kind)
+    }
 
     mutating func sendDatagram(
         _ packet: consuming Packet, from index: Int32, to peer: Int32, _ kind: TreeEventKind
@@ -186,7 +171,7 @@ extension TreeSimulation {
         let cargo = Cargo(
             packet: packet, sender: index, receiver: peer, channel: .control, isLocal: false,
             wireByteCount: lives[Int(index)])
-        queue.insert(kind, at: arrival, target: peer, cargo: hold.put(cargo), extra: lives[Int(peer)])
+        queue.insert(kind, at: arrival, target: peer, cargo: hold.put(cargo), extra: index)
     }
 
     private func isPath(_ bytes: RawSpan) -> Bool {
@@ -201,59 +186,8 @@ extension TreeSimulation {
         let sender = cargo.sender
         let life = cargo.wireByteCount
         let packet = cargo.packet
-        if isRepair, let repair = hosts[Int(index)].repair.value {
-            guard hosts[Int(index)].link(to: sender) >= 0 else { return }
-            if sender == hosts[Int(index)].parentPeer { repair.pointee.receiver.read(packet.bytes, now: now) }
-            repair.pointee.sender.read(packet.bytes, from: Peer(UInt32(bitPattern: sender)), now: now)
-            pumpRepair(index)
-        } else {
-            _ = hosts[Int(index)].node.read(packet.bytes, from: address(sender, life: life), now: now)
-        }
+        if isRepair { return readRepair(packet.bytes, at: index, from: sender) }
+        _ = hosts[Int(index)].node.read(packet.bytes, from: address(sender, life: life), now: now)
         settle(index)
-    }
-
-    /// Asks the parent, answers the children.
-    mutating func pumpRepair(_ index: Int32) {
-        guard let repair = hosts[Int(index)].repair.value else { return }
-        let now = now
-        repair.pointee.receiver.advance(to: now)
-        repair.pointee.sender.advance(to: now)
-        if repair.pointee.isReceiverDue(now) { pumpReceiver(index, repair) }
-        if repair.pointee.isSenderDue(now) { pumpSender(index, repair) }
-    }
-
-    private mutating func pumpReceiver(_ index: Int32, _ repair: UnsafeMutablePointer<HopRepair>) {
-        let now = now
-        while true {
-            guard var packet = pool.allocate() else { preconditionFailure("the network is full") }
-            var byteCount: Int?
-            packet.append(byteCount: 1400) {
-                byteCount = repair.pointee.receiver.nextTransmit(into: &$0, now: now)
-            }
-            guard let byteCount else { break }
-            packet.removeLast(1400 - byteCount)
-            sendDatagram(packet, from: index, to: hosts[Int(index)].parentPeer, .repairControl)
-        }
-    }
-
-    private mutating func pumpSender(_ index: Int32, _ repair: UnsafeMutablePointer<HopRepair>) {
-        let now = now
-        while true {
-            guard var packet = pool.allocate() else { preconditionFailure("the network is full") }
-            var transmit: RepairSender.Transmit?
-            packet.append(byteCount: 512) {
-                transmit = repair.pointee.sender.nextTransmit(into: &$0, now: now)
-            }
-            guard let transmit else { break }
-            packet.removeLast(512 - transmit.byteCount)
-            sendDatagram(
-                packet, from: index, to: Int32(bitPattern: transmit.peer.number), .repairControl)
-        }
-        while let answer = repair.pointee.sender.nextRepair(pool: pool, now: now) {
-            let peer = Int32(bitPattern: answer.peer.number)
-            let packet = answer.takePacket()
-            let number = packet.info.extendedSequence - TreeSimulation.firstSequence
-            launch(number, from: index, to: peer, .repair, now)
-        }
     }
 }

@@ -1,0 +1,95 @@
+internal import FreshetCore
+
+/// What a member will be called for in a moment. Who runs thousands of members on one thread says so, and what that call
+/// needs is in the caches by then; it changes nothing else.
+///
+/// It is said twice, a few calls apart: `prefetchTables` asks for what the value points to, `prefetchEntries` for what
+/// that points to. The value itself is its holder's to ask for, before both.
+public enum Expectation: Sendable {
+    /// The packet of this extended sequence number, on this stripe.
+    case packet(Int64, stripe: Int)
+    /// A datagram of control.
+    case datagram
+    /// Its deadline.
+    case deadline
+}
+
+extension TreeNode {
+    /// What a packet needs of a node lies in its first so many bytes.
+    @inlinable public static var packetPathByteCount: Int { 160 }
+    /// So it is with a stripe.
+    private static var stripeByteCount: Int { 160 }
+
+    /// See ``Expectation``.
+    public func prefetchTables(for expectation: Expectation) {
+        switch expectation {
+        case .packet(let sequence, let stripe):
+            ArrayPlace(stripes).prefetch(from: stripe, byteCount: Self.stripeByteCount)
+            window.prefetch(sequence)
+        case .datagram, .deadline:
+            ArrayPlace(stripes).prefetch(byteCount: Self.stripeByteCount)
+            ArrayPlace(links).prefetch(byteCount: 1)
+        }
+    }
+
+    /// See ``Expectation``.
+    public func prefetchEntries(for expectation: Expectation) {
+        switch expectation {
+        case .packet(_, let stripe):
+            if stripe < stripes.count { ArrayPlace(stripes[stripe].children).prefetch() }
+        case .deadline: ArrayPlace(stripes[0].children).prefetch()
+        case .datagram:
+            ArrayPlace(stripes[0].children).prefetch()
+            ArrayPlace(transmits).prefetch()
+            ArrayPlace(events).prefetch(byteCount: 1)
+            ArrayPlace(messages).prefetch(byteCount: 1)
+        }
+    }
+
+    /// Something will come by `link`.
+    public func prefetch(link: Int) { ArrayPlace(links).prefetch(from: link) }
+}
+
+extension HopRepair {
+    /// What nearly all calls need of it lies in its first so many bytes.
+    @inlinable public static var packetPathByteCount: Int { 384 }
+    /// So it is with a receiver: for its deadline, for a packet in order, and where one is missing.
+    private static var receiverByteCounts: (deadline: Int, packet: Int, hole: Int) { (64, 512, 896) }
+
+    /// See ``Expectation``.
+    public func prefetchTables(for expectation: Expectation) {
+        for stripe in 0..<receivers.count {
+            receivers.prefetch(stripe, byteCount: Self.receiverByteCounts.deadline)
+        }
+        switch expectation {
+        case .packet(let sequence, let stripe):
+            receivers.prefetch(stripe, byteCount: Self.receiverByteCounts.packet)
+            sender.history.prefetch(sequence)
+        case .datagram: ArrayPlace(sender.roll).prefetch()
+        case .deadline: receivers.prefetch(0, byteCount: Self.receiverByteCounts.hole)
+        }
+    }
+
+    /// See ``Expectation``.
+    public func prefetchEntries(for expectation: Expectation) {
+        var stripe = 0
+        if case .packet(let sequence, let own) = expectation {
+            guard own < receivers.count, !receivers[own].isNext(sequence) else { return }
+            stripe = own
+        }
+        guard stripe < receivers.count else { return }
+        let (holes, entries) = (receivers[stripe].holes.front, ArrayPlace(receivers[stripe].entries))
+        receivers.prefetch(stripe, byteCount: Self.receiverByteCounts.hole)
+        holes.place.prefetch(from: holes.index, byteCount: 3 * MemoryLayout<Hole>.stride)
+        entries.prefetch()
+    }
+
+    /// A child will ask by `link`.
+    public func prefetch(link: Int) {
+        guard let place = sender.roll.firstIndex(of: Peer(UInt32(link))) else { return }
+        ArrayPlace(sender.peers).prefetch(from: place, byteCount: 128)
+        for back in 1...3 as ClosedRange<Int64> {
+            sender.history.prefetch((sender.history.highest ?? 0) &- 2 * back)
+        }
+    }
+}
