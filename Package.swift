@@ -63,6 +63,7 @@ let package = Package(
                 .embedInCode("Scenarios/island.json5"),
                 .embedInCode("Scenarios/speed.json5"),
                 .embedInCode("Scenarios/tree-churn.json5"),
+                .embedInCode("Scenarios/tree-churn-long.json5"),
                 .embedInCode("Scenarios/tree-prm.json5"),
                 .embedInCode("Scenarios/tree-prm-baseline.json5"),
                 .embedInCode("Scenarios/tree-crash.json5"),

@@ -9,6 +9,7 @@ public enum BuiltInScenarios {
             ("island", text(PackageResources.island_json5)),
             ("speed", text(PackageResources.speed_json5)),
             ("tree-churn", text(PackageResources.tree_churn_json5)),
+            ("tree-churn-long", text(PackageResources.tree_churn_long_json5)),
             ("tree-prm", text(PackageResources.tree_prm_json5)),
             ("tree-prm-baseline", text(PackageResources.tree_prm_baseline_json5)),
             ("tree-crash", text(PackageResources.tree_crash_json5)),
