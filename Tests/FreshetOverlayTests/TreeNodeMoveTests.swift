@@ -4,68 +4,7 @@ import FreshetWire
 import Testing
 
 /// Moves by the coordinator's order: made before they are broken, at both ends.
-@Suite struct TreeNodeMoveTests {
-    private static let key = SipKey(low: 7, high: 8)
-    private static let epoch: UInt32 = 0xABC0
-
-    private static func address(_ number: UInt32) -> PeerAddress {
-        PeerAddress(v4: 0x0A00_0000 + number, port: 5_000)
-    }
-
-    /// Member 1, with places for `limit` children.
-    private func node(limit: UInt32) -> TreeNode {
-        var configuration = TreeNodeConfiguration()
-        configuration.join.addresses = [TreeNodeMoveTests.address(1)]
-        var node = TreeNode(configuration: configuration, random: PRNG(seed: 1), now: .zero)
-        node.connected(now: .zero)
-        var welcome = WelcomeMessage()
-        welcome.member = MemberID(1)
-        welcome.slotLimit = limit
-        welcome.era = 10
-        welcome.epoch = TreeNodeMoveTests.epoch
-        welcome.highestSequence = 1_000
-        welcome.ticketKey = TreeNodeMoveTests.key
-        node.receive(.welcome(welcome), now: .zero)
-        return node
-    }
-
-    private func ticket(parent: UInt32, child: UInt32, isBackup: Bool = false) -> Ticket {
-        let stripe = StripeSet(0)
-        return Ticket(
-            epoch: TreeNodeMoveTests.epoch, parent: MemberID(parent), child: MemberID(child),
-            stripes: isBackup ? [] : stripe,
-            backupStripes: isBackup ? stripe : [], era: 10, serial: 100 * parent + child,
-            seenAt: TreeNodeMoveTests.address(child), isPortKnown: true, key: TreeNodeMoveTests.key)
-    }
-
-    private func hear(_ message: LinkMessage, from number: UInt32, _ node: inout TreeNode, at now: Instant) {
-        let address = TreeNodeMoveTests.address(number)
-        withLinkBytes(message) { _ = node.read($0, from: address, now: now) }
-    }
-
-    private func withLinkBytes(_ message: LinkMessage, _ body: (RawSpan) -> Void) {
-        var bytes = [UInt8](repeating: 0, count: LinkMessage.byteCountLimit)
-        var span = bytes.mutableSpan
-        var raw = span.mutableBytes
-        let count = message.write(into: &raw, ssrc: TreeNodeMoveTests.epoch)
-        body(span.bytes.extracting(first: count))
-    }
-
-    private func subscribe(_ child: UInt32, to node: inout TreeNode, at now: Instant) {
-        let asked = Subscription(
-            cookie: UInt64(child), nonce: UInt64(child), stripes: StripeSet(0), fromSequence: 1_001,
-            fromKeyframe: false,
-            ticket: ticket(parent: 1, child: child))
-        hear(.subscribe(asked), from: child, &node, at: now)
-    }
-
-    private func pass(_ node: inout TreeNode, until end: Instant) {
-        while let deadline = node.nextDeadline, deadline < end { node.advance(to: deadline) }
-        node.advance(to: end)
-    }
-
-    private func at(_ milliseconds: Int64) -> Instant { .zero + .milliseconds(milliseconds) }
-
+@Suite struct TreeNodeMoveTests: LoneNodeSuite {
     /// A node that receives from member 2 until 110 ms, and has member 3 for a backup.
     private func child() -> TreeNode {
         var node = node(limit: 0)
@@ -136,53 +75,6 @@ import Testing
             let isToldLater = tellsOfSilence(&node)
             #expect(isToldLater == !isThere)
         }
-    }
-
-    @Test func whoIsDisplacedKeepsItsPlaceUntilItGoesAndNotForLong() {
-        for goesByItself in [true, false] {
-            var node = node(limit: 1)
-            subscribe(5, to: &node, at: at(10))
-            #expect(node.children == [MemberID(5)])
-            // Nobody has said that the first one is to go.
-            subscribe(6, to: &node, at: at(20))
-            #expect(node.children == [MemberID(5)])
-            let order = ForwardMessage(
-                child: MemberID(5), address: TreeNodeMoveTests.address(5), inside: nil, stripes: [],
-                backupStripes: [])
-            node.receive(.forward(order), now: at(30))
-            subscribe(6, to: &node, at: at(40))
-            #expect(node.children == [MemberID(5), MemberID(6)])
-            // There is one such place and no more.
-            subscribe(7, to: &node, at: at(50))
-            pass(&node, until: at(900))
-            #expect(node.children == [MemberID(5), MemberID(6)])
-            if goesByItself {
-                hear(.leave(token: 5, stripes: StripeSet(0), keepsPlace: false), from: 5, &node, at: at(900))
-            } else {
-                pass(&node, until: at(1_100))
-            }
-            #expect(node.children == [MemberID(6)])
-        }
-    }
-
-    /// A dead child would be there for seconds yet: who comes in its place is no overlap, and as many as are dead may come.
-    @Test func placesOfChildrenThatAreGoneAreFreeAtOnce() {
-        var node = node(limit: 4)
-        for child in 5...8 { subscribe(UInt32(child), to: &node, at: at(10)) }
-        for child in 5...7 {
-            let order = ForwardMessage(
-                child: MemberID(UInt32(child)), address: TreeNodeMoveTests.address(UInt32(child)),
-                stripes: [],
-                backupStripes: [], isGone: true)
-            node.receive(.forward(order), now: at(20))
-        }
-        // Nobody needs their places yet.
-        #expect(node.childCount == 4)
-        for child in 9...11 {
-            subscribe(UInt32(child), to: &node, at: at(30))
-            #expect(node.childCount == 4)
-        }
-        #expect(node.children == [8, 9, 10, 11].map { MemberID($0) })
     }
 
     /// The node below member 2, with member 3 as a backup; it is then told to go to member 4.

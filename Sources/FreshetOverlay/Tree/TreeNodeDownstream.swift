@@ -30,7 +30,8 @@ extension TreeNode {
         let old = links[link]?.down
         links[link]?.down = DownLink(
             token: token, nonce: asked.nonce, ticket: asked.ticket, stripes: old?.stripes ?? [],
-            leaving: old?.leaving ?? [], stopDeadline: old?.stopDeadline, heard: now, pulsed: now)
+            leaving: old?.leaving ?? [], borrowed: old?.borrowed ?? [], stopDeadline: old?.stopDeadline,
+            heard: now, pulsed: now)
         if old == nil { linkDeadline = earliest(linkDeadline, now + configuration.neighbourLimit) }
         // What it has and asks for no more stays until it says so: a repeated datagram takes nothing away.
         admit(
@@ -72,49 +73,10 @@ extension TreeNode {
         let has = link.flatMap { links[$0]?.down?.stripes } ?? []
         let more = wanted.subtracting(has).count
         dismissGone(childCount + more - slotLimit, except: link)
-        if childCount + more <= slotLimit { return nil }
+        if more == 0 || childCount + more <= slotLimit { return nil }
         let mayComeFirst =
             wanted.isSubset(of: ticket.stripes) && overlap(childCount + more - slotLimit, except: link)
         return mayComeFirst ? nil : .full
-    }
-
-    /// Where `count` places are missing, children that are gone make room: a dead one would have its place for seconds yet.
-    private mutating func dismissGone(_ count: Int, except kept: Int?) {
-        var left = count
-        for link in links.indices where left > 0 && link != kept {
-            guard let down = links[link]?.down, down.isGone else { continue }
-            left -= down.stripes.count
-            stopSending(down.stripes, to: link)
-        }
-    }
-
-    /// True when `count` more than there are places for may come at once: as many are about to go, by the
-    /// coordinator's word. They keep what they have until they say that they have it from elsewhere, but not for long.
-    private mutating func overlap(_ count: Int, except kept: Int?) -> Bool {
-        if count > ChildPlaces.overlap(of: slotLimit) { return false }
-        var left = count
-        for link in links.indices where left > 0 && link != kept {
-            guard let down = links[link]?.down else { continue }
-            let gone = down.leaving.intersection(down.stripes)
-            if gone.isEmpty { continue }
-            left -= gone.count
-            if down.stopDeadline == nil {
-                links[link]?.down?.stopDeadline = now + ChildPlaces.overlapSpan
-                linkDeadline = earliest(linkDeadline, now + ChildPlaces.overlapSpan)
-            }
-        }
-        return left <= 0
-    }
-
-    /// Who should have gone by now goes, if its place is needed.
-    mutating func endOverlap(_ link: Int) {
-        guard let down = links[link]?.down, let deadline = down.stopDeadline else { return }
-        if deadline > now {
-            linkDeadline = earliest(linkDeadline, deadline)
-            return
-        }
-        links[link]?.down?.stopDeadline = nil
-        if childCount > slotLimit { stopSending(down.leaving, to: link) }
     }
 
     private mutating func remember(_ ticket: Ticket, of address: PeerAddress) {
@@ -134,6 +96,7 @@ extension TreeNode {
         links[link]?.down?.leaving.subtract(added)
         links[link]?.down?.isGone = false
         links[link]?.down?.pulsed = now
+        noteBorrowed(added, by: link)
         childCount += added.count
         var starving = StripeSet()
         for stripe in stripes.indices where wanted.has(stripe) {
