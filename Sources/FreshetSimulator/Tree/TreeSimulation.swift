@@ -373,12 +373,15 @@ struct TreeSimulation: ~Copyable {
                 hosts[Int(index)].parentLink = -1
                 hosts[Int(index)].parentPeer = -1
             }
-        case .serve(let link, let stripes, let from): serve(index, link, stripes, from)
+        case .serve(let link, let stripes, let from):
+            serve(index, link, stripes, from)
+            checkPlaces(index)
+        case .childrenChanged: checkPlaces(index)
         case .parentChanged(let stripe, let link): parentChanged(index, stripe, link)
         case .parentReplaced: break
         case .left:
             queue.insert(.gone, at: now + .milliseconds(1), target: index, cargo: lives[Int(index)])
-        case .refused, .ended, .punch, .childrenChanged, .linkMoved, .train: break
+        case .refused, .ended, .punch, .linkMoved, .train: break
         }
     }
 

@@ -55,22 +55,23 @@ extension TreeSimulation {
         recheckLoops()
         for place in present.indices {
             let index = present[place]
-            var count = 0
-            for stripe in 0..<min(scenario.stripeCount, hosts[Int(index)].node.totalStripes) {
-                count += hosts[Int(index)].node.forwardLinks(of: stripe).count
-            }
-            let isStandby =
-                Int(index) > scenario.nodeCount
-                && Int(index) <= scenario.nodeCount + scenario.standbyCount
-            let limit = isStandby ? scenario.children : Int(map.spots[Int(index)].children)
-            checkPlaces(index, count, limit: limit * scenario.stripeCount)
+            checkPlaces(index)
             if index > 0, !hosts[Int(index)].isDeaf { checkFed(index) }
             if violation != nil { return }
         }
     }
 
-    /// Who takes the place of another comes before that one goes, which is soon.
-    private mutating func checkPlaces(_ index: Int32, _ count: Int, limit: Int) {
+    /// Who takes the place of another comes before that one goes, which is soon. Also called whenever a child comes
+    /// or goes: inspections alone take overlaps that follow each other for one.
+    mutating func checkPlaces(_ index: Int32) {
+        var count = 0
+        for stripe in 0..<min(scenario.stripeCount, hosts[Int(index)].node.totalStripes) {
+            count += hosts[Int(index)].node.forwardLinks(of: stripe).count
+        }
+        let isStandby =
+            Int(index) > scenario.nodeCount && Int(index) <= scenario.nodeCount + scenario.standbyCount
+        let children = isStandby ? scenario.children : Int(map.spots[Int(index)].children)
+        let limit = children * scenario.stripeCount
         if count <= limit {
             hosts[Int(index)].isOverSince = nil
             return
