@@ -76,10 +76,7 @@ public struct Coordinator: ~Copyable {
     /// Children of members that have not come back yet after a restart, by the parent.
     var claims: [MemberID: [(child: MemberID, stripe: Int)]] = [:]
     var settledAt: Instant?
-    /// Complaints since an instant, to notice when many fail at once; and when everybody was last pinged.
-    var complaintCount = 0
-    var complaintsSince = Instant.zero
-    var rollCalled: Instant?
+    var rollCall = RollCall()
     /// Stable members that may be moved up.
     var promotions: [MemberID] = []
     /// Members that hang deeper than need be, or have somebody below that does.

@@ -94,14 +94,7 @@ extension Coordinator {
 
     /// Many complaints in a moment: everybody is asked for a sign of life, so that nobody is sent to the dead.
     private mutating func noteMassFailure() {
-        if now - complaintsSince > .seconds(1) {
-            complaintsSince = now
-            complaintCount = 0
-        }
-        complaintCount += 1
-        guard complaintCount > max(8, memberCount / 100) else { return }
-        if let rollCalled, now - rollCalled < .seconds(5) { return }
-        rollCalled = now
+        guard rollCall.noteComplaint(among: memberCount * forest.stripeCount, now: now) else { return }
         for member in records.indices
         where !records[member].isRemoved && records[member].connection != nil {
             pingUrgently(member)
