@@ -23,6 +23,8 @@ public struct CoordinatorConfiguration: Sendable {
     public var memberLimit = 250_000
     /// Warm backups per stripe that a member is given, 0 to 2.
     public var backupCount = 2
+    /// Cold backups that a member is given, the source among them, 0 to 16.
+    public var coldBackupCount = 8
     /// Promises of a place that share one reserved place: all are not called at once.
     public var promisesPerPlace = 4
     /// Good reception before a member counts as stable, and may be moved up.

@@ -41,6 +41,7 @@ extension Coordinator {
         judge(member, report, worst: worst)
         moveSlow(report.slowChildren, of: member)
         renewBackups(member)
+        renewColdBackups(member)
         refresh(member)
     }
 

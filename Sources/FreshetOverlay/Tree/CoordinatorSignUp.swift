@@ -349,6 +349,22 @@ extension Coordinator {
         return best
     }
 
+    /// Where `member` finds `parent`, with a new ticket for it.
+    mutating func offer(
+        of parent: Int, to member: Int, stripes: StripeSet, backupStripes: StripeSet
+    ) -> ParentOffer {
+        serial &+= 1
+        let id = records[parent].id
+        let vouched = vouched(member)
+        let ticket = Ticket(
+            epoch: epoch, parent: id, child: records[member].id, stripes: stripes,
+            backupStripes: backupStripes, era: era, serial: serial, seenAt: vouched.seenAt,
+            isPortKnown: vouched.isPortKnown, key: ticketKey(of: id))
+        return ParentOffer(
+            member: id, address: records[parent].address, inside: inside(of: parent, for: member),
+            ticket: ticket)
+    }
+
     /// Tells `member` its parents on `stripes`, and the parents of it (steps 412, 920).
     mutating func tell(_ member: Int, _ stripes: StripeSet, isRegraft: Bool) {
         let stripes = stripes.subtracting(records[member].unannounced)
@@ -375,18 +391,10 @@ extension Coordinator {
         var message = AssignMessage()
         message.stripes = stripes
         for parent in parents {
-            serial &+= 1
             let record = records[parent.index]
             let child = records[member]
-            let vouched = vouched(member)
-            let ticket = Ticket(
-                epoch: epoch, parent: record.id, child: child.id, stripes: parent.primary,
-                backupStripes: parent.backup, era: era, serial: serial, seenAt: vouched.seenAt,
-                isPortKnown: vouched.isPortKnown, key: ticketKey(of: record.id))
             message.offers.append(
-                ParentOffer(
-                    member: record.id, address: record.address, inside: inside(of: parent.index, for: member),
-                    ticket: ticket))
+                offer(of: parent.index, to: member, stripes: parent.primary, backupStripes: parent.backup))
             if !parent.primary.isEmpty || record.reach == .mapped || child.reach != .open {
                 send(
                     .forward(

@@ -38,6 +38,8 @@ public struct MemberRecord: Sendable {
     /// Surveys that it was asked for, and when last.
     var surveyCount = 0
     var surveyed: Instant?
+    /// When it was last given cold backups, and for which stream.
+    var coldBackupsGiven: (at: Instant, epoch: UInt32)?
     /// From this error on a place says nothing.
     static let vaguePerMille: Int32 = 800
     /// Children of one stripe each that its uplink carries.

@@ -72,6 +72,9 @@ public struct TreeNode: ~Copyable {
     /// `join`.
     public var routers: [String] = []
     var isConnected = false
+    /// When the coordinator last said something.
+    var coordinatorHeard = Instant.zero
+    var coldBackups: [ParentOffer] = []
     var reportInterval: Nanoseconds = .seconds(2)
     var reportDeadline: Instant?
     var linkDeadline: Instant?
@@ -219,6 +222,7 @@ public struct TreeNode: ~Copyable {
         stripes[stripe].stayingSince = nil
         stripes[stripe].starvingSince = nil
         stripes[stripe].toldStarving = nil
+        stripes[stripe].coldCallCount = 0
     }
 
     /// The links to forward a packet of `stripe` to; changes only when a child comes or goes.

@@ -32,6 +32,8 @@ public struct TreeNodeConfiguration: Sendable {
     public var neighbourLimit: Nanoseconds = .seconds(7)
     /// While backups do not help, the coordinator is told so often.
     public var starvingInterval: Nanoseconds = .milliseconds(500)
+    /// A coordinator that says nothing for so long to a node that starves is away, though its connection is open.
+    public var coordinatorPatience: Nanoseconds = .seconds(1)
     /// A node that leaves goes on forwarding for so long at most. After a second the coordinator gives a parent to children
     /// that no backup takes; they must hear of it first.
     public var handoverInterval: Nanoseconds = .milliseconds(1_500)

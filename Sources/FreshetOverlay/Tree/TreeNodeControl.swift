@@ -39,9 +39,11 @@ extension TreeNode {
     /// Takes a message of the coordinator.
     public mutating func receive(_ message: ControlMessage, now: Instant) {
         self.now = now
+        coordinatorHeard = now
         switch message {
         case .welcome(let welcome): noteWelcome(welcome)
         case .assign(let assign), .regraft(let assign): noteAssignment(assign)
+        case .coldBackups(let message): coldBackups = message.offers
         case .forward(let forward): noteForward(forward)
         case .probe(let probe): messages.append(.probeReply(probe))
         case .survey(let message): if leavingAt == nil { survey.begin(message.landmarks, now: now) }
@@ -106,7 +108,7 @@ extension TreeNode {
         if epoch == 0, let ticket = assign.offers.first?.ticket { epoch = ticket.epoch }
         var primary = [Int](repeating: -1, count: stripes.count)
         var backups = [[Int]](repeating: [], count: stripes.count)
-        for offer in assign.offers where offer.member != member && offer.ticket.parent == offer.member {
+        for offer in assign.offers {
             guard let link = takeOffer(offer) else { continue }
             for stripe in stripes.indices {
                 if offer.ticket.stripes.has(stripe) { primary[stripe] = link }
@@ -128,7 +130,8 @@ extension TreeNode {
     }
 
     /// Opens, or widens, the link to an offered parent; its handshake begins at once, whether it is primary or backup.
-    private mutating func takeOffer(_ offer: ParentOffer) -> Int? {
+    mutating func takeOffer(_ offer: ParentOffer) -> Int? {
+        guard offer.member != member, offer.ticket.parent == offer.member else { return nil }
         guard let link = link(to: offer) ?? makeLink(offer.address, offer.member) else { return nil }
         setMember(link, offer.member)
         tryInside(link, offer.inside)

@@ -206,6 +206,7 @@ extension TreeNode {
             let isServed = stripes[stripe].parent >= 0 && stripes[stripe].starvingSince == nil
             abandonCandidate(stripe)
             if isServed, stripes[stripe].reason == nil { return }
+            if callColdBackup(stripe) { return }
             return callBackup(stripe, reason: stripes[stripe].reason ?? .silence)
         }
         if grantExcuse(stripe, since: deadline) { return }

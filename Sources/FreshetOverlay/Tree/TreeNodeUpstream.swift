@@ -241,8 +241,8 @@ extension TreeNode {
 
     // MARK: Moving
 
-    /// Calls the next warm backup of `stripe`; when all were called in vain, the coordinator is told and they
-    /// are called again.
+    /// Calls the next warm backup of `stripe`; when all were called in vain, and the cold ones if the coordinator
+    /// is away, that is told and they are called again.
     mutating func callBackup(_ stripe: Int, reason: MovedMessage.Reason) {
         stripes[stripe].reason = reason
         abandonCandidate(stripe)
@@ -257,7 +257,9 @@ extension TreeNode {
             want(stripe, from: backup)
             return
         }
-        tellStarving(stripe)
+        guard needsColdBackup(stripe) else { return tellStarving(stripe) }
+        // By the clock, not from here: the caller may yet use the number of a link that a new one would be given.
+        stripes[stripe].candidateDeadline = now
     }
 
     /// Whoever was asked for `stripe` and has not sent is not wanted any more.
@@ -292,6 +294,7 @@ extension TreeNode {
 
     mutating func tellStarving(_ stripe: Int) {
         stripes[stripe].toldStarving = now
+        stripes[stripe].coldCallCount = 0
         stripes[stripe].nextBackup = 0
         stripes[stripe].candidateDeadline = now + configuration.starvingInterval
         guard isConnected else { return }

@@ -39,6 +39,8 @@ struct UpstreamStripe {
     var backups: [Int] = []
     /// The next of them to call.
     var nextBackup = 0
+    /// Cold backups that were called since the warm ones were.
+    var coldCallCount = 0
     /// When the parent was last heard, and when its silence was noticed; `nil` while nobody is missed.
     var missed: (since: Instant, noticed: Instant)?
     /// How many levels above, from the parent on, wait for the branch's top.

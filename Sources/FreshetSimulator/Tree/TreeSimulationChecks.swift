@@ -87,9 +87,7 @@ extension TreeSimulation {
         guard views[Int(index)].firstAt >= 0 else { return }
         var last = views[Int(index)].lastAt
         for heard in hosts[Int(index)].heard { last = min(last, heard.nanoseconds) }
-        // Who has lost its parent and all backups waits for the coordinator to be back.
-        let away = scenario.strike == .coordinator ? scenario.strikeLasting : .zero
-        guard now.nanoseconds - last > (scenario.limits.split + away).count else { return }
+        guard now.nanoseconds - last > scenario.limits.split.count else { return }
         let stripe = hosts[Int(index)].heard.firstIndex { $0.nanoseconds == last } ?? 0
         fail(
             .split, index,

@@ -10,7 +10,7 @@ extension TreeSimulation {
         configuration.stripeCount = scenario.stripeCount
         configuration.defaultChildren = scenario.children
         configuration.firstEra = eraBase
-        if scenario.scheme == .prm { configuration.backupCount = 0 }
+        if scenario.scheme == .prm { (configuration.backupCount, configuration.coldBackupCount) = (0, 0) }
         coordinator.put(
             Coordinator(
                 configuration: configuration, key: SipKey(low: 5, high: 6),
@@ -145,6 +145,7 @@ struct MessageSizes {
         case .probeReply: 3
         case .assign(let assign): 16 + assign.offers.count
         case .regraft(let assign): 64 + assign.offers.count
+        case .coldBackups(let cold): 128 + cold.offers.count
         case .forward: 4
         case .report: 5
         case .starving: 6

@@ -33,33 +33,33 @@ public struct AssignMessage: Equatable, Sendable {
 
     init(_ fields: JSONFields) throws(JSONError) {
         stripes = try fields.stripes("stripes")
-        for offer in try fields.objects("parents", countLimit: 64) {
-            guard let ticket = Ticket(hexadecimal: try offer.string("ticket", byteCountLimit: 72)) else {
-                throw JSONError("'ticket' is not \(2 * Ticket.byteCount) hexadecimal digits of version 1")
-            }
-            let address = try offer.address(try offer.string("address", byteCountLimit: 64))
-            let inside = try offer.addressIfThere("inside")
-            offers.append(
-                ParentOffer(
-                    member: try offer.member("member"), address: address, inside: inside, ticket: ticket))
-        }
+        offers = try fields.offers("parents", countLimit: 64)
         if fields.has("from") { fromSequence = try fields.integer("from", in: Int64.min...Int64.max) }
     }
 
     func write(into writer: inout JSONWriter) {
         writer.member("stripes", stripes.rawValue)
-        writer.array("parents") { writer in
-            for offer in offers {
-                writer.object { writer in
-                    writer.member("member", offer.member.number)
-                    writer.member("address", offer.address.description)
-                    if let inside = offer.inside { writer.member("inside", inside.description) }
-                    writer.member("ticket", offer.ticket.hexadecimal)
-                }
-            }
-        }
+        writer.member("parents", offers)
         if let fromSequence { writer.member("from", fromSequence) }
     }
+}
+
+/// Whom a member may turn to when its parent and its warm backups fail while the coordinator is away. It takes the place
+/// of the one before.
+public struct ColdBackupsMessage: Equatable, Sendable {
+    /// How many parents a message may name.
+    public static let offerLimit = 16
+    /// In the order in which they are to be called. They know nothing of it, and keep no place.
+    public var offers: [ParentOffer]
+
+    /// A message that names `offers`.
+    public init(offers: [ParentOffer]) { self.offers = offers }
+
+    init(_ fields: JSONFields) throws(JSONError) {
+        offers = try fields.offers("parents", countLimit: ColdBackupsMessage.offerLimit)
+    }
+
+    func write(into writer: inout JSONWriter) { writer.member("parents", offers) }
 }
 
 /// A parent is told of a child that comes (figure 9C, step 920). The child subscribes by itself; the parent opens its own
@@ -107,5 +107,37 @@ public struct ForwardMessage: Equatable, Sendable {
         writer.member("stripes", stripes.rawValue)
         writer.member("backup", backupStripes.rawValue)
         if isGone { writer.member("gone", true) }
+    }
+}
+
+extension JSONFields {
+    fileprivate func offers(_ name: String, countLimit: Int) throws(JSONError) -> [ParentOffer] {
+        var offers: [ParentOffer] = []
+        for offer in try objects(name, countLimit: countLimit) {
+            guard let ticket = Ticket(hexadecimal: try offer.string("ticket", byteCountLimit: 72)) else {
+                throw JSONError("'ticket' is not \(2 * Ticket.byteCount) hexadecimal digits of version 1")
+            }
+            let address = try offer.address(try offer.string("address", byteCountLimit: 64))
+            let inside = try offer.addressIfThere("inside")
+            offers.append(
+                ParentOffer(
+                    member: try offer.member("member"), address: address, inside: inside, ticket: ticket))
+        }
+        return offers
+    }
+}
+
+extension JSONWriter {
+    fileprivate mutating func member(_ name: StaticString, _ offers: [ParentOffer]) {
+        array(name) { writer in
+            for offer in offers {
+                writer.object { writer in
+                    writer.member("member", offer.member.number)
+                    writer.member("address", offer.address.description)
+                    if let inside = offer.inside { writer.member("inside", inside.description) }
+                    writer.member("ticket", offer.ticket.hexadecimal)
+                }
+            }
+        }
     }
 }

@@ -20,6 +20,8 @@ public enum ControlMessage: Equatable, Sendable {
     case starving(StarvingMessage)
     /// Coordinator: take these parents instead.
     case regraft(AssignMessage)
+    /// Coordinator: turn to these when nobody sends and I am away.
+    case coldBackups(ColdBackupsMessage)
     /// Member: I go. Coordinator: go.
     case leave(LeaveMessage)
     /// Member: I moved to another parent on my own.
@@ -48,6 +50,7 @@ public enum ControlMessage: Equatable, Sendable {
         case .report: "report"
         case .starving: "starving"
         case .regraft: "regraft"
+        case .coldBackups: "cold-backups"
         case .leave: "leave"
         case .moved: "moved"
         case .outside: "outside"
@@ -67,6 +70,7 @@ public enum ControlMessage: Equatable, Sendable {
             case .welcome(let message): message.write(into: &writer)
             case .probe(let message), .probeReply(let message): message.write(into: &writer)
             case .assign(let message), .regraft(let message): message.write(into: &writer)
+            case .coldBackups(let message): message.write(into: &writer)
             case .forward(let message): message.write(into: &writer)
             case .report(let message): message.write(into: &writer)
             case .starving(let message): message.write(into: &writer)
@@ -93,6 +97,7 @@ public enum ControlMessage: Equatable, Sendable {
         case "probe-reply": self = .probeReply(try ProbeMessage(fields))
         case "assign": self = .assign(try AssignMessage(fields))
         case "regraft": self = .regraft(try AssignMessage(fields))
+        case "cold-backups": self = .coldBackups(try ColdBackupsMessage(fields))
         case "forward": self = .forward(try ForwardMessage(fields))
         case "report": self = .report(try ReportMessage(fields))
         case "starving": self = .starving(try StarvingMessage(fields))

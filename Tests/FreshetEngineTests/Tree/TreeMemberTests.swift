@@ -70,6 +70,19 @@ import Testing
         for member in tree.members { #expect(member.missing(through: last).isEmpty) }
     }
 
+    @Test func `without coordinator and warm backups a cold backup takes over, and nothing is missing`()
+        throws
+    {
+        var configuration = CoordinatorConfiguration()
+        configuration.backupCount = 0
+        configuration.reportInterval = .milliseconds(200)
+        let tree = try LocalTree(configuration, children: 2)
+        for _ in 0..<6 { _ = try tree.join(children: 2) }
+        tree.run(.milliseconds(800))
+        for member in tree.members { tree.coordinator.cut(member.channel) }
+        _ = try stopOne(of: Set(tree.members.map { $0.member.node.parent(of: 0) }), in: tree)
+    }
+
     /// Stops a member that is one of `parents`, as if its process were; expects that the others miss nothing.
     private func stopOne(of parents: Set<MemberID?>, in tree: LocalTree) throws -> (
         victim: LocalMember, others: [LocalMember]

@@ -92,6 +92,7 @@ import Testing
             .leave(LeaveMessage(reason: "done")),
             .moved(
                 MovedMessage(stripes: StripeSet(0), from: MemberID(1), to: MemberID(2), reason: .handover)),
+            .coldBackups(ColdBackupsMessage(offers: assign.offers)),
             .survey(survey), .survey(SurveyMessage()),
             .streamState(StreamStateMessage(epoch: 1, hasEnded: true, highestSequence: -1, era: 2)),
         ]
