@@ -37,6 +37,14 @@ import Testing
         #expect(value["mux-rate"]?.scalarText == "Infinity")
     }
 
+    @Test(arguments: ["\n", "\r\n", "\r"])
+    func `lines end as any system ends them`(end: String) throws {
+        let value = try parse(["// a comment", "{ a: 'one \\", "line',", " b: 2 }"].joined(separator: end))
+        #expect(value["a"]?.scalarText == "one line")
+        #expect(value["b"]?.location == TextLocation(file: "test.json5", line: 4, column: 5))
+        #expect(error("'a\(end)b'") == "test.json5:1:1: this string has no closing quote")
+    }
+
     @Test func valuesKnowTheirPlace() throws {
         let value = try parse("{\n  a: 1,\n  'ü': [ 2,\n 3 ] }")
         #expect(value["a"]?.location == TextLocation(file: "test.json5", line: 2, column: 6))
@@ -65,7 +73,7 @@ import Testing
 
     @Test func randomTextNeverTraps() {
         var generator = SystemRandomNumberGenerator()
-        let alphabet = Array("{}[]:,'\"\\/*\n abc0123.+-eEx$\u{FFFD}ütruefalsnl")
+        let alphabet = Array("{}[]:,'\"\\/*\n\r abc0123.+-eEx$\u{FFFD}ütruefalsnl")
         for _ in 0..<20_000 {
             let text = String(
                 (0..<Int.random(in: 0..<40, using: &generator)).map { _ in alphabet.randomElement() ?? " " })

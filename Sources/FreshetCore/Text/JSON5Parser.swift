@@ -32,12 +32,15 @@ public struct JSON5Parser {
 
     private var peek: UInt8? { index < bytes.count ? bytes[index] : nil }
 
+    /// Both CR and LF end a line (ECMAScript 5.1 §7.3, which JSON5 follows).
+    private var isAtLineEnd: Bool { peek == 0x0A || peek == 0x0D }
+
+    /// Goes on by a byte; CR LF counts as one.
     private mutating func advance() {
-        if bytes[index] == UInt8(ascii: "\n") {
-            line += 1
-            lineStart = index + 1
-        }
-        index += 1
+        guard isAtLineEnd else { return index += 1 }
+        index += bytes[index...].starts(with: [0x0D, 0x0A]) ? 2 : 1
+        line += 1
+        lineStart = index
     }
 
     private var location: TextLocation {
@@ -77,7 +80,7 @@ public struct JSON5Parser {
     private mutating func skipComment() throws(TextError) -> Bool {
         guard index + 1 < bytes.count else { return false }
         if bytes[index + 1] == UInt8(ascii: "/") {
-            while let byte = peek, byte != UInt8(ascii: "\n") { advance() }
+            while peek != nil, !isAtLineEnd { advance() }
             return true
         }
         guard bytes[index + 1] == UInt8(ascii: "*") else { return false }
@@ -247,7 +250,7 @@ public struct JSON5Parser {
                 advance()
                 return String(decoding: text, as: UTF8.self)
             }
-            if byte == UInt8(ascii: "\n") { break }
+            if isAtLineEnd { break }
             if byte == UInt8(ascii: "\\") {
                 advance()
                 try escape(into: &text)
@@ -269,7 +272,7 @@ public struct JSON5Parser {
         case UInt8(ascii: "f"): text.append(0x0C)
         case UInt8(ascii: "v"): text.append(0x0B)
         case UInt8(ascii: "0"): text.append(0)
-        case UInt8(ascii: "\n"): break
+        case 0x0A, 0x0D: break
         case UInt8(ascii: "x"):
             advance()
             return text.append(contentsOf: utf8(try hexadecimal(2)))
