@@ -38,6 +38,7 @@ struct RepairTests {
             // Without repair it would be from 20 to 450.
             #expect(counted["lost"] <= 2, "\(scratch.text("stats").suffix(800))")
             #expect(counted["recovered"] >= Double(forward["lost.random"]) / 3)
+            #expect(counted["requestsOut"] > 0)
             let cost = Double(forward["bytesIn"]) / Double(scratch.bytes("out.ts").count)
             #expect(cost <= point.bytes, "\(cost) bytes sent per byte of media")
         }
@@ -192,7 +193,7 @@ struct RepairTests {
                 try await member.end(within: 15)
                 let counted = try Statistics(scratch.file("stats\(index + 1)"))
                 #expect(counted["lost"] == 0, "\(scratch.text("stats\(index + 1)").suffix(800))")
-                if index > 0 { #expect(counted["recovered"] > 20) }
+                if index > 0 { #expect(counted["recovered"] > 20 && counted["requestsOut"] > 0) }
             }
             // Until the designated receiver is known, the source answers; on a busy machine that is half of this stream.
             let source = try Statistics(scratch.file("sent"))

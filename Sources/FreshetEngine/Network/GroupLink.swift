@@ -105,7 +105,7 @@ final class GroupLink {
             let written = UnsafeRawBufferPointer(rebasing: datagram[..<transmit.byteCount])
             let kind: Kind = transmit.destination == .segment ? .segmentControl : .control
             guard let address = address(of: transmit.destination, control) else { continue }
-            context.counters.add(.requestsOut)
+            context.counters.add(.requestsOut, ifRequest: RawSpan(_unsafeBytes: written))
             send(kind, RawSpan(_unsafeBytes: written), address)
         }
         while let repair = node.nextRepair(pool: context.pool, now: context.now) {

@@ -114,7 +114,7 @@ final class ReceiverRepair {
             guard let count = node.nextTransmit(into: &bytes, now: context.now) else { break }
             let request = UnsafeRawBufferPointer(rebasing: datagram[..<count])
             control.send(RawSpan(_unsafeBytes: request), to: address)
-            context.counters.add(.requestsOut)
+            context.counters.add(.requestsOut, ifRequest: RawSpan(_unsafeBytes: request))
         }
         self.deadline = node.nextDeadline
         context.counters[.latencyNanoseconds] = Int(node.latency.count)

@@ -219,7 +219,7 @@ final class SenderRepair {
         guard let control = CompoundPacket(parsing: packet.bytes, allowsReducedSize: true),
             let peer = peers.peer(of: sender, at: index, destinations)
         else { return context.counters.add(.foreign) }
-        noteRequest(context: &context)
+        noteHeard(packet.bytes, context: &context)
         noteLoss(control, now: context.now)
         node.read(packet.bytes, from: peer, now: context.now)
         // At once, while it is known who asked: others may speak for the same destination.
@@ -251,16 +251,16 @@ final class SenderRepair {
         context: inout StageContext
     ) {
         if source.isOwn(packet.bytes) { return }
-        noteRequest(context: &context)
+        noteHeard(packet.bytes, context: &context)
         if let control = CompoundPacket(parsing: packet.bytes, allowsReducedSize: true) {
             noteLoss(control, now: context.now)
         }
         source.read(packet.bytes, from: sender, now: context.now)
     }
 
-    private func noteRequest(context: inout StageContext) {
+    private func noteHeard(_ datagram: RawSpan, context: inout StageContext) {
         lastHeard = context.now
-        context.counters.add(.requestsIn)
+        context.counters.add(.requestsIn, ifRequest: datagram)
     }
 
     private func sendRepairs(_ destinations: borrowing DestinationSet, context: inout StageContext) {

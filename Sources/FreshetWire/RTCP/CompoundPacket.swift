@@ -91,4 +91,17 @@ public struct CompoundPacket: ~Escapable {
             kind: UInt8(truncatingIfNeeded: first >> 16), count: Int(first >> 24 & 0x1F),
             bytes: bytes.extracting(start..<end))
     }
+
+    /// True when one of the packets still to come names media that is missing, in whichever form.
+    public var hasRequest: Bool {
+        var packets = self
+        while let packet = packets.next() {
+            if RetransmissionRequest(packet) != nil || RepairRequest(packet) != nil
+                || AckDigest(packet) != nil
+            {
+                return true
+            }
+        }
+        return false
+    }
 }

@@ -29,13 +29,16 @@ extension StreamReceiverTests {
         hand.send(rtp(1))
         try bench.run(untilSeen: 1)
         hand.tell(ControlDatagram(ssrc: 2))
-        try bench.run { bench.count(.requestsOut) > 0 }
+        let pool = PacketPool(slotCount: 64)
+        var reader = DatagramReader(capacity: 8)
+        try bench.run { try reader.receive(hand.socket, limit: 8, pool: pool).get() > 0 }
+        while reader.next(pool: pool) != nil {}
+        #expect(bench.count(.requestsOut) == 0, "a report is no request")
         stray.send([0])
         stray.send(ControlDatagram(ssrc: 4).bytes)
         for _ in 0..<20 { try bench.turn() }
         hand.send(rtp(3))
-        let pool = PacketPool(slotCount: 64)
-        var reader = DatagramReader(capacity: 8)
         try bench.run { try isAsked(hand, &reader, pool) }
+        #expect(bench.count(.requestsOut) > 0)
     }
 }

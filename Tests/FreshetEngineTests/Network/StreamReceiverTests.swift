@@ -184,7 +184,7 @@ private final class SharedHand: Napper, @unchecked Sendable {
         hand.send(rtp(1))
         hand.send(rtp(3))
         try bench.run(untilSeen: 2)
-        try bench.run { bench.count(.requestsOut) > 1 }
+        try bench.run { bench.count(.requestsOut) > 0 }
     }
 
     @Test func `packets still under way at the goodbye are waited for`() throws {
