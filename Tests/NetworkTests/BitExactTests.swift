@@ -39,6 +39,20 @@ struct BitExactTests {
         }
     }
 
+    @Test(
+        "A recorder that reads at intervals has every byte, and asks for nothing that it has yet to read",
+        arguments: ["rtp", "rist", "udp"], ["0", "5ms", "40ms"])
+    func atIntervals(scheme: String, batch: String) async throws {
+        try await Turnstile.shared.pass {
+            let input = try await TestMedia.generated("cbr-8.ts")
+            let place = scheme == "rist" ? Place.local() : Place.group()
+            let delivery = try await Delivery.run(
+                input, to: place.url(scheme), at: place, recording: ["--batch", batch])
+            delivery.expectExact(input)
+            #expect(delivery.received["requestsOut"] == 0, "\(delivery.recorder)")
+        }
+    }
+
     /// A scheme and a kind of place.
     enum Way: String, CaseIterable, Sendable {
         case udpGroup, rtpUnicast, udpUnicast, rtpGroup6, udpGroup6, rtpSourceSpecific, udpSourceSpecific,

@@ -17,7 +17,8 @@ struct Delivery {
     /// Sends `input` to `url` and records it there until both end by themselves.
     static func run(
         _ input: String, to url: String, at place: Place, recordingAs name: String = "out.ts",
-        from source: String? = nil, options: [String] = [], network: Namespace? = nil,
+        from source: String? = nil, options: [String] = [], recording recorderOptions: [String] = [],
+        network: Namespace? = nil,
         within seconds: Double = 60
     ) async throws -> Delivery {
         let scratch = try Scratch()
@@ -25,7 +26,8 @@ struct Delivery {
         func start(_ words: [String]) throws -> Running {
             try network?.start(Freshet.path, words) ?? Running(Freshet.path, words)
         }
-        let recorder = try start(["record", source ?? url, output, "--stats", scratch.file("stats")])
+        let recorder = try start(
+            ["record", source ?? url, output, "--stats", scratch.file("stats")] + recorderOptions)
         try await place.isHeard(by: recorder)
         let sender = try start(["send", input, "--to", url] + options)
         let sent = try await sender.end(within: seconds)

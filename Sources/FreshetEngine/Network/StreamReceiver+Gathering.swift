@@ -16,12 +16,26 @@ extension StreamReceiver {
         if options.batch != .zero { context.isReadable = true }
     }
 
-    /// Goes on reading for a while, each packet as it comes, without going back to the loop for it: once a turn.
+    /// From one read to the next, where that is done at intervals. When nobody is asked for anything, packets that are
+    /// gathered may as well wait in the socket, for as long as a gigabit line takes to fill half of it.
+    func readInterval(_ context: borrowing StageContext) -> Nanoseconds {
+        guard isAlone else { return options.batch }
+        let filling = Nanoseconds(Int64(paths[0].media.bufferByteCount / 2) * 8)
+        return max(options.batch, min(filling, context.gatherInterval))
+    }
+
+    /// Goes on reading for a while, each packet as it comes or at intervals, without going back to the loop for it: once
+    /// a turn.
     private func gather(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
         let end = context.now + context.gatherInterval
         let isAlone = isAlone
         while mayWait(output, context), context.now < end {
-            if isAlone {
+            if options.batch != .zero {
+                guard let due = nextDeadline, due < end, context.nap(until: due, isListening: !isAlone) else {
+                    break
+                }
+                advance(context: &context)
+            } else if isAlone {
                 let (limit, span) = (output.freeCount, context.gatherInterval)
                 guard paths[0].await(limit: limit, atMost: span, context: &context) else { break }
             } else {
@@ -35,8 +49,7 @@ extension StreamReceiver {
 
     /// Nobody is asked for anything, and nobody asks: media alone is to be heard at once.
     private var isAlone: Bool {
-        mediaPoller == nil && options.batch == .zero && !(repair?.isActive ?? false)
-            && !(paths[0].member?.isActive ?? false)
+        mediaPoller == nil && !(repair?.isActive ?? false) && !(paths[0].member?.isActive ?? false)
     }
 
     /// Everything has been read, and there is room for more.

@@ -120,7 +120,7 @@ final class StreamReceiver {
     /// Reads and does what there is at this moment.
     func read(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
         if options.batch != .zero && context.now >= readDeadline {
-            readDeadline = context.now + options.batch
+            readDeadline = context.now + readInterval(context)
             context.isReadable = true
         }
         if context.isReadable { findReadable() }
@@ -142,6 +142,8 @@ final class StreamReceiver {
         } else {
             // What still waits in a socket may belong to the stream: neither silence nor the end yet.
             postponed = context.now + StreamReceiver.postponement
+            // So fast a stream is read as often as was asked for.
+            readDeadline = min(readDeadline, context.now + options.batch)
         }
     }
 
@@ -486,9 +488,9 @@ final class StreamReceiver {
         if !hasReportedSilence { deadline = lastArrival + StreamReceiver.silenceNotice }
         deadline = earliest(deadline, max(rejoinDeadline, lastArrival + StreamReceiver.rejoinInterval))
         if options.timeout > .zero { deadline = earliest(deadline, lastArrival + options.timeout) }
-        if options.batch != .zero { deadline = earliest(deadline, readDeadline) }
         for path in paths { deadline = earliest(deadline, path.member?.deadline) }
-        return earliest(
-            repair?.deadline, earliest(deadline, ending.deadline).map { max($0, postponed) })
+        deadline = earliest(deadline, ending.deadline).map { max($0, postponed) }
+        if options.batch != .zero { deadline = earliest(deadline, readDeadline) }
+        return earliest(deadline, repair?.deadline)
     }
 }

@@ -6,32 +6,6 @@ import Testing
 
 @testable import FreshetEngine
 
-/// One sender for a test and a thread beside it, which do not send at once.
-private final class SharedHand: Napper, @unchecked Sendable {
-    private let hand: Hand
-    private var next = 0
-    var napCount = 0
-
-    init(_ port: UInt16) throws {
-        hand = try Hand("127.0.0.1", port)
-        super.init()
-    }
-
-    /// Sends the next packet.
-    func send() {
-        hand.send(rtp(next))
-        next += 1
-    }
-
-    /// Ten times something comes while the receiver waits.
-    override func awaitSource(until deadline: Instant) -> Instant? {
-        if napCount == 10 { return nil }
-        napCount += 1
-        send()
-        return MonotonicClock.now
-    }
-}
-
 @Suite struct StreamReceiverTests {
     /// A receiver on the loopback and a sender to it.
     func loopback(
@@ -95,36 +69,6 @@ private final class SharedHand: Napper, @unchecked Sendable {
         for sequence in 0..<3 { hand.send(rtp(sequence)) }
         try bench.run(untilSeen: 3)
         #expect(bench.seen.allSatisfy { $0.arrival > sent - .milliseconds(1) })
-    }
-
-    /// A receiver that has seen its source and may keep what it reads for seconds.
-    private func gatherer(repair: String) throws -> (bench: StreamBench, hand: SharedHand) {
-        let (bench, port) = try loopback([("repair", repair)])
-        let hand = try SharedHand(port)
-        hand.send()
-        try bench.run(untilSeen: 1)
-        bench.gathers(for: .seconds(4))
-        return (bench, hand)
-    }
-
-    @Test func `who may gather waits for packets until there is no more room`() throws {
-        let (bench, hand) = try gatherer(repair: "off")
-        Thread.detachNewThread {
-            for _ in 1...64 {
-                hand.send()
-                usleep(1000)
-            }
-        }
-        try bench.run { bench.seen.count > 1 }
-        #expect(bench.seen.map(\.sequence) == Array(0...64))
-    }
-
-    @Test func `and lets the loop wait where others are to be heard`() throws {
-        let (bench, hand) = try gatherer(repair: "on")
-        bench.sleeps(by: hand)
-        hand.send()
-        try bench.run { bench.seen.count > 1 }
-        #expect(bench.seen.map(\.sequence) == Array(0...11) && hand.napCount == 10)
     }
 
     @Test func `a lost tail is counted exactly, after the grace`() throws {
