@@ -160,6 +160,18 @@ struct RecordingTests {
         }
     }
 
+    @Test("A recording has the streams that were chosen", arguments: ["out.mkv", "out.ts"])
+    func chosenStreams(name: String) async throws {
+        let scratch = try Scratch()
+        let ended = try await Freshet.run(
+            "record", TestMedia.clip("clip.ts"), scratch.file(name), "--streams", "a")
+        #expect(ended.status == 0, "\(ended)")
+        let kinds = try await run(
+            "ffprobe",
+            ["-v", "error", "-show_entries", "stream=codec_type", "-of", "flat", scratch.file(name)])
+        #expect(kinds.output.contains("audio") && !kinds.output.contains("video"), "\(kinds)")
+    }
+
     private func duration(of path: String) async throws -> Double {
         let decoded = try await Frames.decodedVideo(of: path)
         let times = decoded.first?.times ?? []
