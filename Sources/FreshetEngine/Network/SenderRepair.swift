@@ -26,8 +26,10 @@ struct HistoryOptions {
             "repair bytes per hundred bytes of media, at most"),
     ]
 
-    init(_ arguments: StageArguments) {
-        duration = arguments.duration("history") ?? .zero
+    /// As `arguments` say; what is kept at all is kept for as long as receivers wait for it, their `latency`.
+    init(_ arguments: StageArguments, latency: Nanoseconds? = nil) {
+        let given = arguments.duration("history") ?? .zero
+        duration = given == .zero ? .zero : max(given, latency ?? .zero)
         budgetPercent = arguments.integer("repair-budget") ?? 0
     }
 }

@@ -15,6 +15,10 @@ enum SendParameters {
                 "control", .flag, default: "true", "RTCP on the next port: reports, heartbeat, goodbye"),
             StageParameter(
                 "buffer", .integer(4096...1 << 30), default: "4194304", "bytes of the socket's send buffer"),
+            StageParameter(
+                "latency", .latency, default: "",
+                "how long receivers wait for what is missing: history is no shorter; left out: as the URLs say"
+            ),
             FECPlan.parameter,
             StageParameter("sdp", .text, default: "", "write a session description to this file"),
         ] + HistoryOptions.parameters
@@ -58,7 +62,8 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
         self.requests = requests
         bufferByteCount = arguments.integer("buffer") ?? 0
         descriptionPath = arguments.text("sdp")
-        history = HistoryOptions(arguments)
+        let latency = arguments.latency("latency") ?? requests.compactMap(\.url.latency).max()
+        history = HistoryOptions(arguments, latency: latency)
     }
 
     static var descriptor: StageDescriptor { Place.descriptor }

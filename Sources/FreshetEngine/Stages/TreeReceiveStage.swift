@@ -68,7 +68,6 @@ struct TreeReceiveStage: Stage, ~Copyable {
         var options = try TreePlace.options(
             arguments, stream: url.name, token: url.token, coordinator: coordinator)
         options.node.join.uplinkKilobits = UInt32(clamping: (arguments.bitRate("uplink") ?? 0) / 1000)
-        options.repair.latency = arguments.latency("latency") ?? options.repair.latency
         options.node.join.role = arguments.flag("standby") ? .standby : delivers ? .viewer : .relay
         if arguments.flag("no-forward") { options.node.join.forwards = false }
         options.batch = arguments.duration("batch") ?? .zero

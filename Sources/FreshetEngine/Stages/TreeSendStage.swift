@@ -28,6 +28,10 @@ struct TreeSendStage: Stage, ~Copyable {
                     "one more stripe with parity, so that a stripe whose relay fails is bridged without asking"
                 ),
                 StageParameter(
+                    "latency", .latency, default: "200ms",
+                    "how long viewers wait for what is missing: history is no shorter, and at the end the source "
+                        + "stays as much longer"),
+                StageParameter(
                     "pass", .flag, default: "true",
                     "give the packets to the stages behind; false: to the tree only"),
             ] + TreePlace.parameters,

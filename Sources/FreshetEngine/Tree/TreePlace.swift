@@ -31,8 +31,10 @@ enum TreePlace {
             options.node.join.childLimit = UInt32(children)
             if children == 0 { options.node.join.forwards = false }
         }
-        options.repair.historyDuration = arguments.duration("history") ?? .zero
-        options.repair.budgetPercent = arguments.integer("repair-budget") ?? 100
+        options.repair.latency = arguments.latency("latency") ?? options.repair.latency
+        let history = HistoryOptions(arguments, latency: options.repair.latency)
+        options.repair.historyDuration = history.duration
+        options.repair.budgetPercent = history.budgetPercent
         options.address = .any(coordinator.family, port: 0)
         let text = arguments.text("address")
         if !text.isEmpty { options.address = try address(text, "address", of: arguments.descriptor.name) }

@@ -80,4 +80,29 @@ private final class Asker {
         #expect(askers.map(\.stamps) == (0..<10).map { [UInt64($0)] })
         #expect(bench.count(.repairsOut) == 60)
     }
+
+    @Test(arguments: [("", "", 0), ("5s", "", 60), ("", "&latency=5s", 60), ("500", "&latency=5s", 0)])
+    func `packets are kept as long as receivers wait for them`(latency: String, query: String, kept: Int)
+        throws
+    {
+        let (port, _, control) = try receiver()
+        let given = latency.isEmpty ? [] : [("latency", latency)]
+        let bench = try StreamBench(
+            UDPSendStage.self, [("to", "rist://127.0.0.1:\(port)?hello=0\(query)")] + given)
+        for number in 0..<60 { try bench.give(number) }
+        try bench.run {
+            control.listen()
+            return control.sender != nil && bench.count(.packetsOut) == 60
+        }
+        bench.hold()
+        bench.skip(.seconds(3))
+        try bench.give(60)
+        try bench.run { bench.count(.packetsOut) == 61 }
+        control.ask(try #require(control.sender), stamp: 1)
+        try bench.run {
+            control.listen()
+            return !control.stamps.isEmpty
+        }
+        #expect(bench.count(.repairsOut) == kept && bench.count(.requestsIn) == 1)
+    }
 }
