@@ -168,6 +168,17 @@ struct OrderSink: Stage, ~Copyable {
         #expect(throws: PipelineError.self) { try file(nothing) }
     }
 
+    @Test func `a choice may refuse its parameters, in words of its own`() throws {
+        let choice = "{ choose: '$end', from: { none: { refuse: '$end is no end' }, '*': 'test-order' } }"
+        let text = "{ parameters: { end: {} }, stages: ['test-count', \(choice)] }"
+        let description = try PipelineFile.read(text, name: "a", file: "a.json5")
+        #expect(try Pipeline(description, given: [("end", "any")], registry: registry).stages.count == 2)
+        let error = #expect(throws: PipelineError.self) {
+            try Pipeline(description, given: [("end", "none")], registry: registry)
+        }
+        #expect(error?.kind == .usage && error?.description == "none is no end")
+    }
+
     @Test(arguments: [ThreadingMode.inline, .shared])
     func `a branch that keeps up gets all that comes at once`(mode: ThreadingMode) throws {
         let pipeline = try Pipeline(
@@ -263,7 +274,7 @@ struct OrderSink: Stage, ~Copyable {
 
     /// What `command` must be given beside its source.
     private func outputs(of command: String) -> [(name: String, text: String)] {
-        command == "record" ? [(name: "output", text: "show.ts")] : []
+        ["record": [("output", "show.ts")], "relay": [("to", "rtp://239.77.2.2:5004")]][command] ?? []
     }
 
     private func embedded(_ name: String) throws -> PipelineDescription {

@@ -131,7 +131,10 @@ struct BadInputTests {
     func usage() async throws {
         try await expect(2, ["strem"], from: ["strem"])
         try await expect(2, ["--tow"], from: ["send", "a.ts", "--tow", "x"])
-        try await expect(2, ["to"], from: ["send", "a.ts"])
+        try await expect(2, ["--to", "--name"], from: ["send", "a.ts"])
+        try await expect(2, ["--to"], from: ["relay", group])
+        // A stream that seems to be locked must not go out open.
+        try await expect(2, ["--token", "--name"], from: ["send", "a.ts", "--to", group, "--token", "sesame"])
         try await expect(2, ["nonsense"], from: ["run", "nonsense ! stdout"])
         try await expect(2, ["colour"], from: ["run", "demux input=a.ts colour=red ! packetize ! stdout"])
         try await expect(2, ["ttl"], from: ["send", "a.ts", "--to", group, "--ttl", "999"])

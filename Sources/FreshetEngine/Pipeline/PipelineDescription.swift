@@ -43,6 +43,8 @@ public struct StageNode: Sendable {
     public var branches: [[StageNode]]
     /// Instead of a stage of its own: alternatives among which a parameter's value chooses.
     public var choice: StageChoice?
+    /// Instead of a stage: the sentence by which a pipeline whose choices lead here is refused.
+    public var refusal: String?
 
     /// A stage; see the properties.
     public init(

@@ -165,6 +165,11 @@ public enum PipelineFile {
         if let choose = members.first(where: { $0.name == "choose" }) {
             return try choice(members, choose, at: location)
         }
+        if let refuse = members.first, refuse.name == "refuse", members.count == 1 {
+            var node = StageNode(name: "refuse", location: location)
+            node.refusal = try string(refuse.value, "refuse")
+            return node
+        }
         guard let named = members.first(where: { $0.name == "stage" }) else {
             throw .usage("this has no 'stage'", at: location)
         }

@@ -56,6 +56,7 @@ public struct PipelineParameters {
     private func resolve(_ nodes: [StageNode]) throws(PipelineError) -> [StageNode] {
         var resolved: [StageNode] = []
         for node in nodes {
+            if let refusal = node.refusal { throw .usage(try replace(refusal, at: node.location)) }
             if let choice = node.choice {
                 resolved += try resolve(try take(choice, at: node.location))
                 continue
