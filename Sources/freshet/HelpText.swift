@@ -11,7 +11,7 @@ enum HelpText {
     static var overview: String {
         let commands = EmbeddedPipelines.all.map { name, text in
             let summary = (try? PipelineFile.read(text, name: name, file: name))?.summary ?? ""
-            return "  \(padded(name, 10))\(summary)"
+            return "  \(padded(name, 12))\(summary)"
         }
         return """
             Freshet brings one live source, in order, to many viewers.
@@ -19,14 +19,14 @@ enum HelpText {
             usage: freshet COMMAND …
 
             \(commands.joined(separator: "\n"))
-              run       run a pipeline file with name=value …, or a pipeline written as text
-              check     check a pipeline and draw it
-              stages    list the stages, or show one
-              coordinate direct the relay trees of one or many streams
-              top       show a stream's relay tree, live
-              emulate   imitate a bad network between programs
-              simulate  run a scenario on a simulated network, the same for the same seed
-              help      show a command's page: freshet help send
+              run         Run a pipeline file with name=value …, or a pipeline written as text
+              check       Check a pipeline and draw it
+              stages      List the stages, or show one
+              coordinate  Direct the relay trees of one or many streams
+              top         Show a stream's relay tree, live
+              emulate     Imitate a bad network between programs
+              simulate    Run a scenario on a simulated network, the same for the same seed
+              help        Show a command's page: freshet help send
 
             Exit status: 0 done, 1 could not go on, 2 wrong usage.
             """

@@ -29,6 +29,8 @@ struct TopCommand {
     private let isOnce: Bool
     private let isJSON: Bool
     private let interval: Nanoseconds
+    /// What was last told to be wrong, since the last look.
+    private var trouble: String?
 
     /// Bytes of a page at most.
     private static let pageByteCountLimit = 256 << 20
@@ -45,7 +47,7 @@ struct TopCommand {
         }
         let seconds = try given.number("every", in: 1...3_600) ?? 1
         let signals = try Signals()
-        let command: TopCommand
+        var command: TopCommand
         do {
             command = try TopCommand(
                 ControlURL(text), isOnce: given.flags.contains("once"), isJSON: given.flags.contains("json"),
@@ -65,7 +67,7 @@ struct TopCommand {
         self.interval = interval
     }
 
-    private func run(_ signals: borrowing Signals) throws(PipelineError) -> Int32 {
+    private mutating func run(_ signals: borrowing Signals) throws(PipelineError) -> Int32 {
         var askAt: Instant?
         while true {
             while let event = client.next() {
@@ -73,8 +75,7 @@ struct TopCommand {
                 case .connected: askAt = .zero
                 case .disconnected(let reason):
                     askAt = nil
-                    if isOnce { throw PipelineError(.failure, reason) }
-                    Terminal.error("freshet: \(reason)")
+                    try tell(reason)
                 case .refused(let reason): throw PipelineError(.failure, reason)
                 case .message(let text):
                     try show(text)
@@ -90,7 +91,7 @@ struct TopCommand {
         }
     }
 
-    private func show(_ text: [UInt8]) throws(PipelineError) {
+    private mutating func show(_ text: [UInt8]) throws(PipelineError) {
         if isJSON { return print(String(decoding: text, as: UTF8.self)) }
         let page: JSONValue
         do {
@@ -102,16 +103,21 @@ struct TopCommand {
             guard case .string(let reason)? = page["reason"] else { return }
             throw PipelineError(.failure, "the coordinator refuses: \(reason)")
         }
-        if case .string(let reason)? = page["error"] {
-            if isOnce { throw PipelineError(.failure, reason) }
-            return Terminal.error("freshet: \(reason)")
-        }
+        if case .string(let reason)? = page["error"] { return try tell(reason) }
         let table = TreeTable(page).text
         print(isOnce || isatty(STDOUT_FILENO) == 0 ? table : "\u{1B}[H\u{1B}[2J" + table)
     }
 
+    /// Ends a single look; of many, says what is wrong once, however often it is tried again.
+    private mutating func tell(_ reason: String) throws(PipelineError) {
+        if isOnce { throw PipelineError(.failure, reason) }
+        if reason != trouble { Terminal.error("freshet: \(reason)") }
+        trouble = reason
+    }
+
     /// Of many looks, one that a reader has no room for is left out.
-    private func print(_ look: String) {
+    private mutating func print(_ look: String) {
+        trouble = nil
         if isOnce { Terminal.print(look) } else { Terminal.offer(look + "\n", to: STDOUT_FILENO) }
     }
 }
