@@ -24,6 +24,15 @@ import Testing
         #expect(read("30m", .seconds) == .duration(.seconds(1_800)))
     }
 
+    @Test(arguments: [.seconds, .duration] as [StageParameter.Kind])
+    func `spans are read as a clock shows them, where that is not ambiguous`(kind: StageParameter.Kind) {
+        #expect(read("1:30:00", kind) == .duration(.seconds(5_400)))
+        #expect(read("00:02:03.25", kind) == .duration(.milliseconds(123_250)))
+        for wrong in ["1:30", "0:60:00", "0:00:60", "1::00", ":1:00", "-1:00:00", "1:2:3:4", "0:00:01s"] {
+            #expect(read(wrong, kind) == nil, "\(wrong)")
+        }
+    }
+
     @Test func ratesAndSharesAreExact() {
         #expect(read("5M", .bitRate) == .bitRate(5_000_000))
         #expect(read("0.5G", .bitRate) == .bitRate(500_000_000))

@@ -20,9 +20,7 @@ public enum ParameterReader {
         case .latency:
             return text == "auto" ? .text(text) : duration(text).map { .duration($0) }
         case .seconds:
-            return scaled(text, suffixes: durationSuffixes, bare: 1_000_000_000).map {
-                .duration(Nanoseconds(Int64($0)))
-            }
+            return span(text, bare: 1_000_000_000).map { .duration($0) }
         case .bitRate:
             return scaled(text, suffixes: bitRateSuffixes, bare: 1).map { .bitRate($0) }
         case .ratio:
@@ -44,7 +42,7 @@ public enum ParameterReader {
                 : "a whole number from \(range.lowerBound) to \(range.upperBound)"
         case .duration: "a time such as 200 (ms), 200ms, 1.5s or 40us"
         case .latency: "a time such as 200 (ms), 200ms or 1.5s, or auto"
-        case .seconds: "a time such as 10 (seconds), 1.5s, 30m or 200ms"
+        case .seconds: "a time such as 10 (seconds), 1.5s, 30m, 200ms or 1:30:00"
         case .bitRate: "a bit rate such as 5000000, 5M or 800k"
         case .ratio: "a share such as 5%, 0.05 or 1/20"
         case .flag: "true or false"
@@ -60,9 +58,21 @@ public enum ParameterReader {
         ("k", 1_000), ("K", 1_000), ("M", 1_000_000), ("G", 1_000_000_000),
     ]
 
-    /// A span from text such as `200` (milliseconds), `1.5s` or `40us`; `nil` when it is none.
-    public static func duration(_ text: String) -> Nanoseconds? {
-        scaled(text, suffixes: durationSuffixes, bare: 1_000_000).map { Nanoseconds(Int64($0)) }
+    /// A span from text such as `200` (milliseconds), `1.5s`, `40us` or `1:30:00`; `nil` when it is none.
+    public static func duration(_ text: String) -> Nanoseconds? { span(text, bare: 1_000_000) }
+
+    private static func span(_ text: String, bare: Int) -> Nanoseconds? {
+        (scaled(text, suffixes: durationSuffixes, bare: bare) ?? clock(text)).map { Nanoseconds(Int64($0)) }
+    }
+
+    /// Nanoseconds of `HOURS:MM:SS`, with any fraction of a second. `1:30` is none: it is minutes to FFmpeg, and hours to
+    /// who reads a programme guide.
+    private static func clock(_ text: String) -> Int? {
+        let fields = text.split(separator: ":", omittingEmptySubsequences: false)
+        guard fields.count == 3, let hours = UInt16(fields[0]), let minutes = UInt8(fields[1]), minutes < 60,
+            let rest = decimal(fields[2], scale: 1_000_000_000), rest < 60_000_000_000
+        else { return nil }
+        return (Int(hours) * 60 + Int(minutes)) * 60_000_000_000 + rest
     }
 
     private static func flag(_ text: String) -> Bool? {
