@@ -14,23 +14,33 @@ struct CommandArguments {
     /// `--show-pipeline` was asked for.
     private(set) var wantsPipeline = false
 
-    /// Sorts `words` for `pipeline`. `name=value` is taken too when `takesAssignments`.
+    /// Sorts `words` for `pipeline`. `name=value` is taken too when `takesAssignments`. What follows `--` is positional,
+    /// whatever it looks like (POSIX, utility syntax guideline 10).
     init(_ words: [String], for pipeline: PipelineDescription, takesAssignments: Bool) throws(PipelineError) {
         var positional = pipeline.positionalNames[...]
         var rest = words[...]
         while let word = rest.popFirst() {
-            if word == "--help" || word == "-h" {
+            if word == "--" {
+                while let word = rest.popFirst() { try place(word, &positional, pipeline) }
+            } else if word == "--help" || word == "-h" {
                 wantsHelp = true
-            } else if word.hasPrefix("--") && word.count > 2 {
+            } else if word.hasPrefix("--") {
                 try option(word, &rest, pipeline)
             } else if takesAssignments, let (name, text) = CommandArguments.assignment(word) {
                 give(name, text)
-            } else if let name = positional.popFirst() {
-                give(name, word)
             } else {
-                throw .usage("\(pipeline.name) does not know what to do with '\(word)'")
+                try place(word, &positional, pipeline)
             }
         }
+    }
+
+    private mutating func place(
+        _ word: String, _ positional: inout ArraySlice<String>, _ pipeline: PipelineDescription
+    ) throws(PipelineError) {
+        guard let name = positional.popFirst() else {
+            throw .usage("\(pipeline.name) does not know what to do with '\(word)'")
+        }
+        give(name, word)
     }
 
     /// Gives every parameter without a value or default its own name, so that a pipeline can be checked

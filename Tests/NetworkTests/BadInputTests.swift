@@ -134,7 +134,9 @@ struct BadInputTests {
         try await expect(2, ["--to", "--name"], from: ["send", "a.ts"])
         try await expect(2, ["--to"], from: ["relay", group])
         // A stream that seems to be locked must not go out open.
-        try await expect(2, ["--token", "--name"], from: ["send", "a.ts", "--to", group, "--token", "sesame"])
+        try await expect(
+            2, ["--token", "--name"], from: ["send", "a.ts", "--to", group, "--token", "sesame"])
+        try await expect(1, ["cannot open --loop"], from: ["send", "--to", group, "--", "--loop"])
         try await expect(2, ["nonsense"], from: ["run", "nonsense ! stdout"])
         try await expect(2, ["colour"], from: ["run", "demux input=a.ts colour=red ! packetize ! stdout"])
         try await expect(2, ["ttl"], from: ["send", "a.ts", "--to", group, "--ttl", "999"])
