@@ -47,8 +47,8 @@ public struct PaceStage: Stage, ~Copyable {
     private let isOff: Bool
     /// Whether the schedule keeps in step with the source now.
     private var follows: Bool
-    /// Whether that is found out from how packets come.
-    private let findsOut: Bool
+    /// Whether that is found out from how packets come, as long as any do.
+    private var findsOut: Bool
     /// Whether a stage behind may keep departures: it makes a backlog good as a pacer does by default.
     private let mayHandAhead: Bool
     private let batch: Nanoseconds
@@ -166,6 +166,7 @@ public struct PaceStage: Stage, ~Copyable {
     ) throws(StageError) -> Bool {
         // Nothing more comes that could be followed.
         if findsOut { follows = false }
+        findsOut = false
         release(into: &output, context: &context)
         return held.isEmpty
     }
@@ -193,6 +194,8 @@ public struct PaceStage: Stage, ~Copyable {
     /// What the schedule has within twice the batch departs together.
     private mutating func handAhead(_ scheduled: Instant, now: Instant) -> Bool {
         let isWithLast = scheduled <= ahead.end
+        // That stage sleeps through all it has: with nothing left here, the next packets would seem waited for.
+        if findsOut, !isWithLast, held.count * 4 <= held.capacity { return false }
         let departure = isWithLast ? ahead.departure : scheduled + batch
         guard departure - now <= PaceStage.handAheadLimit, held[0].isUnique else { return false }
         if !isWithLast { ahead = (departure, departure + batch) }

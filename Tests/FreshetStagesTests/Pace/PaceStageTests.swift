@@ -165,6 +165,34 @@ import Testing
         shares.removeAll()
     }
 
+    /// A packet every millisecond. The source has ten at each turn; the stage behind sleeps through all that it is handed,
+    /// and comes back 2 ms late.
+    @Test func `a file that comes in pieces is not taken for a live source`() throws {
+        let arguments = try StageArguments(descriptor: PaceStage.descriptor, texts: [("hold", "32")])
+        let bench = try StageBench(PaceStage(arguments: arguments))
+        bench.context.mayHandAhead = true
+        var number: Int64 = 0
+        var offsets: Set<Nanoseconds> = []
+        for _ in 0..<100 {
+            while bench.input.count < 10, let packet = bench.context.allocate() {
+                packet.info.mediaTime = MediaTime(ticks: number * 27_000)
+                packet.info.flags = .hasMediaTime
+                bench.input.append(packet)
+                number += 1
+            }
+            try bench.body.process(&bench.input, into: &bench.output, context: &bench.context)
+            while let packet = bench.output.popFirst() {
+                guard packet.info.flags.contains(.hasDeparture) else { continue }
+                offsets.insert(
+                    packet.info.departure - .zero - packet.info.mediaTime.since(MediaTime(ticks: 0)))
+                bench.context.now = packet.info.departure
+            }
+            bench.context.now = bench.context.now + .milliseconds(2)
+        }
+        try bench.finish()
+        #expect(number > 500 && offsets.count == 1, "\(number) packets, \(offsets)")
+    }
+
     @Test func `what is handed ahead with a batch departs together`() throws {
         let arguments = try StageArguments(
             descriptor: PaceStage.descriptor, texts: [("batch", "25ms"), ("hold", "48")])
