@@ -41,6 +41,45 @@ import Testing
         #expect(bench.take(viewer).last == ControlMessage.leave(LeaveMessage(reason: "you said goodbye")))
     }
 
+    @Test(arguments: [1, 2] as [UInt32])
+    func `a silent primary is out in half of the time when no other has the stream`(primaryCount: UInt32)
+        throws
+    {
+        let bench = CoordinatorBench()
+        _ = bench.join(.source, children: primaryCount)
+        let viewers = (0..<8).map { _ in bench.join() }
+        for viewer in viewers { answerProbes(bench, viewer) }
+        let primary = bench.member(viewers[0])
+        let child = try #require(viewers.first { bench.parent($0) == primary })
+        bench.say(silence(of: primary), child)
+        for isOut in [false, primaryCount == 1] {
+            bench.pass(.milliseconds(150))
+            bench.say(.starving(StarvingMessage(stripes: StripeSet(0), parent: primary)), child)
+            answerProbes(bench, child)
+            bench.pass(.zero)
+            #expect((bench.coordinator.record(of: primary) == nil) == isOut)
+        }
+    }
+
+    @Test func `and then its silent relays go with it, so that none of them is given its place`() throws {
+        let bench = CoordinatorBench()
+        _ = bench.join(.source, children: 1)
+        let viewers = (0..<8).map { _ in bench.join(children: 1) }
+        for viewer in viewers { answerProbes(bench, viewer) }
+        let (primary, relay) = (bench.member(viewers[0]), bench.member(viewers[1]))
+        let child = try #require(viewers.first { bench.parent($0) == relay })
+        bench.say(silence(of: primary), viewers[1])
+        bench.pass(.milliseconds(100))
+        bench.say(silence(of: relay), child)
+        for isOut in [false, true] {
+            bench.pass(.milliseconds(160))
+            bench.say(.starving(StarvingMessage(stripes: StripeSet(0), parent: relay)), child)
+            answerProbes(bench, child)
+            bench.pass(.zero)
+            #expect([primary, relay].allSatisfy { (bench.coordinator.record(of: $0) == nil) == isOut })
+        }
+    }
+
     @Test func aSilenceThatEndsConvictsNobody() {
         let bench = CoordinatorBench()
         _ = bench.join(.source, children: 1)

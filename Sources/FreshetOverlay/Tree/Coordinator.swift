@@ -77,6 +77,8 @@ public struct Coordinator: ~Copyable {
     var claims: [MemberID: [(child: MemberID, stripe: Int)]] = [:]
     var settledAt: Instant?
     var rollCall = RollCall()
+    /// Until when it is not looked again whether a stripe has lost all its relays.
+    var nextHastening = Instant.zero
     /// Stable members that may be moved up.
     var promotions: [MemberID] = []
     /// Members that hang deeper than need be, or have somebody below that does.

@@ -9,6 +9,7 @@ extension Coordinator {
     /// Step 802: a member receives nothing.
     mutating func noteStarving(_ member: Int, _ message: StarvingMessage) {
         for stripe in 0..<forest.stripeCount where message.stripes.has(stripe) {
+            hastenVerdicts(on: stripe)
             if isFlagged(member, stripe) {
                 tally.flaggedCount += 1
                 continue

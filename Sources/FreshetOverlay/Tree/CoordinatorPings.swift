@@ -24,8 +24,45 @@ extension Coordinator {
     /// True when `member` was asked for a sign of life and should have given it by now.
     func isSilent(_ member: Int) -> Bool {
         guard let sent = records[member].pingSent, records[member].pingDeadline != nil else { return false }
+        return now - sent > probeTrip(member) * 2 + Coordinator.answerMargin
+    }
+
+    /// When all primaries of `stripe` are silent nobody has it, and the source has no place for others until they are out.
+    /// Then its silent relays have less time: to err about one takes nothing from those below. They go together, or those
+    /// that are left, with their high branches, would be given the places at the source.
+    mutating func hastenVerdicts(on stripe: Int) {
+        guard now >= nextHastening, let source, forest[source, stripe].childCount > 0,
+            forest.children(source, stripe).allSatisfy({ isOverdue($0) })
+        else { return }
+        // Thousands starve then, and each says so.
+        nextHastening = now + .milliseconds(5)
+        let suspects = watched.filter {
+            (forest[$0, stripe].childCount > 0 || forest.parent($0, stripe) == source)
+                && unanswered($0) > configuration.pingTimeout / 4
+        }
+        // Where most are silent it may be the coordinator that hears nothing.
+        guard suspects.allSatisfy({ isOverdue($0) }), 2 * suspects.count < memberCount else { return }
+        for member in suspects { records[member].pingDeadline = now }
+    }
+
+    /// For how long `member` owes a sign of life; zero when it owes none, or its time is over.
+    private func unanswered(_ member: Int) -> Nanoseconds {
+        guard let deadline = records[member].pingDeadline, deadline > now else { return .zero }
+        return configuration.pingTimeout - (deadline - now)
+    }
+
+    /// True when `member` owes a sign of life for half of the time that it has, and for longer than its answers take.
+    private func isOverdue(_ member: Int) -> Bool {
+        unanswered(member) >= max(configuration.pingTimeout / 2, probeTrip(member) + Coordinator.answerMargin)
+    }
+
+    /// What an answer may take beyond its way.
+    private static let answerMargin = Nanoseconds.milliseconds(50)
+
+    /// The round trip to `member`; a long one before it is known.
+    private func probeTrip(_ member: Int) -> Nanoseconds {
         let trip = records[member].probeMicroseconds
-        return now - sent > .microseconds(2 * Int64(trip == 0 ? 125_000 : trip)) + .milliseconds(50)
+        return .microseconds(Int64(trip == 0 ? 125_000 : trip))
     }
 
     /// True when `member` or somebody above it is silent.
