@@ -152,10 +152,12 @@ import Testing
 
     @Test func `a closed port stops no other destination`() throws {
         let pool = PacketPool(slotCount: 64)
-        let closed = try Listener().address
+        let closed = try ClosedPort()
+        defer { withExtendedLifetime(closed) {} }
         let open = try Listener()
         var fanOut = try fanOut([
-            .init(address: closed, stripsHeader: false), .init(address: open.address, stripsHeader: false),
+            .init(address: closed.address, stripsHeader: false),
+            .init(address: open.address, stripsHeader: false),
         ])
         var sent: [[UInt8]] = []
         for _ in 0..<5 {
@@ -172,8 +174,13 @@ import Testing
 
     @Test func `the one destination's closed port is told once, and it gets packets when it opens`() throws {
         let pool = PacketPool(slotCount: 64)
-        let address = try Listener().address
-        var fanOut = try fanOut([.init(address: address, stripsHeader: false)])
+        let closed = try ClosedPort()
+        let address = closed.address
+        let socket = try UDPSocket(.ipv4)
+        try socket.connect(address)
+        let own = socket.localAddress
+        var fanOut = DatagramFanOut(
+            socket: socket, destinations: [.init(address: address, stripsHeader: false)], packetLimit: 64)
         var told = 0
         var index = 0
         func sendOne(_ fanOut: inout DatagramFanOut) throws {
@@ -187,13 +194,12 @@ import Testing
                 told += 1
             }
         }
-        let end = MonotonicClock.now + .seconds(5)
-        while fanOut.destinations[0].errorCount < 3 {
+        try persist {
             try sendOne(&fanOut)
-            if MonotonicClock.now > end { throw NotInTime() }
+            return fanOut.destinations[0].errorCount >= 3
         }
         #expect(told == 1)
-        let listener = try Listener("127.0.0.1", port: address.port)
+        let listener = try closed.open(to: try #require(own))
         try sendOne(&fanOut)
         try sendOne(&fanOut)
         try listener.receive(until: 2)
@@ -258,15 +264,15 @@ import Testing
         var several = try fanOut([first, second].map { .init(address: $0.address, stripsHeader: false) })
         let sent = several.sendOnTime(packets, from: 0, count: 1, latenessLimit: .seconds(60))
         #expect(sent == 0)
-        let closed = try Listener().address
-        var lone = try fanOut([.init(address: closed, stripsHeader: false)])
-        let end = MonotonicClock.now + .seconds(5)
-        while lone.errorCount == 0 {
-            _ = lone.sendOnTime(packets, from: 0, count: 1, latenessLimit: .seconds(60))
-            if MonotonicClock.now > end { throw NotInTime() }
+        let closed = try ClosedPort()
+        defer { withExtendedLifetime(closed) {} }
+        var lone = try fanOut([.init(address: closed.address, stripsHeader: false)])
+        try persist {
+            _ = lone.sendOnTime(packets, from: 0, count: 1, latenessLimit: .seconds(3600))
+            return lone.errorCount > 0
         }
         let error = lone.takeNewError()
-        #expect(error?.address == closed && error?.errno == .connectionRefused)
+        #expect(error?.address == closed.address && error?.errno == .connectionRefused)
     }
 
     @Test func `control goes beside the stream from the same address`() throws {
@@ -283,11 +289,15 @@ import Testing
     @Test func `another socket takes over, and its errors are told anew`() throws {
         let pool = PacketPool(slotCount: 8)
         let listener = try Listener()
-        let closed = try Listener().address
+        let closed = try ClosedPort()
+        defer { withExtendedLifetime(closed) {} }
         let packets = try batch([datagram(1, byteCount: 100)], from: pool)
-        var fanOut = try fanOut([.init(address: closed, stripsHeader: false)])
+        var fanOut = try fanOut([.init(address: closed.address, stripsHeader: false)])
         // The answer to the first datagram is told by a later one.
-        for _ in 0..<100 where !fanOut.hasNewError { _ = send(packets, by: &fanOut) }
+        try persist {
+            _ = send(packets, by: &fanOut)
+            return fanOut.hasNewError
+        }
         #expect(fanOut.takeNewError() != nil)
         let socket = try UDPSocket(.ipv4)
         try socket.connect(listener.address)

@@ -81,6 +81,17 @@ final class Listener {
     var datagrams: [[UInt8]] { (0..<kept.count).map { Array(kept[$0].unsafeBytes) } }
 }
 
+/// Repeats `attempt` until it gives true. Throws when five seconds and a thousand attempts are both over: a thread that was
+/// held up has not waited in vain.
+func persist(_ attempt: () throws -> Bool) throws {
+    let end = MonotonicClock.now + .seconds(5)
+    var attemptCount = 0
+    while try !attempt() {
+        attemptCount += 1
+        if attemptCount > 1000 && MonotonicClock.now > end { throw NotInTime() }
+    }
+}
+
 /// A datagram that no other of the test equals.
 func datagram(_ index: Int, byteCount: Int) -> [UInt8] {
     (0..<byteCount).map { offset in
