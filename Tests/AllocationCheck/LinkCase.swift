@@ -2,12 +2,15 @@ import CAllocationCounter
 import FreshetCore
 import FreshetEngine
 import FreshetNet
+import Glibc
 
 /// A sender and a receiver over a way that loses packets, with real sockets on the loopback, on one thread: what both
 /// allocate while packets go, are missed, asked for and sent again.
 final class LinkCase {
     private static let patience = Nanoseconds.seconds(20)
     private static let windowTurnCount = 400
+    /// A turn sends 128 packets. Much more often, and they are a flood, of which nothing is kept for repair.
+    private static let turnInterval = Nanoseconds.milliseconds(1)
 
     private let way: LossyWay
     private let sending: Line
@@ -56,6 +59,7 @@ final class LinkCase {
 
     /// One turn of both; gives what they allocated.
     private func turn() -> Int {
+        usleep(UInt32(LinkCase.turnInterval.count / 1000))
         for stage in [sender, receiver] {
             stage.context.isReadable = true
             stage.context.isControlReadable = true
@@ -68,10 +72,11 @@ final class LinkCase {
         return Int(allocation_counter_end())
     }
 
-    /// The fewest allocations in one of 20 windows, and how many packets and repairs were in it.
+    /// The fewest allocations in one of five windows, and how many packets and repairs were in it: where the thread is held
+    /// up a packet is lost for good, and to tell of it takes a text.
     func measure() -> (allocations: Int, packetCount: Int, repairCount: Int) {
         var best = (allocations: Int.max, packetCount: 0, repairCount: 0)
-        for _ in 0..<20 {
+        for _ in 0..<5 {
             let (packets, repairs) = (packetCount, repairCount)
             var allocations = 0
             for _ in 0..<LinkCase.windowTurnCount { allocations += turn() }

@@ -22,6 +22,9 @@ final class LossyWay {
         close(other.0)
         close(other.1)
         receiverPort = other.2
+        // A turn's packets do not fit into the usual buffer, and the repairs that follow them would all be lost.
+        var byteCount: Int32 = 1 << 20
+        setsockopt(media, SOL_SOCKET, SO_RCVBUF, &byteCount, socklen_t(MemoryLayout<Int32>.size))
     }
 
     deinit {
