@@ -221,8 +221,8 @@ final class SenderRepair {
         guard let control = CompoundPacket(parsing: packet.bytes, allowsReducedSize: true),
             let peer = peers.peer(of: sender, at: index, destinations)
         else { return context.counters.add(.foreign) }
-        noteHeard(packet.bytes, context: &context)
-        noteLoss(control, now: context.now)
+        lastHeard = context.now
+        note(control, context: &context)
         node.read(packet.bytes, from: peer, now: context.now)
         // At once, while it is known who asked: others may speak for the same destination.
         sendReplies(destinations, now: context.now)
@@ -253,16 +253,17 @@ final class SenderRepair {
         context: inout StageContext
     ) {
         if source.isOwn(packet.bytes) { return }
-        noteHeard(packet.bytes, context: &context)
+        lastHeard = context.now
         if let control = CompoundPacket(parsing: packet.bytes, allowsReducedSize: true) {
-            noteLoss(control, now: context.now)
+            note(control, context: &context)
         }
         source.read(packet.bytes, from: sender, now: context.now)
     }
 
-    private func noteHeard(_ datagram: RawSpan, context: inout StageContext) {
-        lastHeard = context.now
-        context.counters.add(.requestsIn, ifRequest: datagram)
+    /// Counts a datagram that asks for packets, and reads what it reports.
+    private func note(_ control: CompoundPacket, context: inout StageContext) {
+        if control.hasRequest { context.counters.add(.requestsIn) }
+        noteLoss(control, now: context.now)
     }
 
     private func sendRepairs(_ destinations: borrowing DestinationSet, context: inout StageContext) {
