@@ -6,7 +6,7 @@ public enum StageEvent: Sendable, Equatable {
     case secondSource(description: String)
     /// Nothing has come for the span.
     case silent(Nanoseconds)
-    /// Packets come again after silence.
+    /// Packets come after a silence, be it the one before the first.
     case resumed
     /// The stream's clock jumped.
     case clockJump
