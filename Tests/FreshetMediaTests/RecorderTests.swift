@@ -241,6 +241,18 @@ import Testing
         #expect(try Contents(out).audio == Contents(path).audio)
     }
 
+    @Test func `a container that refuses the stream leaves no file, and an older one as it was`() throws {
+        let stream = try Clips.read(try clips.make("a.ts", Self.arguments))
+        let (new, old) = (clips.path("new.mp3"), clips.path("old.mp3"))
+        try Data([1, 2, 3]).write(to: URL(fileURLWithPath: old))
+        for path in [new, old] {
+            let error = #expect(throws: StageError.self) { try Bench().record(stream, .init(path: path)) }
+            #expect(error?.message.contains("cannot carry aac audio") == true)
+        }
+        #expect(!FileManager.default.fileExists(atPath: new))
+        #expect(try Clips.read(old) == [1, 2, 3])
+    }
+
     @Test func aStreamWithNothingInItIsToldAtTheEnd() throws {
         let error = #expect(throws: StageError.self) {
             try Bench().record([], .init(path: clips.path("out.mkv")))

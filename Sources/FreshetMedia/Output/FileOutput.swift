@@ -20,16 +20,19 @@ final class FileOutput: MuxedBytes {
 
     /// What the file held before is still in it.
     private var holdsFormer: Bool
+    /// There was nothing at the path before.
+    private let isNew: Bool
 
     /// Makes the file at `path`, or empties it with the first write; with `isAppending`, adds to it.
     init(path: String, isAppending: Bool = false) throws(StageError) {
         self.path = path
+        var status = stat()
+        isNew = lstat(path, &status) != 0
         descriptor = FileOutput.open(path, O_WRONLY | O_CREAT | (isAppending ? O_APPEND : 0))
         isReaderStuck = descriptor < 0 && errno == ENXIO && MediaInterrupt.isRequested
         guard descriptor >= 0 || isReaderStuck else {
             throw .failure("cannot write \(path): \(FileBytes.errorText())")
         }
-        var status = stat()
         let kind = fstat(descriptor, &status) == 0 ? status.st_mode & S_IFMT : 0
         isSeekable = kind == S_IFREG && !isAppending
         holdsFormer = isSeekable
@@ -58,11 +61,17 @@ final class FileOutput: MuxedBytes {
         guard descriptor >= 0 else { throw .failure("standard output is closed") }
         isSeekable = false
         holdsFormer = false
+        isNew = false
         var status = stat()
         hasReader = fstat(descriptor, &status) != 0 || status.st_mode & S_IFMT != S_IFREG
     }
 
     deinit { close(descriptor) }
+
+    /// Removes the file if it was made here and nothing was written.
+    func removeIfUnused() {
+        if isNew && size == 0 { unlink(path) }
+    }
 
     override var canSeek: Bool { isSeekable }
     override var byteCount: Int64 { size }

@@ -192,6 +192,7 @@ final class FrameRecording {
             muxer.notices.removeAll()
             return Part(file: file, muxer: muxer, start: zero, end: zero)
         } catch {
+            file.removeIfUnused()
             throw file.failure ?? error
         }
     }
