@@ -33,6 +33,17 @@ import Testing
         }
     }
 
+    @Test(arguments: [.seconds, .duration, .latency] as [StageParameter.Kind])
+    func `a span is a year at most`(kind: StageParameter.Kind) {
+        #expect(read("8784h", kind) == .duration(ParameterReader.longestSpan))
+        for long in ["8785h", "9000:00:00", "31622400001", "\(Int64.max)ns"] {
+            let error = #expect(throws: StageError.self) {
+                try ParameterReader.read(long, as: StageParameter("x", kind, default: nil, ""), of: "stage")
+            }
+            #expect(error?.message == "stage: x must be a year at most, not '\(long)'")
+        }
+    }
+
     @Test func ratesAndSharesAreExact() {
         #expect(read("5M", .bitRate) == .bitRate(5_000_000))
         #expect(read("0.5G", .bitRate) == .bitRate(500_000_000))
@@ -40,6 +51,7 @@ import Testing
         #expect(read("5%", .ratio) == .ratio(50_000))
         #expect(read("0.05", .ratio) == .ratio(50_000))
         #expect(read("1/20", .ratio) == .ratio(50_000))
+        #expect(read("\(Int.max / 2 + 1)/\(Int.max)", .ratio) == .ratio(500_000))
         for wrong in ["101%", "1.1", "3/2", "1/0", "-1/2", "x"] { #expect(read(wrong, .ratio) == nil) }
     }
 

@@ -1,11 +1,23 @@
 /// Reads a parameter's text by its kind. Integers only: "1.5s" and "0.05" are read digit by digit.
 public enum ParameterReader {
+    /// The longest span that is read: a year. Sums and small multiples of such stay within 64 bits of nanoseconds.
+    public static let longestSpan = Nanoseconds.seconds(366 * 86_400)
+
     /// The value of `text` for `parameter` of the stage (or pipeline) called `owner`.
     public static func read(
         _ text: String, as parameter: StageParameter, of owner: String
     ) throws(StageError) -> ParameterValue {
         if let value = value(text, parameter.kind) { return value }
-        throw .usage("\(owner): \(parameter.name) must be \(expectation(parameter.kind)), not '\(text)'")
+        let wanted = isTooLong(text, parameter.kind) ? "a year at most" : expectation(parameter.kind)
+        throw .usage("\(owner): \(parameter.name) must be \(wanted), not '\(text)'")
+    }
+
+    /// True when `text`, which was refused, is written as a span is.
+    private static func isTooLong(_ text: String, _ kind: StageParameter.Kind) -> Bool {
+        switch kind {
+        case .duration, .latency, .seconds: nanoseconds(text, bare: 1) != nil
+        default: false
+        }
     }
 
     private static func value(_ text: String, _ kind: StageParameter.Kind) -> ParameterValue? {
@@ -58,11 +70,17 @@ public enum ParameterReader {
         ("k", 1_000), ("K", 1_000), ("M", 1_000_000), ("G", 1_000_000_000),
     ]
 
-    /// A span from text such as `200` (milliseconds), `1.5s`, `40us` or `1:30:00`; `nil` when it is none.
+    /// A span from text such as `200` (milliseconds), `1.5s`, `40us` or `1:30:00`; `nil` when it is none, or
+    /// longer than ``longestSpan``.
     public static func duration(_ text: String) -> Nanoseconds? { span(text, bare: 1_000_000) }
 
     private static func span(_ text: String, bare: Int) -> Nanoseconds? {
-        (scaled(text, suffixes: durationSuffixes, bare: bare) ?? clock(text)).map { Nanoseconds(Int64($0)) }
+        guard let count = nanoseconds(text, bare: bare), count <= longestSpan.count else { return nil }
+        return Nanoseconds(Int64(count))
+    }
+
+    private static func nanoseconds(_ text: String, bare: Int) -> Int? {
+        scaled(text, suffixes: durationSuffixes, bare: bare) ?? clock(text)
     }
 
     /// Nanoseconds of `HOURS:MM:SS`, with any fraction of a second. `1:30` is none: it is minutes to FFmpeg, and hours to
@@ -90,7 +108,7 @@ public enum ParameterReader {
                 let denominator = Int(text[text.index(after: slash)...]),
                 numerator >= 0, denominator > 0, numerator <= denominator
             else { return nil }
-            return numerator.multipliedReportingOverflow(by: 1_000_000).partialValue / denominator
+            return Int(Int128(numerator) * 1_000_000 / Int128(denominator))
         }
         let share =
             text.hasSuffix("%")

@@ -129,8 +129,13 @@ public struct LinkModel: Sendable {
         if loss > 0 && rest > 0 && configuration.burstTime > .zero {
             var chance = OutageSchedule.Chance()
             chance.meanDown = configuration.burstTime
-            chance.meanUp = Nanoseconds(
-                configuration.burstTime.count.multipliedFullWidthQuotient(by: Int64(rest), loss))
+            let meanUp = configuration.burstTime.count.multipliedFullWidthQuotient(by: Int64(rest), loss)
+            chance.meanUp = Nanoseconds(meanUp)
+            if chance.meanUp > ParameterReader.longestSpan {
+                // Both are shortened, so that the share of what is lost stays.
+                chance.meanUp = ParameterReader.longestSpan
+                chance.meanDown = chance.meanUp / Int64(rest) * Int64(loss)
+            }
             chance.isSteady = true
             bursts = OutageSchedule(chance: chance, seed: random.split(by: 1).first)
         }
@@ -271,8 +276,8 @@ extension PRNG {
 }
 
 extension Int64 {
-    /// `self × factor ÷ divisor` without overflow in between.
+    /// `self × factor ÷ divisor` without overflow in between; at most the largest number there is.
     fileprivate func multipliedFullWidthQuotient(by factor: Int64, _ divisor: Int) -> Int64 {
-        Int64(truncatingIfNeeded: Int128(self) * Int128(factor) / Int128(divisor))
+        Int64(clamping: Int128(self) * Int128(factor) / Int128(divisor))
     }
 }

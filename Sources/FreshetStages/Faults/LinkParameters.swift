@@ -51,7 +51,7 @@ extension LinkModel.Configuration {
         detourEvery = arguments.duration("detour-every") ?? .zero
         loss = arguments.partsPerMillion("loss")
         burst = arguments.integer("burst") ?? 1
-        burstTime = arguments.duration("burst-time") ?? .zero
+        burstTime = try LinkModel.Configuration.mean("burst-time", of: arguments)
         reorder = arguments.partsPerMillion("reorder")
         reorderDepth = arguments.integer("reorder-depth") ?? 10
         duplicate = arguments.partsPerMillion("duplicate")
@@ -60,10 +60,17 @@ extension LinkModel.Configuration {
         queue = arguments.duration("queue") ?? .milliseconds(100)
         mtu = arguments.integer("mtu") ?? 0
         cuts = try LinkModel.Configuration.cuts(arguments.text("cuts"), of: arguments.descriptor.name)
-        randomCuts.meanUp = arguments.duration("cut-every") ?? .zero
+        randomCuts.meanUp = try LinkModel.Configuration.mean("cut-every", of: arguments)
         randomCuts.meanDown = arguments.duration("cut-for") ?? .zero
         randomCuts.leastUp = arguments.duration("cut-apart") ?? .zero
         randomCuts.count = arguments.integer("cut-count") ?? 0
+    }
+
+    /// A mean time of random outages. Each is drawn, with packets or without: too many would take all the processor.
+    private static func mean(_ name: String, of arguments: StageArguments) throws(StageError) -> Nanoseconds {
+        let span = arguments.duration(name) ?? .zero
+        if span == .zero || span >= .microseconds(10) { return span }
+        throw .usage("\(arguments.descriptor.name): \(name) must be 0, or 10us at least")
     }
 
     private static func cuts(

@@ -29,4 +29,19 @@ import Testing
             #expect(throws: StageError.self) { _ = try read([("cuts", text)]) }
         }
     }
+
+    @Test(arguments: ["burst-time", "cut-every"])
+    func `outages too many to be drawn are refused`(name: String) throws {
+        let error = #expect(throws: StageError.self) { _ = try read([(name, "9us")]) }
+        #expect(error?.message == "link: \(name) must be 0, or 10us at least")
+        _ = try read([(name, "10us")])
+    }
+
+    @Test func `the rarest and longest bursts lose nothing for a while`() throws {
+        var link = LinkModel(try read([("loss", "0.000001"), ("burst-time", "1h")]), seed: 1)
+        var longest = LinkModel(try read([("loss", "0.000001"), ("burst-time", "8784h")]), seed: 1)
+        let delivered = LinkModel.Verdict.delivered(departure: .zero, copyDeparture: nil, corruption: nil)
+        #expect(link.decide(now: .zero, byteCount: 100) == delivered)
+        #expect(longest.decide(now: .zero, byteCount: 100) == delivered)
+    }
 }
