@@ -82,10 +82,10 @@ struct EmulatorTests {
         }
     }
 
-    @Test("A link that is cut one way carries the other way")
+    @Test("A link that is cut one way carries the other way, and takes no root")
     func oneWayCut() async throws {
         try await Turnstile.shared.pass {
-            let network = try await EmulatedNetwork(hosts: 2) { host, _ in
+            let network = try await EmulatedNetwork(hosts: 2, renouncesRoot: true) { host, _ in
                 host == 0 ? .init(up: "delay=5", down: "cuts=0+600s") : .init()
             }
             let scratch = try Scratch()
@@ -112,5 +112,15 @@ struct EmulatorTests {
             #expect(figures.ports[0].down["lost.cut"] == figures.ports[0].down["in"])
             #expect(figures.ports[0].down["in"] > 500)
         }
+    }
+
+    @Test("Without /dev/net/tun a switch says that it needs it")
+    func withoutDevice() async throws {
+        let scratch = try Scratch()
+        let file = scratch.file("network.json5")
+        try Data(#"{ ports: [{ tap: "t0" }, { tap: "t1" }] }"#.utf8).write(to: URL(fileURLWithPath: file))
+        let script = #"mount -t tmpfs none /dev/net && exec "$0" emulate "$1""#
+        let ran = try await run("unshare", ["-Urnm", "sh", "-c", script, Freshet.path, file], within: 20)
+        #expect(ran.status == 1 && ran.errorLines.count == 1 && ran.errors.contains("/dev/net/tun"), "\(ran)")
     }
 }

@@ -23,14 +23,16 @@ public final class EmulatedNetwork: Sendable {
     private let hosts: [Running]
     private let emulator: Running
     private let scratch: Scratch
-    private let isRoot = geteuid() == 0
+    private let isRoot: Bool
 
-    /// `hostCount` hosts on `segmentCount` segments; `link` says how host i is joined to segment s.
+    /// `hostCount` hosts on `segmentCount` segments; `link` says how host i is joined to segment s. Root's rights,
+    /// where the test has them, let the emulator run before others; `renouncesRoot` does without them all the same.
     public init(
-        hosts hostCount: Int, segments segmentCount: Int = 1, seed: Int = 1,
+        hosts hostCount: Int, segments segmentCount: Int = 1, seed: Int = 1, renouncesRoot: Bool = false,
         link: (_ host: Int, _ segment: Int) -> Link
     ) async throws {
         scratch = try Scratch()
+        isRoot = geteuid() == 0 && !renouncesRoot
         var keepers: [Running] = []
         for index in 0..<hostCount {
             keepers.append(try EmulatedNetwork.keeper(below: index == 0 ? nil : keepers[0], isRoot: isRoot))

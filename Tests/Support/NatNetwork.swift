@@ -54,6 +54,8 @@ public final class NatNetwork: Sendable {
     }
 
     private static let prologue = """
+        # Where nft is; only root's path has these.
+        PATH=$PATH:/usr/sbin:/sbin
         mount -t tmpfs none /run
         ip link set dev lo up
         ip link add name street type bridge

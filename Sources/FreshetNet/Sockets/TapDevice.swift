@@ -1,5 +1,6 @@
 import CLinux
 public import FreshetCore
+import Glibc
 
 /// A TAP device: a network interface of this host, or of a network namespace, whose Ethernet frames this
 /// program reads and writes. Gone when its owner is done with it.
@@ -14,10 +15,12 @@ public struct TapDevice: ~Copyable {
     public init(name: String, network: String?) throws(SystemCallError) {
         let path = network.map { TapDevice.path($0) }
         let place = network.map { " in network \($0)" } ?? ""
+        let what = "cannot make the TAP device \(name)\(place)"
+        if access("/dev/net/tun", R_OK | W_OK) != 0 {
+            throw SystemCallError(what, Errno(errno), hint: "it takes /dev/net/tun, to read and to write")
+        }
         descriptor = Descriptor(
-            taking: try check("cannot make the TAP device \(name)\(place)") {
-                clinux_tap_open(name, path, Int32(TapDevice.queueFrameCount))
-            })
+            taking: try check(what) { clinux_tap_open(name, path, Int32(TapDevice.queueFrameCount)) })
     }
 
     private static func path(_ network: String) -> String {

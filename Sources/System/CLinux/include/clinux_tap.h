@@ -7,7 +7,7 @@
 
 // Makes the TAP device `name` in the network namespace whose file is `network` (NULL: the caller's own), sets it up with
 // a queue of `queue_frames`, and gives its descriptor, which does not block and is closed on exec. The device goes with
-// the descriptor. The calling thread is for a moment in that namespace.
+// the descriptor.
 int clinux_tap_open(const char *name, const char *network, int queue_frames);
 
 // One Ethernet frame: how many bytes it has.
