@@ -1,6 +1,9 @@
 #define _GNU_SOURCE
 #include "clinux.h"
 
+#include "bare_call.h"
+
+#include <dlfcn.h>
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
@@ -18,9 +21,18 @@ _Static_assert(CLINUX_ERROR == EPOLLERR && CLINUX_HANGUP == EPOLLHUP, "epoll bit
 
 static int or_errno(int result) { return result < 0 ? -errno : result; }
 
+// The kernel's own function where it is found (vdso(7)): the way through the C library is cold after a sleep, see bare_call.h.
+static int (*read_clock)(clockid_t, struct timespec *) = clock_gettime;
+
+__attribute__((constructor)) static void find_clock(void) {
+    void *kernel = dlopen("linux-vdso.so.1", RTLD_LAZY | RTLD_NOLOAD);
+    void *found = kernel ? dlsym(kernel, "__vdso_clock_gettime") : NULL;
+    if (found && sizeof(long) == 8) read_clock = found;
+}
+
 static int64_t clock_nanoseconds(clockid_t clock) {
     struct timespec time;
-    clock_gettime(clock, &time);
+    read_clock(clock, &time);
     return (int64_t)time.tv_sec * 1000000000 + time.tv_nsec;
 }
 
@@ -28,8 +40,7 @@ int64_t clinux_monotonic_nanoseconds(void) { return clock_nanoseconds(CLOCK_MONO
 
 void clinux_sleep_until(int64_t monotonic_nanoseconds) {
     struct timespec time = {monotonic_nanoseconds / 1000000000, monotonic_nanoseconds % 1000000000};
-    // The bare call, as in clinux_send.
-    syscall(SYS_clock_nanosleep, CLOCK_MONOTONIC, TIMER_ABSTIME, &time, NULL);
+    bare_call(SYS_clock_nanosleep, CLOCK_MONOTONIC, TIMER_ABSTIME, (long)&time, 0, 0, 0);
 }
 
 int64_t clinux_realtime_nanoseconds(void) { return clock_nanoseconds(CLOCK_REALTIME); }

@@ -1,15 +1,15 @@
 #define _GNU_SOURCE
 #include "clinux.h"
 
+#include "bare_call.h"
+
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/udp.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <time.h>
-#include <unistd.h>
 
 #ifndef UDP_GRO
 #define UDP_GRO 104
@@ -127,10 +127,21 @@ static void read_control(
     }
 }
 
+// One message alone takes a shorter way through the kernel.
+static int receive_messages(int descriptor, struct mmsghdr *messages, int count, int waits) {
+    if (count != 1) {
+        return (int)bare_call(SYS_recvmmsg, descriptor, (long)messages, count, waits ? MSG_WAITFORONE : MSG_DONTWAIT, 0, 0);
+    }
+    long byte_count = bare_call(SYS_recvmsg, descriptor, (long)&messages->msg_hdr, waits ? 0 : MSG_DONTWAIT, 0, 0, 0);
+    if (byte_count < 0) return (int)byte_count;
+    messages->msg_len = (unsigned)byte_count;
+    return 1;
+}
+
 int clinux_receive(struct clinux_receiver *receiver, int descriptor, int count, int waits) {
     if (count > receiver->capacity) count = receiver->capacity;
-    int received = recvmmsg(descriptor, receiver->messages, (unsigned)count, waits ? MSG_WAITFORONE : MSG_DONTWAIT, NULL);
-    if (received < 0) return errno == EAGAIN ? 0 : -errno;
+    int received = receive_messages(descriptor, receiver->messages, count, waits);
+    if (received < 0) return received == -EAGAIN ? 0 : received;
     for (int i = 0; i < received; i++) {
         struct msghdr *header = &receiver->messages[i].msg_hdr;
         struct clinux_arrival *arrival = &receiver->arrivals[i];
@@ -214,14 +225,12 @@ int clinux_send(struct clinux_sender *sender, int descriptor, int first, int cou
         const struct msghdr *header = &sender->messages[first].msg_hdr;
         // A connected socket's plain datagram may take a shorter way through the kernel.
         int is_plain = !header->msg_name && !header->msg_control && header->msg_iovlen == 1;
-        // The bare calls: by the wrapper that waits pass too, so that it is at hand, and no point of cancellation.
-        ssize_t sent = is_plain
-            ? syscall(SYS_sendto, descriptor, header->msg_iov->iov_base, header->msg_iov->iov_len, flags, NULL, 0)
-            : syscall(SYS_sendmsg, descriptor, header, flags);
-        return sent < 0 ? -errno : 1;
+        const struct iovec *part = header->msg_iov;
+        long sent = is_plain ? bare_call(SYS_sendto, descriptor, (long)part->iov_base, (long)part->iov_len, flags, 0, 0)
+                             : bare_call(SYS_sendmsg, descriptor, (long)header, flags, 0, 0, 0);
+        return sent < 0 ? (int)sent : 1;
     }
-    int sent = sendmmsg(descriptor, sender->messages + first, (unsigned)count, flags);
-    return sent < 0 ? -errno : sent;
+    return (int)bare_call(SYS_sendmmsg, descriptor, (long)(sender->messages + first), count, flags, 0, 0);
 }
 
 int clinux_send_on_time(
