@@ -1,6 +1,7 @@
 import FreshetCore
-import FreshetNet
 import Testing
+
+@testable import FreshetNet
 
 @Suite struct DatagramFanOutTests {
     private func fanOut(
@@ -305,5 +306,51 @@ import Testing
         #expect(fanOut.destinations[0].firstError == nil)
         #expect(send(packets, by: &fanOut) == 1)
         try listener.receive(until: 1)
+    }
+
+    @Test(arguments: ["127.0.0.1", "::1"])
+    func `a lone destination is sent to by a socket of its own, from the shared one's port`(_ host: String)
+        throws
+    {
+        let pool = PacketPool(slotCount: 64)
+        let listener = try Listener(host)
+        let shared = try UDPSocket(listener.address.family)
+        try shared.bind(.any(listener.address.family, port: 0), isShared: false)
+        var fanOut = DatagramFanOut(
+            through: shared.number, destinations: [.init(address: listener.address, stripsHeader: false)])
+        let sent = (0..<9).map { datagram($0, byteCount: 1328) }
+        for range in [0..<1, 1..<2, 2..<6] {
+            let packets = try batch(Array(sent[range]), from: pool)
+            #expect(send(packets, by: &fanOut) == range.count)
+        }
+        // The host changes between loading and sending.
+        let last = try batch(Array(sent[6...]), from: pool)
+        #expect(fanOut.load(last) == 3)
+        fanOut.followHost()
+        #expect(fanOut.send() == .done)
+        try listener.receive(until: last.count + 6)
+        #expect(listener.datagrams == sent)
+        #expect(listener.lastSender.port == shared.localAddress?.port)
+        let isDirect = fanOut.isDirect
+        #expect(isDirect)
+    }
+
+    @Test func `what a lone destination's own socket refuses is left to the shared one`() throws {
+        let pool = PacketPool(slotCount: 8, slotByteCount: 70_000)
+        let listener = try Listener()
+        let shared = try UDPSocket(.ipv4)
+        var fanOut = DatagramFanOut(
+            through: shared.number, destinations: [.init(address: listener.address, stripsHeader: false)])
+        let sent = [100, 66_000, 100].enumerated().map { datagram($0, byteCount: $1) }
+        var states: [Bool] = []
+        for one in sent {
+            let packets = try batch([one], from: pool)
+            #expect(send(packets, by: &fanOut) == 1)
+            states.append(fanOut.isDirect)
+        }
+        #expect(states == [true, false, false])
+        try listener.receive(until: 2)
+        #expect(listener.datagrams == [sent[0], sent[2]])
+        #expect(fanOut.errorCount == 1)
     }
 }

@@ -83,6 +83,8 @@ public struct DatagramFanOut: ~Copyable {
     private let mayRing: Bool
     /// Sends what comes one by one.
     private var ring: SendingRing?
+    /// Sends everything to a lone destination that `number` is not connected to: the kernel keeps its way.
+    private var direct: Descriptor?
     /// The ring has all its sockets.
     private(set) var isRinging = false
 
@@ -157,8 +159,21 @@ public struct DatagramFanOut: ~Copyable {
     /// Looks for the ways to the destinations anew: the host's interfaces, addresses or routes may be others.
     public mutating func followHost() {
         isRinging = false
-        ring = mayRing ? SendingRing(beside: number, count: placeCount) : nil
+        ring = mayRing && placeCount > 1 ? SendingRing(beside: number, count: placeCount) : nil
+        guard mayRing, placeCount == 1 else { return }
+        let opened = clinux_sending_socket(number, addresses)
+        setDirect(opened < 0 ? nil : Descriptor(taking: opened))
     }
+
+    /// What has not gone yet is laid out anew: only the messages of a socket that is not connected have an address.
+    private mutating func setDirect(_ descriptor: consuming Descriptor?) {
+        direct = descriptor
+        isLaidOutForOne = false
+        if cursor < messageCount { build(fromDestination: 0, packet: Int(messages[cursor].firstPacket)) }
+    }
+
+    /// True while a lone destination has a socket of its own.
+    var isDirect: Bool { direct != nil }
 
     private mutating func forbidFragments() {
         guard !isConnected, destinations.allSatisfy({ $0.address.family == .ipv4 }) else { return }
@@ -293,7 +308,8 @@ public struct DatagramFanOut: ~Copyable {
                 let run = isSegmenting ? runLength(base, start) : 1
                 clinux_sender_set(
                     sender, Int32(truncatingIfNeeded: messageCount),
-                    isConnected ? nil : UnsafePointer(addresses + destination), base + start &* partsEach,
+                    isConnected || isDirect ? nil : UnsafePointer(addresses + destination),
+                    base + start &* partsEach,
                     Int32(truncatingIfNeeded: run &* partsEach),
                     run > 1 ? UInt16(truncatingIfNeeded: byteCount(base, start)) : 0)
                 messages[messageCount] = Message(
@@ -335,7 +351,7 @@ public struct DatagramFanOut: ~Copyable {
     public mutating func send() -> Progress {
         if isLaidOutForOne, cursor == 0, ring != nil { sendByRing() }
         while cursor < messageCount {
-            let descriptor = number
+            let descriptor = direct?.number ?? number
             let first = Int32(truncatingIfNeeded: cursor)
             let count = Int32(truncatingIfNeeded: messageCount &- cursor)
             let result = systemCall { clinux_send(sender, descriptor, first, count) }
@@ -377,6 +393,10 @@ public struct DatagramFanOut: ~Copyable {
         switch errno {
         case .wouldBlock, .noBuffers:
             return false
+        case _ where isDirect:
+            // Its way may be gone; the shared socket finds another, or tells what is wrong.
+            setDirect(nil)
+            return true
         case .messageTooLong where forbidsFragments:
             // Some way is narrower than the packets.
             forbidsFragments = false
