@@ -118,25 +118,28 @@ private final class Case {
                 failedCount += 1
             }
         }
-        do { if try !passesTree() { failedCount += 1 } } catch {
-            print("a tree's relay: \(error)")
-            failedCount += 1
+        for waits in [false, true] {
+            do { if try !passesTree(waits: waits) { failedCount += 1 } } catch {
+                print("a tree's relay: \(error)")
+                failedCount += 1
+            }
         }
         do { if try !passesLink() { failedCount += 1 } } catch {
             print("a lossy way: \(error)")
             failedCount += 1
         }
-        print("\(lines.count + 2 - failedCount) passed, \(failedCount) failed")
+        print("\(lines.count + 3 - failedCount) passed, \(failedCount) failed")
         exit(failedCount == 0 ? 0 : 1)
     }
 
-    private static func passesTree() throws -> Bool {
+    private static func passesTree(waits: Bool) throws -> Bool {
         let tree = try TreeCase(
-            source: { StageBox(EndlessStream(), context: $0) },
+            waits: waits, source: { StageBox(EndlessStream(), context: $0) },
             sink: { StageBox(CountingSink(), context: $0) })
         let (allocations, packets) = tree.measure()
-        print("a tree's relay with four children: \(allocations) allocations for \(packets) packets")
-        return allocations == 0 && packets > 500
+        let name = "a tree's relay with four children\(waits ? ", which waits for packets itself" : "")"
+        print("\(name): \(allocations) allocations for \(packets) packets")
+        return allocations == 0 && packets > (waits ? 100 : 500)
     }
 
     private static func passesLink() throws -> Bool {

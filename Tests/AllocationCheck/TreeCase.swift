@@ -9,8 +9,11 @@ final class TreeCase {
     private static let childCount = 4
     private static let patience = Nanoseconds.seconds(20)
     private static let windowCount = 160
-    private static let windowTurnCount = 50
 
+    /// The relay waits for its packets itself, as one does that has a loop of its own; `nil`: it is told of them.
+    private let napper: Napper?
+    /// Each turn of a relay that waits ends with some milliseconds of silence.
+    private var windowTurnCount: Int { napper == nil ? 50 : 4 }
     private let registry = StageRegistry()
     /// The source, the relay, the children: in each the stage of the tree, and its line.
     private var members: [(stage: AnyStage, line: Line)] = []
@@ -20,9 +23,10 @@ final class TreeCase {
     private var pools: [PacketPool] = []
 
     init(
-        source makeSource: (consuming StageContext) -> AnyStage,
+        waits: Bool, source makeSource: (consuming StageContext) -> AnyStage,
         sink makeSink: (consuming StageContext) -> AnyStage
     ) throws {
+        napper = waits ? Napper() : nil
         let first = contexts(seed: 1)
         let origin = try stage(
             "tree-send",
@@ -35,6 +39,7 @@ final class TreeCase {
         let relay = try stage(
             "tree-receive", [("url", url), ("give", "false"), ("children", "\(TreeCase.childCount)")],
             contexts(seed: 2)())
+        relay.context.napper = napper.map(Unmanaged.passUnretained)
         try add(relay, [relay])
         // One after the other, so that the relay is the source's one child.
         try turn(for: "the relay's packets") { $0.receivedCount > 0 }
@@ -72,11 +77,14 @@ final class TreeCase {
 
     private var receivedCount: Int { relay.context.counters[.received] }
 
+    /// A relay waits only once it has children.
+    private var isWaiting: Bool { napper != nil && sinks.contains { $0.context.counters[.packetsIn] > 0 } }
+
     /// One turn of everybody; gives what the relay's allocated.
     private func turn() -> Int {
         var allocations = 0
         for (index, member) in members.enumerated() {
-            member.stage.context.isReadable = true
+            member.stage.context.isReadable = index != 1 || !isWaiting
             member.stage.context.isControlReadable = true
             let now = MonotonicClock.now
             if index == 1 { allocation_counter_begin() }
@@ -98,12 +106,12 @@ final class TreeCase {
     /// the coordinator once in a while is no part of the path of packets, and a window is short beside that while on a
     /// slow machine too.
     func measure() -> (allocations: Int, packetCount: Int) {
-        for _ in 0..<80 * TreeCase.windowTurnCount { _ = turn() }
+        for _ in 0..<80 * windowTurnCount { _ = turn() }
         var best = (allocations: Int.max, packetCount: 0)
         for _ in 0..<TreeCase.windowCount {
             let before = receivedCount
             var allocations = 0
-            for _ in 0..<TreeCase.windowTurnCount { allocations += turn() }
+            for _ in 0..<windowTurnCount { allocations += turn() }
             let packetCount = receivedCount - before
             // How many packets come in a window is the machine's business: of equal ones the fullest tells most.
             if (allocations, -packetCount) < (best.allocations, -best.packetCount) {

@@ -36,14 +36,16 @@ final class LinkPort {
         return failure == .connectionRefused ? socket.send(bytes, to: address) : failure
     }
 
-    /// Waits for a neighbour, `span` at most, and receives what it says; false when nobody says anything.
-    func await(atMost span: Nanoseconds, pool: PacketPool) -> Bool {
-        let result = reader.await(socket, atMost: span, limit: reader.capacity, pool: pool)
-        guard case .success(let count) = result else { return false }
-        return count > 0
+    /// Waits for a neighbour, `span` at most, and receives what it says; gives how many messages came.
+    @inline(__always)
+    func await(atMost span: Nanoseconds, limit: Int, pool: PacketPool) -> Int {
+        let result = reader.await(socket, atMost: span, limit: limit, pool: pool)
+        guard case .success(let count) = result else { return 0 }
+        return count
     }
 
     /// Receives a batch; gives how many messages came.
+    @inline(__always)
     func receive(limit: Int, pool: PacketPool) -> Int {
         switch reader.receive(socket, limit: limit, pool: pool) {
         case .success(let count): count

@@ -42,7 +42,7 @@ extension TreeMember {
     }
 
     @inline(__always)
-    private func take(
+    func take(
         _ packet: consuming Packet, into output: inout PacketBatch, delivers: Bool,
         context: inout StageContext
     ) {
@@ -53,7 +53,8 @@ extension TreeMember {
         if packet.byteCount < 2 { return }
         let head = packet.bytes.uint16(at: 0)
         if head >> 14 == 2, !TreeMember.isControl(head) {
-            takeMedia(packet, into: &output, delivers: delivers, context: &context)
+            packet.info.arrival = port.reader.arrival
+            takeMedia(packet, from: mediaLink(), into: &output, delivers: delivers, context: &context)
         } else {
             readMessage(packet, context: &context)
         }
@@ -88,15 +89,15 @@ extension TreeMember {
         return isAbove ? lastLink : -1
     }
 
+    /// Takes RTP that came by `link`, -1 for one that no packets are taken from; `isForwarded`: the children have it.
     @inline(__always)
-    private func takeMedia(
-        _ packet: consuming Packet, into output: inout PacketBatch, delivers: Bool,
-        context: inout StageContext
+    func takeMedia(
+        _ packet: consuming Packet, from link: Int, isForwarded: Bool = false, into output: inout PacketBatch,
+        delivers: Bool, context: inout StageContext
     ) {
         guard let header = RTPHeader(parsing: packet.bytes), header.payloadByteCount > 0 else {
             return context.drop(packet, .malformed)
         }
-        let link = mediaLink()
         guard link >= 0, node.epoch != 0, header.sourceSSRC == node.epoch else {
             return context.drop(packet, .foreign)
         }
@@ -112,7 +113,6 @@ extension TreeMember {
             flags.insert(.isRetransmission)
             packet.modify { RTPHeader.markRetransmission(false, in: &$0) }
         }
-        packet.info.arrival = port.reader.arrival
         packet.info.extendedSequence = number
         packet.info.ssrc = header.sourceSSRC
         packet.info.epoch = epochCount
@@ -123,7 +123,7 @@ extension TreeMember {
         context.counters.add(.bytesIn, header.payloadByteCount)
         let noted = node.note(number, from: link, now: context.now)
         guard noted.isNew else { return context.drop(packet, .duplicate) }
-        keep(packet, stripe: noted.stripe, now: context.now)
+        keep(packet, stripe: noted.stripe, isForwarded: isForwarded, now: context.now)
         parity?.note(packet)
         if delivers, !outlet.give(packet, to: &output) { context.counters.add(.queueDrops) }
         if parity != nil { takeRecovered(into: &output, delivers: delivers, context: &context) }
@@ -199,9 +199,9 @@ extension TreeMember {
         return sequence.extend(low)
     }
 
-    /// Keeps a new packet for those who ask for it, and forwards it.
+    /// Keeps a new packet for those who ask for it, and forwards it unless it `isForwarded`.
     @inline(__always)
-    func keep(_ packet: borrowing Packet, stripe: Int, now: Instant) {
+    func keep(_ packet: borrowing Packet, stripe: Int, isForwarded: Bool = false, now: Instant) {
         repair.note(packet, stripe: stripe, now: now)
         byteCount &+= packet.byteCount
         keptAt = now
@@ -209,10 +209,26 @@ extension TreeMember {
         if began == nil { began = now }
         start.note(packet.bytes, from: Int(info.headerByteCount), sequence: info.extendedSequence)
         replay.noteHighest(info.extendedSequence, now: now)
-        if stripe < fanOuts.count { fanOuts[stripe].append(packet, now: now) }
+        if !isForwarded, stripe < fanOuts.count { fanOuts.with(stripe) { $0.append(packet, now: now) } }
         if !replay.isEmpty {
             replay.missing(info.extendedSequence, stripe) { send(packet.bytes, link: Int($0)) }
         }
+    }
+
+    /// Sends what waits for the children, as far as there is room.
+    @inline(__always)
+    func flush(now: Instant) {
+        for stripe in fanOuts.indices { fanOuts.with(stripe) { $0.flush(now: now) } }
+    }
+
+    /// When what there was no room for is tried again.
+    @inline(__always)
+    var retryDeadline: Instant? {
+        var deadline: Instant?
+        for stripe in fanOuts.indices {
+            deadline = earliest(deadline, fanOuts.with(stripe) { $0.retryDeadline })
+        }
+        return deadline
     }
 
     /// Where a child begins that has nothing yet: at the last keyframe. While the stream is young, at its beginning: those
@@ -292,7 +308,10 @@ extension TreeMember {
     /// Lays the forwarding out anew: a child came, went, or has caught up.
     func rebuild(now: Instant) {
         mustRebuild = false
-        while fanOuts.count < node.totalStripes { fanOuts.append(ChildFanOut(through: port.number)) }
+        if fanOuts.count < node.totalStripes {
+            let more = (fanOuts.count..<node.totalStripes).map { _ in ChildFanOut(through: port.number) }
+            fanOuts = ObjectTable(fanOuts.indices.map { fanOuts[$0] } + more)
+        }
         for job in replay.jobs { replay.stop(job.link, keeping: node.stripesSent(to: Int(job.link))) }
         for stripe in 0..<min(fanOuts.count, node.totalStripes) {
             var links: [UInt16] = []
@@ -311,7 +330,7 @@ extension TreeMember {
     func judgeChildren(now: Instant) {
         let count = node.tally.receivedCount &- lastReceivedCount
         lastReceivedCount = node.tally.receivedCount
-        for fanOut in fanOuts { fanOut.takeDropped { node.noteDropped($1, to: Int($0)) } }
+        for stripe in fanOuts.indices { fanOuts[stripe].takeDropped { node.noteDropped($1, to: Int($0)) } }
         for link in addresses.indices where addresses[link] != nil {
             let stripes = node.stripesSent(to: link)
             let missed = repair.sender.takeMissedCount(of: Peer(UInt32(link)))
@@ -352,7 +371,7 @@ extension TreeMember {
     func runReplay(context: inout StageContext) {
         guard let due = replay.deadline, due <= context.now else { return }
         // What waits for the others is in the history too: it goes first, so that nobody gets it twice.
-        for fanOut in fanOuts { fanOut.flush(now: context.now) }
+        flush(now: context.now)
         let hasCaughtUp = replay.run(repair.sender, stripeCount: node.stripeCount, now: context.now) {
             packet, link in
             guard let address = addresses[Int(link)] else { return true }

@@ -48,8 +48,11 @@ final class TreeMember {
     /// How often the links are read; zero: whenever something comes.
     let batch: Nanoseconds
     /// When the links are read next, where that is done at intervals.
-    @exclusivity(unchecked) private var readDeadline = Instant.zero
-    @exclusivity(unchecked) var fanOuts: [ChildFanOut] = []
+    @exclusivity(unchecked) var readDeadline = Instant.zero
+    @exclusivity(unchecked) var fanOuts = ObjectTable<ChildFanOut>([])
+    @exclusivity(unchecked) var prediction = HeaderPrediction()
+    /// What was forwarded as predicted, and is not noted yet; empty outside ``goOnForwarding(into:context:)``.
+    @exclusivity(unchecked) var unnoted = PacketBatch(capacity: TreeMember.runLength + TreeMember.runStep)
     @exclusivity(unchecked) var outlet = MemberOutlet()
     @exclusivity(unchecked) var replay = HistoryReplay()
     @exclusivity(unchecked) var start = StreamStart()
@@ -146,7 +149,7 @@ final class TreeMember {
     }
 
     /// True when the links are to be read at `now`, where that is done at intervals.
-    func isReadDue(_ now: Instant) -> Bool {
+    private func isReadDue(_ now: Instant) -> Bool {
         if now < readDeadline { return false }
         readDeadline = now + batch
         return true
@@ -157,7 +160,7 @@ final class TreeMember {
         let now = context.now
         // What children are told comes before the packets that it is about.
         transmit()
-        for fanOut in fanOuts { fanOut.flush(now: now) }
+        flush(now: now)
         if let deadline = node.nextDeadline, deadline <= now { node.advance(to: now) }
         handleEvents(context: &context)
         // A child must be told yes before its first packets come.
@@ -171,7 +174,7 @@ final class TreeMember {
         if now - figuresAt >= .seconds(1) {
             noteFigures(now)
             // Children are sent to by sockets that keep to the way they began with.
-            if monitor.drain() { for fanOut in fanOuts { fanOut.followHost() } }
+            if monitor.drain() { for stripe in fanOuts.indices { fanOuts[stripe].followHost() } }
         }
         settle(now: now)
     }
@@ -203,11 +206,13 @@ final class TreeMember {
     }
 
     /// When it wants to be called next.
-    var deadline: Instant? {
+    var deadline: Instant? { batch > .zero ? earliest(upkeepDeadline, readDeadline) : upkeepDeadline }
+
+    /// When something else is due than reading the links.
+    var upkeepDeadline: Instant? {
         var deadline = earliest(earliest(node.nextDeadline, repair.nextDeadline), replay.deadline)
         deadline = earliest(deadline, outlet.deadline)
-        if batch > .zero { deadline = earliest(deadline, readDeadline) }
-        for fanOut in fanOuts { deadline = earliest(deadline, fanOut.retryDeadline) }
+        deadline = earliest(deadline, retryDeadline)
         deadline = earliest(deadline, readmission.deadline)
         if let final, !isComplete { deadline = earliest(deadline, final.at + latency + TreeMember.endGrace) }
         return earliest(deadline, departure)

@@ -188,7 +188,7 @@ public struct TreeNode: ~Copyable {
 
     /// The stripe that packet `sequence` belongs to; numbers below zero are counted on downwards.
     @inline(__always)
-    private func stripe(of sequence: Int64) -> Int {
+    public func stripe(of sequence: Int64) -> Int {
         let rest = Int(sequence % Int64(stripeCount))
         return rest < 0 ? rest + stripeCount : rest
     }

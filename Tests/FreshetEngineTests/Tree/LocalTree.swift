@@ -152,7 +152,7 @@ final class LocalMember {
 
     init(
         _ coordinator: LocalCoordinator, _ role: JoinMessage.Role, children: Int = 4, ssrc: UInt32 = 0,
-        latency: Nanoseconds = .milliseconds(800), seed: UInt64
+        latency: Nanoseconds = .milliseconds(800), batch: Nanoseconds = .zero, seed: UInt64
     ) throws {
         clock = coordinator.clock
         context = StageContext(pool: pool, random: PRNG(seed: seed), now: clock.now)
@@ -166,6 +166,7 @@ final class LocalMember {
         options.node.join.forwards = children > 0
         options.node.join.addresses = [PeerAddress(v4: 0x7F00_0001, port: 0)]
         options.repair.latency = latency
+        options.batch = batch
         options.address = SocketAddress("127.0.0.1", port: 0)!
         member = try TreeMember(options, control: channel, context: &context)
     }
@@ -273,9 +274,9 @@ final class LocalTree {
         source = try LocalMember(coordinator, .source, children: children, ssrc: 0x1234_5670, seed: 1)
     }
 
-    func join(children: Int = 4) throws -> LocalMember {
+    func join(children: Int = 4, batch: Nanoseconds = .zero) throws -> LocalMember {
         let member = try LocalMember(
-            coordinator, .viewer, children: children, seed: UInt64(members.count + 2))
+            coordinator, .viewer, children: children, batch: batch, seed: UInt64(members.count + 2))
         members.append(member)
         return member
     }
