@@ -20,15 +20,18 @@ public struct TreeResult: Sendable {
     public var eventCount: UInt64
     /// Real time that the coordinator's calls took; 0 when the caller gave no clock.
     public var coordinatorTime: Nanoseconds
+    /// Bytes that the coordinator held at the end; 0 when the caller gave no way to count them.
+    public var coordinatorHeapByteCount: Int
     private let packetByteCount: Int
     private let measuredSeconds: Int64
     private let rate: Int
 
     /// Runs `scenario` to its end or to the first invariant that breaks. The same seed gives the same run, on
-    /// every machine. `threadTime` gives nanoseconds of CPU that this thread has used; it changes nothing but
-    /// ``coordinatorTime``.
+    /// every machine. `threadTime` gives nanoseconds of CPU that this thread has used, `heapByteCount` the bytes that
+    /// are allocated; they change nothing but ``coordinatorTime`` and ``coordinatorHeapByteCount``.
     public init(
-        running scenario: TreeScenario, seed: UInt64, threadTime: @escaping () -> Int64 = { 0 }
+        running scenario: TreeScenario, seed: UInt64, threadTime: @escaping () -> Int64 = { 0 },
+        heapByteCount: () -> Int = { 0 }
     ) {
         var world = TreeSimulation(scenario, seed: seed, threadTime: threadTime)
         world.run()
@@ -44,6 +47,11 @@ public struct TreeResult: Sendable {
         packetByteCount = scenario.packetByteCount
         measuredSeconds = max(1, (scenario.duration - scenario.measureFrom).count / 1_000_000_000)
         rate = scenario.rate
+        let before = heapByteCount()
+        world.coordinator.clear()
+        coordinatorHeapByteCount = max(0, before - heapByteCount())
+        // Nothing else may be given back between the two counts.
+        extendLifetime(world)
     }
 
     /// Each figure with its name in the JSON, its words in the table and its text.
@@ -146,6 +154,7 @@ public struct TreeResult: Sendable {
                 "coordinatorCPU", "coordinator, CPU seconds a simulated second",
                 decimal(coordinatorTime.count, max(1, span.count), 4)
             ),
+            ("coordinatorMB", "  its memory at the end, MB", decimal(coordinatorHeapByteCount, 1_000_000, 1)),
             (
                 "sourcePeakStreams", "the source's busiest second, streams",
                 decimal(totals.sourcePeak * 8, Int64(rate), 2)

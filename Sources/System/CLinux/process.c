@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <malloc.h>
 #include <pthread.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -18,6 +19,11 @@ int clinux_set_nonblocking(int descriptor, int on) {
 
 int clinux_random(uint64_t *value) {
     return getrandom(value, sizeof *value, 0) == sizeof *value ? 0 : -errno;
+}
+
+size_t clinux_heap_byte_count(void) {
+    struct mallinfo2 heap = mallinfo2();
+    return heap.uordblks + heap.hblkhd;
 }
 
 int clinux_name_this_thread(const char *name) {

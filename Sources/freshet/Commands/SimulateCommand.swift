@@ -117,7 +117,8 @@ struct SimulateCommand {
         if let seconds { scenario.duration = seconds }
         let began = SimulateCommand.nanoseconds
         let result = TreeResult(
-            running: scenario, seed: seed, threadTime: { MonotonicClock.threadTime.count })
+            running: scenario, seed: seed, threadTime: { MonotonicClock.threadTime.count },
+            heapByteCount: { Heap.byteCount })
         let took = max(1, SimulateCommand.nanoseconds - began)
         tell(result.report, result.span, took)
         return status(result.violation)

@@ -14,6 +14,9 @@ int clinux_set_nonblocking(int descriptor, int on);
 // Sixty-four bits of the system's randomness.
 int clinux_random(uint64_t *value);
 
+// Gives instead how many bytes malloc has handed out and not got back.
+size_t clinux_heap_byte_count(void);
+
 // Names the calling thread; the system shows 15 bytes.
 int clinux_name_this_thread(const char *name);
 
