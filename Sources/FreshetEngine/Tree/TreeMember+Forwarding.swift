@@ -13,24 +13,30 @@ extension TreeMember {
     /// The most messages that one call receives during a run.
     static let runStep = 32
     /// How long it goes on before it goes back to the loop.
-    private static let forwardingSpan = Nanoseconds.milliseconds(200)
+    static let forwardingSpan = Nanoseconds.milliseconds(200)
     /// How long a run lasts at most: the coordinator's messages wait meanwhile.
     private static let runSpan = Nanoseconds.milliseconds(40)
     /// How long it waits for its neighbours at a time; nothing may be due meanwhile.
     private static let waitingSpan = Nanoseconds.milliseconds(5)
 
-    /// Forwards for a while without going back to the loop: between packets it waits in the system call that reads the
+    /// Forwards for `span` without going back to the loop: between packets it waits in the system call that reads the
     /// next, or sleeps where the links are read at intervals. Neighbours all speak to one socket, and of the coordinator's
     /// messages it knows without a call.
-    func goOnForwarding(into output: inout PacketBatch, context: inout StageContext) {
-        let end = context.now + TreeMember.forwardingSpan
+    func goOnForwarding(
+        for span: Nanoseconds = TreeMember.forwardingSpan, into output: inout PacketBatch,
+        context: inout StageContext
+    ) {
+        let end = context.now + span
         while isAtEase(context), context.now < end {
             let due = upkeepDeadline ?? end
-            if nextReceptionEnd(context.now) < due {
-                let limit = min(due, context.now + TreeMember.runSpan)
-                guard forwardRun(until: limit, into: &output, context: &context) else { return }
-            } else {
+            if nextReceptionEnd(context.now) > due {
                 guard batch > .zero, context.nap(until: due, isListening: false) else { return }
+            }
+            // After a sleep that took longer, too, reading comes first.
+            if nextReceptionEnd(context.now) <= max(due, context.now) {
+                let limit = min(due, context.now + TreeMember.runSpan)
+                let hasHeard = forwardRun(until: limit, into: &output, context: &context)
+                if !hasHeard, batch == .zero { return }
             }
             drive(context: &context)
         }
@@ -69,7 +75,6 @@ extension TreeMember {
     private func forwardRun(
         until limit: Instant, into output: inout PacketBatch, context: inout StageContext
     ) -> Bool {
-        let began = context.now
         predict()
         var count = 0
         var other: Packet?
@@ -77,7 +82,7 @@ extension TreeMember {
             count = receiveNext(context: &context)
             other = forwardPredicted(context: &context)
         } while other == nil && count > 0 && mayGoOn(until: limit, count, now: context.now)
-        noteRun(since: began, into: &output, context: &context)
+        noteRun(into: &output, context: &context)
         if let other { take(other, into: &output, delivers: false, context: &context) }
         guard count > 0 else { return false }
         // What is left in a socket that is waited for is told at the next wait.
@@ -123,17 +128,18 @@ extension TreeMember {
     private func forwardIfPredicted(_ packet: borrowing Packet, now: Instant) -> Bool {
         guard let match = prediction.match(packet.bytes, from: port.reader.sender) else { return false }
         packet.info.arrival = port.reader.arrival
+        packet.info.departure = now
         packet.info.extendedSequence = match.sequence
         fanOuts.with(match.stripe) { $0.append(packet, now: now) }
         return true
     }
 
-    /// Takes note of what was forwarded since `began`, each packet as of when it came.
-    private func noteRun(since began: Instant, into output: inout PacketBatch, context: inout StageContext) {
+    /// Takes note of what was forwarded, each packet as of when that was. As of its arrival, a member that has fallen
+    /// behind would find its parent silent.
+    private func noteRun(into output: inout PacketBatch, context: inout StageContext) {
         let now = context.now
-        context.now = began
         while let packet = unnoted.popFirst() {
-            context.now = min(max(context.now, packet.info.arrival), now)
+            context.now = packet.info.departure
             let link = prediction.link(of: node.stripe(of: packet.info.extendedSequence))
             takeMedia(
                 packet, from: link, isForwarded: true, into: &output, delivers: false, context: &context)

@@ -51,7 +51,7 @@ final class TreeMember {
     @exclusivity(unchecked) var readDeadline = Instant.zero
     @exclusivity(unchecked) var fanOuts = ObjectTable<ChildFanOut>([])
     @exclusivity(unchecked) var prediction = HeaderPrediction()
-    /// What was forwarded as predicted, and is not noted yet; empty outside ``goOnForwarding(into:context:)``.
+    /// What was forwarded as predicted, and is not noted yet; empty outside ``goOnForwarding(for:into:context:)``.
     @exclusivity(unchecked) var unnoted = PacketBatch(capacity: TreeMember.runLength + TreeMember.runStep)
     @exclusivity(unchecked) var outlet = MemberOutlet()
     @exclusivity(unchecked) var replay = HistoryReplay()

@@ -190,10 +190,10 @@ final class LocalMember {
         }
     }
 
-    /// Forwards what is in its socket, and what comes until nobody says anything, outside its turn.
+    /// Forwards what is in its socket, outside its turn; not for long, since nobody else is turned meanwhile.
     func goOnForwarding() {
         context.isReadable = false
-        member.goOnForwarding(into: &output, context: &context)
+        member.goOnForwarding(for: .milliseconds(10), into: &output, context: &context)
     }
 
     /// Makes packet `number` here and forwards it.

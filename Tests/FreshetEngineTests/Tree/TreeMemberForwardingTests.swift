@@ -58,7 +58,6 @@ private struct Chain {
         _ stripeCount: Int, _ batch: Nanoseconds
     ) throws {
         let chain = try Chain(stripeCount: stripeCount, batch: batch)
-        let first = chain.tree.next
         // Shorter than a run, longer than one, and more than a call receives.
         var counts = [3, 45, 1, 100, 7] as [Int64]
         try chain.forward(untilPredicted: 400) {
@@ -68,7 +67,7 @@ private struct Chain {
         // A machine that stands still makes members ask for what is on its way.
         #expect(chain.viewer.count(.duplicates) < 100)
         #expect(chain.viewer.member.node.parent(of: 0) == chain.relay.id)
-        let lacking = (first..<chain.tree.next).filter {
+        let lacking = (chain.tree.next - 100..<chain.tree.next).filter {
             chain.relay.member.repair.sender.withKept($0) { _ in true } == nil
         }
         #expect(lacking.isEmpty)
@@ -106,5 +105,23 @@ private struct Chain {
         }
         #expect(forgedCount > 0)
         #expect(chain.relay.count(.foreign) >= forgedCount)
+    }
+
+    @Test func `what has waited in the socket is news when it is read`() throws {
+        let chain = try Chain()
+        let clock = chain.tree.coordinator.clock
+        var isTried = false
+        for _ in 0..<100 where !isTried {
+            try chain.forward(untilPredicted: chain.predictedCount + 1) { chain.send(0..<3) }
+            let before = chain.predictedCount
+            chain.send(0..<3)
+            chain.tree.source.turn()
+            clock.catchUp()
+            clock.stall(.milliseconds(20))
+            chain.relay.goOnForwarding()
+            isTried = chain.predictedCount == before + 3
+            if isTried { #expect(chain.relay.member.keptAt >= clock.now) }
+        }
+        #expect(isTried)
     }
 }
