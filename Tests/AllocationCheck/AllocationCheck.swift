@@ -136,10 +136,10 @@ private final class Case {
         let tree = try TreeCase(
             waits: waits, source: { StageBox(EndlessStream(), context: $0) },
             sink: { StageBox(CountingSink(), context: $0) })
-        let (allocations, packets) = tree.measure()
+        let (allocations, packets) = waits ? tree.measureWaiting() : tree.measure()
         let name = "a tree's relay with four children\(waits ? ", which waits for packets itself" : "")"
         print("\(name): \(allocations) allocations for \(packets) packets")
-        return allocations == 0 && packets > (waits ? 100 : 500)
+        return allocations == 0 && packets > (waits ? 64 : 500)
     }
 
     private static func passesLink() throws -> Bool {

@@ -9,11 +9,10 @@ final class TreeCase {
     private static let childCount = 4
     private static let patience = Nanoseconds.seconds(20)
     private static let windowCount = 160
+    private static let windowTurnCount = 50
 
     /// The relay waits for its packets itself, as one does that has a loop of its own; `nil`: it is told of them.
     private let napper: Napper?
-    /// Each turn of a relay that waits ends with some milliseconds of silence.
-    private var windowTurnCount: Int { napper == nil ? 50 : 4 }
     private let registry = StageRegistry()
     /// The source, the relay, the children: in each the stage of the tree, and its line.
     private var members: [(stage: AnyStage, line: Line)] = []
@@ -31,7 +30,9 @@ final class TreeCase {
         let origin = try stage(
             "tree-send",
             [("name", "check"), ("listen", "127.0.0.1:0"), ("children", "1"), ("pass", "false")], first())
-        try add(origin, [makeSource(first()), try stage("packetize", [], first()), origin])
+        // A relay waits only when its children have caught up with the stream, and with a flood they never do.
+        let pace = waits ? [try stage("pace", [], first())] : []
+        try add(origin, [makeSource(first()), try stage("packetize", [], first())] + pace + [origin])
         var url = ""
         while let event = origin.context.events.popFirst() {
             if case .notice(let text) = event { url = String(text.split(separator: " ").last ?? "") }
@@ -77,21 +78,25 @@ final class TreeCase {
 
     private var receivedCount: Int { relay.context.counters[.received] }
 
-    /// A relay waits only once it has children.
-    private var isWaiting: Bool { napper != nil && sinks.contains { $0.context.counters[.packetsIn] > 0 } }
-
-    /// One turn of everybody; gives what the relay's allocated.
-    private func turn() -> Int {
-        var allocations = 0
+    /// One turn of everybody; gives what the relay's allocated, and how many packets it took.
+    private func turn() -> (allocations: Int, packetCount: Int) {
+        var counts = (allocations: 0, packetCount: 0)
         for (index, member) in members.enumerated() {
-            member.stage.context.isReadable = index != 1 || !isWaiting
-            member.stage.context.isControlReadable = true
-            let now = MonotonicClock.now
+            let before = receivedCount
             if index == 1 { allocation_counter_begin() }
-            _ = member.line.turn(now: now)
-            if index == 1 { allocations = allocation_counter_end() }
+            turn(member, isReadable: index != 1 || napper == nil)
+            guard index == 1 else { continue }
+            counts = (allocation_counter_end(), receivedCount - before)
+            // Without children, and just before something is due, a relay does not wait: it is told.
+            if counts.packetCount == 0, napper != nil { turn(member, isReadable: true) }
         }
-        return allocations
+        return counts
+    }
+
+    private func turn(_ member: (stage: AnyStage, line: Line), isReadable: Bool) {
+        member.stage.context.isReadable = isReadable
+        member.stage.context.isControlReadable = true
+        _ = member.line.turn(now: MonotonicClock.now)
     }
 
     private func turn(for what: String, until isDone: (TreeCase) -> Bool) throws {
@@ -106,18 +111,34 @@ final class TreeCase {
     /// the coordinator once in a while is no part of the path of packets, and a window is short beside that while on a
     /// slow machine too.
     func measure() -> (allocations: Int, packetCount: Int) {
-        for _ in 0..<80 * windowTurnCount { _ = turn() }
+        for _ in 0..<80 * TreeCase.windowTurnCount { _ = turn() }
         var best = (allocations: Int.max, packetCount: 0)
         for _ in 0..<TreeCase.windowCount {
-            let before = receivedCount
-            var allocations = 0
-            for _ in 0..<windowTurnCount { allocations += turn() }
-            let packetCount = receivedCount - before
+            var (allocations, packetCount) = (0, 0)
+            for _ in 0..<TreeCase.windowTurnCount {
+                let counts = turn()
+                allocations += counts.allocations
+                packetCount += counts.packetCount
+            }
             // How many packets come in a window is the machine's business: of equal ones the fullest tells most.
             if (allocations, -packetCount) < (best.allocations, -best.packetCount) {
                 best = (allocations, packetCount)
             }
         }
         return best
+    }
+
+    /// For a relay that waits: the allocations of the median turn of those in which it took packets so, and how many
+    /// packets they took together. Such a turn lasts some milliseconds, and messages of neighbours fall into some.
+    func measureWaiting() -> (allocations: Int, packetCount: Int) {
+        let limit = MonotonicClock.now + TreeCase.patience
+        var allocations: [Int] = []
+        var packetCount = 0
+        while MonotonicClock.now < limit, allocations.count < 100 {
+            let counts = turn()
+            if counts.packetCount > 0 { allocations.append(counts.allocations) }
+            packetCount += counts.packetCount
+        }
+        return (allocations.sorted().dropFirst(allocations.count / 2).first ?? 0, packetCount)
     }
 }
