@@ -326,4 +326,18 @@ import Testing
         #expect((4_000...4_096).contains(sender.statistics.asked))
         sender.reset()
     }
+
+    @Test func whoWaitsForPacketsIsNotWokenForAPauseThatHasNotBegun() {
+        var sender = RepairBench.sender()
+        RepairBench.feed(&sender, 0...9, pool: pool, from: RepairBench.instant(0))
+        sender.read(RepairBench.request(4, [entry(0)]).span.bytes, from: Peer(1), now: RepairBench.instant(9))
+        while sender.nextRepair(pool: pool, now: RepairBench.instant(9)) != nil {}
+        RepairBench.feed(&sender, 10...19, pool: pool, from: RepairBench.instant(10))
+        #expect(sender.nextDeadline == RepairBench.instant(24))
+        #expect(sender.nextDeadlineInFlow ?? .distantFuture > RepairBench.instant(100))
+        #expect(transmit(&sender, RepairBench.instant(24)).peer == Peer(1))
+        #expect(sender.nextDeadline == RepairBench.instant(29))
+        #expect(sender.nextDeadlineInFlow == RepairBench.instant(29))
+        sender.reset()
+    }
 }

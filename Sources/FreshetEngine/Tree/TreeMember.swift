@@ -206,11 +206,15 @@ final class TreeMember {
     }
 
     /// When it wants to be called next.
-    var deadline: Instant? { batch > .zero ? earliest(upkeepDeadline, readDeadline) : upkeepDeadline }
+    var deadline: Instant? {
+        earliest(deadline(ofRepair: repair.nextDeadline), batch > .zero ? readDeadline : nil)
+    }
 
-    /// When something else is due than reading the links.
-    var upkeepDeadline: Instant? {
-        var deadline = earliest(earliest(node.nextDeadline, repair.nextDeadline), replay.deadline)
+    /// When something else is due than reading the links, or telling of a pause: who waits for packets notices that.
+    var upkeepDeadline: Instant? { deadline(ofRepair: repair.nextDeadlineInFlow) }
+
+    private func deadline(ofRepair: Instant?) -> Instant? {
+        var deadline = earliest(earliest(node.nextDeadline, ofRepair), replay.deadline)
         deadline = earliest(deadline, outlet.deadline)
         deadline = earliest(deadline, retryDeadline)
         deadline = earliest(deadline, readmission.deadline)

@@ -193,9 +193,17 @@ public struct RepairSender: ~Copyable {
     // MARK: Time
 
     /// When the sender wants to be advanced and drained again; `nil` when it has nothing to do.
-    public var nextDeadline: Instant? {
+    public var nextDeadline: Instant? { nextDeadline(heartbeat: nextHeartbeat) }
+
+    /// The same for a caller that notices by itself when packets stop coming: without the first heartbeat of a pause,
+    /// which each packet puts off.
+    public var nextDeadlineInFlow: Instant? {
+        nextDeadline(heartbeat: plannedPause == lastMedia ? nextHeartbeat : nil)
+    }
+
+    private func nextDeadline(heartbeat: Instant?) -> Instant? {
         if isControlDue { return lastMedia }
-        return earliest(queue.first?.due, earliest(earliest(nextHeartbeat, nextEcho), history.nextExpiry))
+        return earliest(queue.first?.due, earliest(earliest(heartbeat, nextEcho), history.nextExpiry))
     }
 
     /// Time has come: what is too old is let go.

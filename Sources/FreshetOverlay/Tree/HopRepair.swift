@@ -154,8 +154,13 @@ public struct HopRepair: ~Copyable {
     // MARK: Out
 
     /// When something is due; `nil` when nothing is.
-    public var nextDeadline: Instant? {
-        var deadline = sender.nextDeadline
+    public var nextDeadline: Instant? { nextDeadline(ofSender: sender.nextDeadline) }
+
+    /// The same by ``RepairSender/nextDeadlineInFlow``.
+    public var nextDeadlineInFlow: Instant? { nextDeadline(ofSender: sender.nextDeadlineInFlow) }
+
+    private func nextDeadline(ofSender: Instant?) -> Instant? {
+        var deadline = ofSender
         for stripe in stripes { deadline = earliest(deadline, receivers[stripe].nextDeadline) }
         return deadline
     }
