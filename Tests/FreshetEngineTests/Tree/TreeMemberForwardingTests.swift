@@ -45,10 +45,10 @@ private struct Chain {
         for (number, byte) in viewer.received { #expect(byte == UInt8(truncatingIfNeeded: number)) }
     }
 
-    /// The source sends the next packets, in the order of `offsets`.
-    func send(_ offsets: some Collection<Int64>) {
-        for offset in offsets { tree.source.originate(tree.next + offset) }
-        tree.next += Int64(offsets.count)
+    /// The source sends the next `count` packets.
+    func send(_ count: Int64) {
+        for offset in 0..<count { tree.source.originate(tree.next + offset) }
+        tree.next += count
     }
 }
 
@@ -61,7 +61,7 @@ private struct Chain {
         // Shorter than a run, longer than one, and more than a call receives.
         var counts = [3, 45, 1, 100, 7] as [Int64]
         try chain.forward(untilPredicted: 400) {
-            chain.send(0..<counts[0])
+            chain.send(counts[0])
             counts.append(counts.removeFirst())
         }
         // A machine that stands still makes members ask for what is on its way.
@@ -91,7 +91,7 @@ private struct Chain {
         let stranger = try UDPSocket(.ipv4)
         var forgedCount = 0
         try chain.forward(untilPredicted: 50) {
-            chain.send(0..<4)
+            chain.send(4)
             chain.tree.source.turn()
             var forged = [UInt8](repeating: ~UInt8(truncatingIfNeeded: chain.tree.next), count: 200)
             forged.withUnsafeMutableBytes {
@@ -101,7 +101,7 @@ private struct Chain {
                     into: &bytes)
             }
             if stranger.send(forged.span.bytes, to: chain.relay.address) == nil { forgedCount += 1 }
-            chain.send(0..<1)
+            chain.send(1)
         }
         #expect(forgedCount > 0)
         #expect(chain.relay.count(.foreign) >= forgedCount)
@@ -112,9 +112,9 @@ private struct Chain {
         let clock = chain.tree.coordinator.clock
         var isTried = false
         for _ in 0..<100 where !isTried {
-            try chain.forward(untilPredicted: chain.predictedCount + 1) { chain.send(0..<3) }
+            try chain.forward(untilPredicted: chain.predictedCount + 1) { chain.send(3) }
             let before = chain.predictedCount
-            chain.send(0..<3)
+            chain.send(3)
             chain.tree.source.turn()
             clock.catchUp()
             clock.stall(.milliseconds(20))
