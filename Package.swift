@@ -126,7 +126,7 @@ let package = Package(
         .executableTarget(
             name: "repair-grid",
             dependencies: ["FreshetCore", "FreshetStages", "FreshetOverlay", "RepairLoop"],
-            path: "Tests/RepairGrid", swiftSettings: house),
+            path: "Tests/Benchmarks/RepairGrid", swiftSettings: house),
         .testTarget(
             name: "FreshetOverlayTests",
             dependencies: ["FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "RepairLoop"],
@@ -150,11 +150,11 @@ let package = Package(
             ],
             swiftSettings: house),
         // Counts allocations on the packet path; means something in a release build only.
-        .target(name: "CAllocationCounter", path: "Tests/CAllocationCounter"),
+        .target(name: "CAllocationCounter", path: "Tests/Benchmarks/CAllocationCounter"),
         .executableTarget(
             name: "allocation-check",
             dependencies: ["FreshetCore", "FreshetEngine", "FreshetNet", "CAllocationCounter"],
-            path: "Tests/AllocationCheck", swiftSettings: house),
+            path: "Tests/Benchmarks/AllocationCheck", swiftSettings: house),
 
         // Codes against each other and against the clock; means something in a release build only.
         .executableTarget(
@@ -162,12 +162,12 @@ let package = Package(
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "CAllocationCounter",
             ],
-            path: "Tests/CodingBench", swiftSettings: house),
+            path: "Tests/Benchmarks/CodingBench", swiftSettings: house),
 
         // Ten thousand WebSocket clients against a coordinator; means something in a release build only.
         .executableTarget(
             name: "control-load", dependencies: ["FreshetCore", "FreshetNet", "FreshetWire"],
-            path: "Tests/ControlLoad", swiftSettings: house),
+            path: "Tests/Benchmarks/ControlLoad", swiftSettings: house),
 
         // A source, a coordinator and many children of one relay, to measure the relay; for scripts/bench fanout.
         .executableTarget(
@@ -175,7 +175,7 @@ let package = Package(
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetNet", "FreshetOverlay", "FreshetEngine",
             ],
-            path: "Tests/TreeLoad", swiftSettings: house),
+            path: "Tests/Benchmarks/TreeLoad", swiftSettings: house),
 
         // What the suites with real processes share: running programs, places on the loopback, comparing
         // media.

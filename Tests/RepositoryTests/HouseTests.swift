@@ -8,7 +8,7 @@ struct HouseTests {
     private static let tests = Repository.files(below: "Tests", named: ".swift")
     private static let others =
         Repository.files(below: "Pipelines", named: ".swift")
-        + Repository.files(below: "Examples", named: ".swift")
+        + Repository.files(below: "docs/examples", named: ".swift")
 
     private func swiftText(_ path: String) throws -> SwiftText {
         SwiftText(path: path, try Repository.text(path))

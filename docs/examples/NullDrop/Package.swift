@@ -5,7 +5,7 @@ let package = Package(
     name: "null-drop",
     dependencies: [
         // In a package of your own: .package(url: …) of where you keep Freshet, or a path like this one.
-        .package(name: "freshet", path: "../..")
+        .package(name: "freshet", path: "../../..")
     ],
     targets: [
         // The stage: a library, so that any program can have it.
