@@ -30,8 +30,7 @@ public struct DemuxStage: Stage, ~Copyable {
                     "open a live source again when it ends or breaks off, and wait for it at the start"),
                 StageParameter(
                     "mapped", .flag, default: "false",
-                    "read a local transport stream without a copy, to be sent flat out; the file must not change"
-                ),
+                    "deprecated: the file is read the same way with or without it"),
                 StageParameter(
                     "options", .text, default: "",
                     "FFmpeg's options for protocol and container: name=value,name=value"
@@ -52,7 +51,6 @@ public struct DemuxStage: Stage, ~Copyable {
         options.streams = arguments.text("streams")
         options.rounds = try DemuxStage.rounds(arguments.text("loop"))
         options.start = arguments.duration("start") ?? .zero
-        options.isMapped = arguments.flag("mapped")
         options.timeout = arguments.duration("timeout") ?? options.timeout
         for pair in arguments.text("options").split(separator: ",") {
             guard let equals = pair.firstIndex(of: "=") else {

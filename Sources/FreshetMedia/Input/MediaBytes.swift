@@ -9,8 +9,6 @@ class MediaBytes {
     func read(into buffer: UnsafeMutableRawBufferPointer) throws(StageError) -> Int { 0 }
     /// Bytes for all of `parts`, in their order, fewer only at the end; `nil` where ``read(into:)`` is the only way.
     func scatter(over parts: UnsafeMutableBufferPointer<iovec>) throws(StageError) -> Int? { nil }
-    /// The bytes where the system keeps them, from the first one on; `nil` where ``read(into:)`` is the only way.
-    func mapped() -> MappedFile? { nil }
     /// True when ``read(into:)`` need not wait, after waiting up to `milliseconds` for that; true where
     /// nobody knows.
     func isReady(within milliseconds: Int32) throws(StageError) -> Bool { true }
@@ -77,10 +75,6 @@ final class FileBytes: MediaBytes {
             if count >= 0 { return count }
             if errno != EINTR { throw .failure("cannot read \(path): \(FileBytes.errorText())") }
         }
-    }
-
-    override func mapped() -> MappedFile? {
-        isRegularFile ? MappedFile(descriptor: descriptor, byteCount: Int(fileByteCount)) : nil
     }
 
     override func isReady(within milliseconds: Int32) throws(StageError) -> Bool {

@@ -24,9 +24,6 @@ public struct MediaInput: ~Copyable {
         /// How long a server, a pipe or standard input may be silent; zero is for ever. `nil` is ten seconds for a
         /// server and for ever for the others.
         public var timeout: Nanoseconds?
-        /// A local transport stream's bytes are given where the system keeps them, and not copied: for who passes them on
-        /// at once. The file must stay as it is until all packets are gone.
-        public var isMapped = false
         /// Options for FFmpeg's protocol and container.
         public var settings: [(name: String, value: String)] = []
 
@@ -168,8 +165,7 @@ struct MediaOpener {
         return TransportStreamSource(
             name: name, bytes: packets,
             // Whole packets in front of the first good one are damaged ones.
-            cutByteCount: (first ?? 0) % TransportStreamProbe.packetByteCount, rounds: options.rounds,
-            isMapped: options.isMapped && isRewound)
+            cutByteCount: (first ?? 0) % TransportStreamProbe.packetByteCount, rounds: options.rounds)
     }
 
     /// What messages call the input.

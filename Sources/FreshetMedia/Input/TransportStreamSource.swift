@@ -3,8 +3,7 @@ import FreshetCore
 
 /// Gives a transport stream as it is, byte for byte (played again, with its clock going on:
 /// ``StreamRestamper``): whole packets of 188 bytes, seven to a packet of ours where they are there already,
-/// fewer rather than wait. A file's are read to where they stay (``ScatteredRead``), or not read at all but lent
-/// (``MappedFile``).
+/// fewer rather than wait. A file's are read to where they stay (``ScatteredRead``).
 ///
 /// Bytes that are no packet (in front of the first one, damage in the middle, a packet cut at the end) go in
 /// packets of their own, in their place, so that nothing is lost and what follows is aligned again. They are
@@ -25,9 +24,6 @@ final class TransportStreamSource {
     private var hasToldOfDamage = false
     private var canScatter = true
     private var scattered = ScatteredRead(packetLimit: 96, byteCountEach: fullByteCount)
-    /// The file's bytes where the system keeps them, while they are lent to the packets.
-    private var lender: MappedFile?
-    private var lentByteCount = 0
     /// True when the last call of ``read(into:context:)`` gave nothing because nothing came.
     private(set) var isIdle = false
 
@@ -35,15 +31,13 @@ final class TransportStreamSource {
     private static let fullByteCount = 7 * packetByteCount
 
     /// A source of `bytes`, played `rounds` times (`nil` for ever; more than once only where they can be
-    /// sought in), whose first whole packet is behind `cutByteCount` bytes. Of one that `isMapped` bytes are lent, not
-    /// copied, if it is played once.
-    init(name: String, bytes: MediaBytes, cutByteCount: Int, rounds: Int?, isMapped: Bool) {
+    /// sought in), whose first whole packet is behind `cutByteCount` bytes.
+    init(name: String, bytes: MediaBytes, cutByteCount: Int, rounds: Int?) {
         self.name = name
         self.bytes = bytes
         self.cutByteCount = cutByteCount
         roundsLeft = rounds.map { $0 - 1 }
         isRepeated = rounds != 1
-        lender = isMapped && rounds == 1 ? bytes.mapped() : nil
         buffer = .allocate(byteCount: 128 * 1024, alignment: 64)
     }
 
@@ -52,12 +46,6 @@ final class TransportStreamSource {
     /// Puts packets in `output` until it is full or what was read at once is used up; false at the end.
     func read(into output: inout PacketBatch, context: inout StageContext) throws(StageError) -> Bool {
         if output.isFull || context.pool.freeCount == 0 { return true }
-        if let lender {
-            if lend(lender, to: &output, context: &context) { return true }
-            // A file's last bytes, damage, and what has come since it was opened are read like any other's.
-            self.lender = nil
-            canScatter = bytes.seek(to: Int64(lentByteCount))
-        }
         if canScatter, start == end, !isAtEnd, try readScattered(into: &output, context: &context) {
             return true
         }
@@ -82,33 +70,6 @@ final class TransportStreamSource {
             byteCount = nextPiece(context: &context)
         }
         return true
-    }
-
-    /// Gives seven packets at a time without reading them; false when there is none.
-    /// Unlike ``give(_:into:context:)`` it knows nothing of rounds, as only what
-    /// is played once is lent, and counts once for all.
-    private func lend(
-        _ lender: MappedFile, to output: inout PacketBatch, context: inout StageContext
-    ) -> Bool {
-        let size = TransportStreamSource.fullByteCount
-        if lentByteCount == 0 { context.pool.keep(lender) }
-        let run = lender.bytes(at: lentByteCount, count: size, atMost: output.freeCount)
-        // In a loop of its own: the bytes are far away, and so the processor waits for many of them at once.
-        var alignedByteCount = 0
-        while alignedByteCount < run.count, run[alignedByteCount] == TransportStreamProbe.syncByte {
-            alignedByteCount &+= TransportStreamSource.packetByteCount
-        }
-        var offset = 0
-        while offset &+ size <= alignedByteCount, var packet = context.allocate() {
-            packet.unsafeLend(UnsafeRawBufferPointer(rebasing: run[offset..<offset &+ size]))
-            packet.info.arrival = context.now
-            output.append(packet)
-            offset &+= size
-        }
-        lentByteCount += offset
-        context.counters.add(.packetsOut, offset / size)
-        context.counters.add(.bytesOut, offset)
-        return offset > 0 || context.pool.freeCount == 0
     }
 
     /// Reads whole datagrams' worth of packets where they will stay; false when there is none, and what was read
