@@ -57,13 +57,12 @@ struct HouseTests {
         expectNone(findings)
     }
 
-    @Test("Every stage has a summary, an example and a page that mentions it")
+    @Test("Every stage has a summary, an example and an entry in the manual")
     func stages() throws {
-        let pages = try Repository.files(below: "Sources", named: ".md").map { try Repository.text($0) }
-            .joined()
+        let page = try Repository.text("docs/pipelines.md")
         expectNone(
             try HouseTests.sources.flatMap {
-                StageRules.findings(path: $0, text: try Repository.text($0), documentation: pages)
+                StageRules.findings(path: $0, text: try Repository.text($0), documentation: page)
             })
     }
 
@@ -86,6 +85,15 @@ struct HouseTests {
         for page in ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", "LICENSE", "media/README.md"] {
             #expect(FileManager.default.fileExists(atPath: Repository.path(page)), "\(page)")
         }
+    }
+
+    @Test("The README links every page of the manual, and no page lies among the sources")
+    func manual() throws {
+        let readme = try Repository.text("README.md")
+        let pages = Repository.files(below: "docs", named: ".md").filter { !$0.hasPrefix("docs/examples/") }
+        #expect(pages.contains("docs/getting-started.md"))
+        for page in pages { #expect(readme.contains("](\(page))"), "\(page) is not linked from the README") }
+        #expect(Repository.files(below: "Sources", named: ".md") == [])
     }
 
     @Test("Every ready-made pipeline says what it does and is listed for embedding")

@@ -134,4 +134,18 @@ struct RuleTests {
         )
         #expect(PageRules.findings(path: "a", text: "[x](NO-SUCH.md)", scripts: known).count == 1)
     }
+
+    @Test("A link to a heading that is not there is found, in the same page and in another")
+    func anchors() {
+        func count(_ text: String) -> Int {
+            PageRules.findings(path: "docs/a.md", text: text, scripts: []).count
+        }
+        #expect(count("## Loss repair\n[x](#loss-repair) [y](../README.md#licence)") == 0)
+        #expect(count("## Loss repair\n[x](#repair)") == 1)
+        #expect(count("[x](../README.md#no-such-heading)") == 1)
+        #expect(count("[x](no-such.md#licence)") == 1)
+        #expect(
+            PageRules.anchors(in: "# ST 2022-1, `--fec`\n## Use\n```\n# comment\n```\n### Use\n#5")
+                == ["st-2022-1---fec", "use", "use-1"])
+    }
 }

@@ -51,7 +51,7 @@ enum StageRules {
             }
             if !listing.hasExample { add("has no example that names it") }
             if !listing.hasSummary { add("has no summary") }
-            if !documentation.contains("`\(listing.name)`") { add("is mentioned in no DocC page") }
+            if !documentation.contains("`\(listing.name)`") { add("is not in docs/pipelines.md") }
             return found
         }
     }

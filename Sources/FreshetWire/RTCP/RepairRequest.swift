@@ -32,8 +32,8 @@ public struct RepairEntry: Equatable, Sendable {
     static let byteCount = 8
 }
 
-/// Freshet's own request for repair: an RTCP APP packet named "FRSH", subtype 1. Its layout is in the
-/// WireProtocol page.
+/// Freshet's own request for repair: an RTCP APP packet named "FRSH", subtype 1. Its layout is in
+/// docs/wire-protocol.md.
 ///
 /// Beyond RIST's requests it tells the round, so that a request may be sent several times and is answered
 /// once; how many copies are wanted, and how far apart; and how long a copy is of use. Sent only to sources
