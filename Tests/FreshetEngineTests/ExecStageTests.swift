@@ -55,8 +55,8 @@ private final class ExecBench {
 @Suite struct ExecStageTests {
     /// A program that ends early, what it fails with, and how many bytes it writes.
     private static let programs: [(String, String?, Int)] = [
-        ("true", nil, 0), ("false", "false ended with exit status 1", 0), ("head -c 1000", nil, 1000),
-        ("sh -c 'head -c 1000; exit 3'", "sh ended with exit status 3", 1000),
+        ("true", nil, 0), ("false", "false exited with status 1", 0), ("head -c 1000", nil, 1000),
+        ("sh -c 'head -c 1000; exit 3'", "sh exited with status 3", 1000),
     ]
 
     @Test(arguments: programs)
@@ -95,7 +95,7 @@ private final class ExecBench {
         options.threads = mode
         let engine = try Engine(pipeline, options: options)
         let error = #expect(throws: PipelineError.self) { try engine.run { _ in } }
-        #expect(error?.message == "sh ended with exit status 3")
+        #expect(error?.message == "sh exited with status 3")
         #expect(scratch.bytes("copy").count == FileManager.default.contents(atPath: clip)?.count)
     }
 

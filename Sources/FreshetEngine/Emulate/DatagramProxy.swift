@@ -51,10 +51,10 @@ final class DatagramProxy {
             if target.isAny { target = .loopback(target.family, port: target.port) }
             let listen = try DatagramProxy.address(proxy.listen, "listen")
             if listen.family != target.family {
-                throw .usage("\(proxy.listen) and \(proxy.target) are not of the same kind, IPv4 or IPv6")
+                throw .usage("\(proxy.listen) and \(proxy.target) must both be IPv4 or both be IPv6")
             }
             let highest = max(Int(listen.port), Int(target.port)) + proxy.portCount - 1
-            if highest > 65_535 { throw .usage("there is no port \(highest)") }
+            if highest > 65_535 { throw .usage("port \(highest) is above 65535") }
             do {
                 let interface = try proxy.interface.map { name throws(SystemCallError) in
                     try NetworkInterface.named(name)
@@ -78,7 +78,7 @@ final class DatagramProxy {
         }
         if host.isEmpty { return .any(.ipv4, port: port) }
         guard let address = SocketAddress.resolve(host, port: port) else {
-            throw PipelineError(.failure, "there is no host \(host)")
+            throw PipelineError(.failure, "cannot resolve the host name \(host)")
         }
         return address
     }

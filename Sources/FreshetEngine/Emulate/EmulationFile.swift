@@ -36,7 +36,7 @@ public enum EmulationFile {
     /// The plan in `text`; `file` is what errors call it.
     public static func read(_ text: String, file: String) throws(PipelineError) -> EmulationPlan {
         let root = try JSON5Parser.value(of: text, file: file)
-        try know(root, "the file of an emulator", ["seed", "packets", "links", "ports", "proxies"])
+        try know(root, "an emulator file", ["seed", "packets", "links", "ports", "proxies"])
         var plan = EmulationPlan()
         if let seed = root["seed"] { plan.seed = UInt64(try integer(seed, "seed", 0...Int.max)) }
         if let limit = root["packets"] { plan.packetLimit = try integer(limit, "packets", 16...4_194_304) }
@@ -57,7 +57,7 @@ public enum EmulationFile {
             try know(proxy, "a proxy", ["listen", "to", "ports", "interface", "forward", "back", "both"])
             for side in ["forward", "back"] { links.append(try words(of: proxy, side, named)) }
         }
-        if links.isEmpty { throw .usage("there are neither ports nor proxies", at: root.location) }
+        if links.isEmpty { throw .usage("the file defines no ports or proxies", at: root.location) }
         var rest = try configurations(links)[...]
         for port in ports {
             plan.ports.append(
@@ -170,7 +170,7 @@ public enum EmulationFile {
     ) throws(PipelineError) {
         for member in try members(value, what) where !names.contains(member.name) {
             throw .usage(
-                "'\(member.name)' is not part of \(what); it has \(names.joined(separator: ", "))",
+                "unknown key '\(member.name)' in \(what); the keys are \(names.joined(separator: ", "))",
                 at: member.location)
         }
     }
@@ -198,7 +198,9 @@ public enum EmulationFile {
     }
 
     private static func string(_ object: JSON5Value, _ name: String) throws(PipelineError) -> String {
-        guard let value = object[name] else { throw .usage("this has no '\(name)'", at: object.location) }
+        guard let value = object[name] else {
+            throw .usage("the key '\(name)' is missing", at: object.location)
+        }
         return try scalar(value, name)
     }
 

@@ -100,7 +100,7 @@ final class ChildProgram {
 
         init() throws(StageError) {
             var ends: [Int32] = [-1, -1]
-            guard clinux_pipe(&ends) == 0 else { throw .failure("the system gives no more pipes") }
+            guard clinux_pipe(&ends) == 0 else { throw .failure("cannot create a pipe") }
             readEnd = ends[0]
             writeEnd = ends[1]
         }
@@ -243,7 +243,7 @@ final class ChildProgram {
         let length = ChildProgram.frameLength(packet)
         let room = packet.byteCount + packet.spareByteCount - ChildProgram.lengthByteCount
         guard length <= room else {
-            throw .failure("\(name) wrote a packet of \(length) bytes; at most \(room) fit")
+            throw .failure("\(name) wrote a packet of \(length) bytes; the limit is \(room)")
         }
         return ChildProgram.lengthByteCount + length
     }
@@ -303,8 +303,8 @@ final class ChildProgram {
         if outputPipe >= 0 { breakStuckOutput(context.now) }
         if outputPipe >= 0 { return false }
         if isCutShort { return true }
-        if status & 0x7F != 0 { throw .failure("\(name) was ended by signal \(status & 0x7F)") }
-        if status >> 8 != 0 { throw .failure("\(name) ended with exit status \(status >> 8)") }
+        if status & 0x7F != 0 { throw .failure("\(name) was killed by signal \(status & 0x7F)") }
+        if status >> 8 != 0 { throw .failure("\(name) exited with status \(status >> 8)") }
         return true
     }
 
@@ -343,7 +343,7 @@ final class ChildProgram {
                 hurry(context.now)
             } else if !isWaitTold {
                 isWaitTold = true
-                context.report(.notice("\(name) is still at work and is waited for; Ctrl-C ends it"))
+                context.report(.notice("waiting for \(name) to exit; press Ctrl-C to stop it"))
             }
         }
         nextDeadline = context.now + ChildProgram.reapInterval

@@ -27,7 +27,7 @@ enum CommandLineWords {
                 word = (word ?? "") + String(character)
             }
         }
-        if quote != nil { throw .usage("the command \(command) has a quote that is not closed") }
+        if quote != nil { throw .usage("the command \(command) has an unclosed quote") }
         if let whole = word { words.append(whole) }
         if words.isEmpty { throw .usage("the command is empty") }
         return words

@@ -37,7 +37,7 @@ final class LiveMP4: LiveRemuxerEnds, @unchecked Sendable {
         super.init()
         // The thread keeps this object until it is over; whoever started it joins it by `stop()`.
         thread = LoopThread(name: "freshet-mp4") { self.run() }
-        if thread == nil { finish(.failure("the system gives no more threads")) }
+        if thread == nil { finish(.failure("cannot start a thread")) }
     }
 
     private func run() {

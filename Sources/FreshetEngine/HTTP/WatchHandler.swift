@@ -77,7 +77,7 @@ final class WatchHandler: HTTPHandler {
         default:
             return sentence(
                 404,
-                "there is no \(shown(request.path)) here; there are / and /stream.ts, /stream.mp4, /stats.json"
+                "\(shown(request.path)) was not found; the paths are /, /stream.ts, /stream.mp4 and /stats.json"
             )
         }
     }
@@ -90,13 +90,13 @@ final class WatchHandler: HTTPHandler {
     }
 
     private func movieStream(_ request: HTTPRequest) -> HTTPAnswer {
-        if !servesMP4 { return sentence(404, "MP4 is turned off here (mp4=off); there is /stream.ts") }
+        if !servesMP4 { return sentence(404, "MP4 is disabled (mp4=off); use /stream.ts") }
         guard let (ring, kind) = board.source.withLock({ $0 }) else { return notYet }
-        if kind == .bytes { return sentence(404, "the stream is no transport stream: there is no MP4 of it") }
+        if kind == .bytes { return sentence(404, "MP4 is unavailable: the stream is not MPEG-TS") }
         if let refusal = refusal(of: request.client) { return refusal }
         if let ended = movie, ended.hasEnded {
             if let error = ended.error, MonotonicClock.now - lastAttempt < .seconds(5) {
-                return sentence(503, "no MP4 can be made of the stream: \(error.message)")
+                return sentence(503, "cannot remux the stream to MP4: \(error.message)")
             }
             ended.stop()
             movie = nil
@@ -108,7 +108,7 @@ final class WatchHandler: HTTPHandler {
         return .stream(type: "video/mp4", number: admit(client))
     }
 
-    private var notYet: HTTPAnswer { sentence(503, "the stream has not begun yet; try again") }
+    private var notYet: HTTPAnswer { sentence(503, "the stream has not started yet; try again") }
 
     /// What one more client at `address` is told; `nil` when it may watch.
     private func refusal(of address: SocketAddress) -> HTTPAnswer? {
@@ -116,9 +116,9 @@ final class WatchHandler: HTTPHandler {
         if places.hasRoom(for: address) || address.isLoopback && clients.count < clientLimit { return nil }
         board.refusedCount.add(1, ordering: .relaxed)
         if clients.count < clientLimit {
-            return sentence(503, "too many clients have your address; the last places are for others")
+            return sentence(503, "too many clients from your address; try again later")
         }
-        return sentence(503, "there are \(clientLimit) clients already; try again later")
+        return sentence(503, "the limit of \(clientLimit) clients is reached; try again later")
     }
 
     private func admit(_ client: Client) -> UInt64 {
@@ -146,7 +146,7 @@ final class WatchHandler: HTTPHandler {
         case .nothing: return .later
         case .ended:
             if let error = client.movie?.error {
-                board.notice.withLock { $0 = "no MP4 can be made of the stream: \(error.message)" }
+                board.notice.withLock { $0 = "cannot remux the stream to MP4: \(error.message)" }
             }
             return .end
         }

@@ -35,7 +35,7 @@ let watchPage = """
       if (isOpen && !retry) retry = setTimeout(play, 1000)
     }
     video.addEventListener("playing", () => say(""))
-    video.addEventListener("ended", () => again("The stream broke off; trying again."))
+    video.addEventListener("ended", () => again("The stream was interrupted; reconnecting."))
     video.addEventListener("error", () => again("The browser cannot play the stream (yet); trying again."))
     const look = async () => {
       try {
@@ -48,10 +48,10 @@ let watchPage = """
         by("dropped").textContent = now.dropped + " bytes"
         by("clients").textContent = now.clients + " of " + now.clientLimit
         if (now.mp4Error) say(now.mp4Error)
-        if (!now.mp4) say("This server gives no MP4; open the stream in a player.")
+        if (!now.mp4) say("MP4 is unavailable; open the stream in a player.")
         isOpen = now.open
         before = now
-      } catch { isOpen = false; say("The server does not answer.") }
+      } catch { isOpen = false; say("The server is not responding.") }
     }
     look()
     setInterval(look, 1000)

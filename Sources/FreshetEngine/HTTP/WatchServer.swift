@@ -45,7 +45,7 @@ final class WatchServer {
             }
             if error.errno == .invalidArgument, error.message.hasPrefix("cannot serve") {
                 throw .usage(
-                    "http-serve: '\(place.address)' is no address of numbers; use one such as 127.0.0.1")
+                    "http-serve: '\(place.address)' is not a numeric IP address; use one such as 127.0.0.1")
             }
             throw .failure(error.message)
         }
@@ -53,7 +53,7 @@ final class WatchServer {
         port = server.port
         waker.set(server)
         thread = LoopThread(name: "freshet-http") { server.run() }
-        if thread == nil { throw .failure("the system gives no more threads") }
+        if thread == nil { throw .failure("cannot start a thread") }
     }
 
     deinit {

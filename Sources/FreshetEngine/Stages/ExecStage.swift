@@ -6,10 +6,10 @@ struct ExecCommand {
     /// The stages' parameters.
     static let parameters = [
         StageParameter(
-            "command", .text, default: nil, "the program and its arguments, as a shell splits words"),
+            "command", .text, default: nil, "the program and its arguments, quoted as in a shell"),
         StageParameter(
             "mode", .choice(["bytes", "packets"]), default: "bytes",
-            "bytes: a plain flow; packets: each packet behind its length in 4 bytes, most significant first"),
+            "bytes: a byte stream; packets: each packet has a 4-byte big-endian length prefix"),
     ]
 
     private let command: String
@@ -63,7 +63,7 @@ public struct ExecStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
         StageDescriptor(
-            name: "exec", summary: "any program as a stage, over its standard input and output",
+            name: "exec", summary: "filters the stream through a program",
             takes: [.transportStream, .rtp, .bytes], gives: [.transportStream, .bytes],
             parameters: ExecCommand.parameters,
             example: "demux input=media/clip.ts ! exec command='cat' ! record output=copy.ts")
@@ -109,7 +109,7 @@ public struct ExecSourceStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
         StageDescriptor(
-            name: "exec-source", summary: "any program as a source: its standard output", takes: .none,
+            name: "exec-source", summary: "reads a program's standard output", takes: .none,
             gives: [.transportStream, .bytes], parameters: ExecCommand.parameters,
             example: "exec-source command='cat media/clip.ts' ! record output=copy.ts")
     }
@@ -148,7 +148,7 @@ public struct ExecSinkStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
         StageDescriptor(
-            name: "exec-sink", summary: "any program as a sink: its standard input",
+            name: "exec-sink", summary: "writes to a program's standard input",
             takes: [.transportStream, .rtp, .bytes], gives: .none, parameters: ExecCommand.parameters,
             example: "demux input=media/clip.ts ! exec-sink command='ffprobe -i -'")
     }

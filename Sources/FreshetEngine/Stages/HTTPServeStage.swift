@@ -7,20 +7,21 @@ public struct HTTPServeStage: Stage, ~Copyable {
     public static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "http-serve",
-            summary: "serves the line by HTTP: a page for browsers, /stream.ts for players, /stream.mp4",
+            summary: "serves the stream over HTTP: a player page, /stream.ts and /stream.mp4",
             takes: [.transportStream, .bytes], gives: .none,
             parameters: [
                 StageParameter(
                     "listen", .text, default: "http://127.0.0.1:8080",
-                    "where to serve: http://ADDRESS:PORT; http://*:8080 for all addresses, port 0 for any"),
+                    "http://ADDRESS:PORT to listen on; * is all addresses, port 0 any free port"),
                 StageParameter(
                     "clients", .integer(1...4096), default: "64",
-                    "how many may watch at once; more are told so"),
+                    "maximum number of clients; more get status 503"),
                 StageParameter(
                     "cache", .integer(1 << 18...1 << 30), default: "8388608",
-                    "bytes kept for clients that start or are slow: from the last keyframe on, if they are enough"
+                    "cache size in bytes; new and slow clients start at its latest keyframe"
                 ),
-                StageParameter("mp4", .flag, default: "on", "make MP4 for browsers, while one watches"),
+                StageParameter(
+                    "mp4", .flag, default: "on", "remux to fragmented MP4 while a browser is connected"),
             ],
             example:
                 "multicast-receive url=rtp://239.77.1.1:5004 ! jitter ! depacketize ! http-serve listen=http://*:8080"

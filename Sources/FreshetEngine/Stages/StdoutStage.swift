@@ -21,8 +21,8 @@ public struct StdoutStage: Stage, ~Copyable {
     public mutating func start(context: inout StageContext) throws(StageError) {
         if isatty(STDOUT_FILENO) == 1 {
             throw .usage(
-                "standard output is a terminal, which shows no media: lead it to a program or a file; "
-                    + "watch has --play for a player, and --out")
+                "standard output is a terminal; redirect it to a program or a file, "
+                    + "or use --play or --out with watch")
         }
         sink = try ByteSink(standardOutput: ())
     }

@@ -19,15 +19,15 @@ public struct TeeStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
         StageDescriptor(
-            name: "tee", summary: "gives every packet to several branches; a slow branch harms only itself",
+            name: "tee", summary: "copies every packet to several branches, each with its own queue",
             takes: [.samples, .transportStream, .rtp, .bytes], gives: .none,
             parameters: [
                 StageParameter(
                     "queue", .integer(1...65536), default: "512",
-                    "packets that may wait in front of each branch"),
+                    "queue length of each branch, in packets"),
                 StageParameter(
                     "policy", .choice(["drop-newest", "drop-oldest", "wait"]), default: "drop-newest",
-                    "what a full branch does: lose what comes, lose what waits longest, or hold everybody up"),
+                    "when a queue is full: drop the newest packet, drop the oldest, or block all branches"),
             ],
             example:
                 "multicast-receive group=239.77.1.1:5004 ! tee [ reorder ! depacketize ! record output=show.ts ] "

@@ -240,7 +240,7 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
     private func whyUnreachable(_ reason: String) -> String {
         let place = "the coordinator at \(url.host) port \(url.port)"
         if isUntrusted(reason) {
-            return "\(place) has no certificate that this host trusts; use its whole join URL, with pin=…"
+            return "\(place) has an untrusted certificate; use its full join URL, with pin=…"
         }
         return "\(place) cannot be reached: \(reason)"
     }

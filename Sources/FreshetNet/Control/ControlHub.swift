@@ -82,7 +82,7 @@ final class ControlHub: @unchecked Sendable {
         guard thread != nil else {
             if let hub { cws_hub_close(hub) }
             hub = nil
-            throw .failure("the system gives no more threads")
+            throw .failure("cannot start a thread")
         }
     }
 

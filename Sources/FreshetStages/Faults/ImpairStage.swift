@@ -11,7 +11,7 @@ public struct ImpairStage: Stage, ~Copyable {
     public static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "impair",
-            summary: "imitates a bad network: delay, jitter, loss, bursts, reordering, duplicates, rate",
+            summary: "emulates a bad link: delay, jitter, loss, reordering, duplication, rate limit",
             takes: [.rtp, .transportStream, .bytes], gives: [.rtp, .transportStream, .bytes],
             parameters: parameters,
             example:
@@ -22,9 +22,10 @@ public struct ImpairStage: Stage, ~Copyable {
     private static var parameters: [StageParameter] {
         LinkModel.Configuration.parameters + [
             StageParameter(
-                "hold", .integer(16...1_048_576), default: "16384", "how many packets can be under way"),
+                "hold", .integer(16...1_048_576), default: "16384", "maximum packets in flight"),
             StageParameter(
-                "seed", .integer(0...Int.max), default: "1", "the same seed gives the same faults"),
+                "seed", .integer(0...Int.max), default: "1",
+                "random seed; the same seed gives the same faults"),
         ]
     }
 

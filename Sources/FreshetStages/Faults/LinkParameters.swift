@@ -6,37 +6,39 @@ extension LinkModel.Configuration {
     /// What a link can be told, with defaults that do nothing.
     public static var parameters: [StageParameter] {
         [
-            StageParameter("delay", .duration, default: "0", "how long every packet takes"),
-            StageParameter("jitter", .duration, default: "0", "up to how much longer, each by its own dice"),
+            StageParameter("delay", .duration, default: "0", "one-way delay"),
+            StageParameter("jitter", .duration, default: "0", "maximum random extra delay per packet"),
             StageParameter(
-                "shape", .choice(["uniform", "normal"]), default: "uniform", "how jitter is distributed"),
-            StageParameter("ordered", .flag, default: "false", "jitter does not change the order of packets"),
-            StageParameter("detour", .duration, default: "0", "how much longer the other route takes"),
+                "shape", .choice(["uniform", "normal"]), default: "uniform", "jitter distribution"),
+            StageParameter("ordered", .flag, default: "false", "keep packets in order despite jitter"),
+            StageParameter("detour", .duration, default: "0", "extra delay of an alternate route"),
             StageParameter(
                 "detour-every", .duration, default: "0",
-                "how long each of the two routes is taken; 0: one route"),
-            StageParameter("loss", .ratio, default: "0", "share of packets lost"),
+                "time between route changes; 0: never"),
+            StageParameter("loss", .ratio, default: "0", "packet loss rate"),
             StageParameter(
-                "burst", .integer(1...100_000), default: "1", "mean number of packets lost in a row"),
+                "burst", .integer(1...100_000), default: "1", "mean loss burst length, in packets"),
             StageParameter(
-                "burst-time", .duration, default: "0", "mean time of losses in a row, instead of burst"),
-            StageParameter("reorder", .ratio, default: "0", "share of packets that later ones overtake"),
+                "burst-time", .duration, default: "0", "mean loss burst duration; replaces burst"),
+            StageParameter("reorder", .ratio, default: "0", "share of packets reordered"),
             StageParameter(
-                "reorder-depth", .integer(1...10_000), default: "10", "by how many at most, evenly spaced"),
-            StageParameter("duplicate", .ratio, default: "0", "share of packets that come twice"),
+                "reorder-depth", .integer(1...10_000), default: "10",
+                "maximum reordering distance, in packets"),
+            StageParameter("duplicate", .ratio, default: "0", "share of packets duplicated"),
             StageParameter("corrupt", .ratio, default: "0", "share of packets with one bit flipped"),
-            StageParameter("rate", .bitRate, default: "0", "bits per second the link carries; 0: no limit"),
+            StageParameter("rate", .bitRate, default: "0", "link bit rate; 0: no limit"),
             StageParameter(
-                "queue", .duration, default: "100ms", "longest wait for the rate before packets are dropped"),
-            StageParameter("mtu", .integer(0...65_535), default: "0", "longest packet in bytes; 0: no limit"),
+                "queue", .duration, default: "100ms", "maximum queueing delay before packets are dropped"),
+            StageParameter("mtu", .integer(0...65_535), default: "0", "largest packet in bytes; 0: no limit"),
             StageParameter(
-                "cuts", .text, default: "", "when nothing passes: start+length, such as 2s+500ms,10s+1s"),
-            StageParameter("cut-every", .duration, default: "0", "mean time between random cuts; 0: none"),
-            StageParameter("cut-for", .duration, default: "100ms", "mean length of a random cut"),
+                "cuts", .text, default: "", "outages as START+LENGTH, such as 2s+500ms,10s+1s"),
+            StageParameter("cut-every", .duration, default: "0", "mean time between random outages; 0: none"),
+            StageParameter("cut-for", .duration, default: "100ms", "mean length of a random outage"),
             StageParameter(
-                "cut-apart", .duration, default: "0", "shortest time between two random cuts"),
+                "cut-apart", .duration, default: "0", "minimum time between random outages"),
             StageParameter(
-                "cut-count", .integer(0...1_000_000), default: "0", "most random cuts; 0: no end"),
+                "cut-count", .integer(0...1_000_000), default: "0",
+                "maximum number of random outages; 0: no limit"),
         ]
     }
 
@@ -70,7 +72,7 @@ extension LinkModel.Configuration {
     private static func mean(_ name: String, of arguments: StageArguments) throws(StageError) -> Nanoseconds {
         let span = arguments.duration(name) ?? .zero
         if span == .zero || span >= .microseconds(10) { return span }
-        throw .usage("\(arguments.descriptor.name): \(name) must be 0, or 10us at least")
+        throw .usage("\(arguments.descriptor.name): \(name) must be 0 or at least 10us")
     }
 
     private static func cuts(

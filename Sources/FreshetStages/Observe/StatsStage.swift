@@ -10,12 +10,12 @@ public struct StatsStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
         StageDescriptor(
-            name: "stats", summary: "measures rate, gaps, continuity and clock jitter, and passes everything",
+            name: "stats", summary: "reports bit rate, loss, continuity errors and PCR jitter",
             takes: [.samples, .transportStream, .rtp, .bytes],
             gives: [.samples, .transportStream, .rtp, .bytes],
             parameters: [
-                StageParameter("interval", .duration, default: "1s", "how often it reports"),
-                StageParameter("label", .text, default: "", "what its lines begin with"),
+                StageParameter("interval", .duration, default: "1s", "time between reports"),
+                StageParameter("label", .text, default: "", "prefix for each report"),
             ],
             example: "multicast-receive group=239.77.1.1:5004 ! stats interval=5s ! depacketize ! stdout")
     }

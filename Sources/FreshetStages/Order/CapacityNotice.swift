@@ -11,7 +11,7 @@ struct CapacityNotice {
         isGiven = true
         context.report(
             .notice(
-                "the latency is shorter than asked for: \(capacity) packets wait, and there is room for no more"
+                "the buffer is full at \(capacity) packets, so the latency is shorter than requested"
             ))
     }
 }

@@ -8,7 +8,7 @@ public struct DedupStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
         StageDescriptor(
-            name: "dedup", summary: "passes each RTP packet once, at once, and counts what is missing",
+            name: "dedup", summary: "drops duplicate RTP packets without delay, and counts losses",
             takes: [.transportStream, .rtp], gives: [.transportStream, .rtp], parameters: [],
             example: "multicast-receive group=239.77.1.1:5004 ! dedup ! udp-send to=rtp://192.0.2.7:5004")
     }

@@ -12,7 +12,7 @@ public struct DepacketizeStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
         StageDescriptor(
-            name: "depacketize", summary: "takes the RTP header off and gives the transport stream inside",
+            name: "depacketize", summary: "strips the RTP header and outputs MPEG-TS",
             takes: [.rtp, .transportStream], gives: .transportStream,
             mayRunLate: true,
             example: "multicast-receive group=239.77.1.1:5004 ! reorder ! depacketize ! stdout")

@@ -11,16 +11,16 @@ public struct ReorderStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
         StageDescriptor(
-            name: "reorder", summary: "gives RTP packets in the order they were sent",
+            name: "reorder", summary: "reorder buffer: outputs RTP packets in sequence order",
             takes: [.rtp, .transportStream],
             gives: [.rtp, .transportStream],
             parameters: [
                 StageParameter(
                     "latency", .latency, default: "200ms",
-                    "how long a packet waits for missing ones before it; auto: as the packets say"),
+                    "how long to wait for a missing packet; auto: set by the receiving stage"),
                 StageParameter(
                     "capacity", .integer(64...1_048_576), default: "",
-                    "how many packets can wait; left out: as many as come at 100 Mbit/s, and 8192 at least"),
+                    "buffer size in packets; by default the latency at 100 Mbit/s, from 8192 to 65536"),
             ],
             mayRunLate: true,
             example:

@@ -12,18 +12,19 @@ public struct JitterStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
         StageDescriptor(
-            name: "jitter", summary: "plays a stream out in order, evenly, at constant latency",
+            name: "jitter", summary: "jitter buffer: plays packets out in order at constant latency",
             takes: [.rtp, .transportStream], gives: [.rtp, .transportStream],
             parameters: [
                 StageParameter(
                     "latency", .latency, default: "200ms",
-                    "how long after its earliest arrival a packet is due; auto: as the packets say"),
+                    "playout delay after a packet's earliest possible arrival; auto: set by the receiving stage"
+                ),
                 StageParameter(
                     "batch", .duration, default: "0",
-                    "lets all that is due within this span go at once, early"),
+                    "release packets up to this much early, in batches"),
                 StageParameter(
                     "capacity", .integer(64...1_048_576), default: "",
-                    "how many packets can wait; left out: as many as come at 100 Mbit/s, and 8192 at least"),
+                    "buffer size in packets; by default the latency at 100 Mbit/s, from 8192 to 65536"),
             ],
             example: "multicast-receive group=239.77.1.1:5004 ! jitter latency=200 ! depacketize ! stdout")
     }

@@ -57,11 +57,11 @@ import Testing
         ("{ ports: [{ tap: 't0', up: { los: '5%' } }] }", "net.json5:1:35: link has no parameter 'los'"),
         ("{ ports: [{ tap: 't0', up: { loss: 'x' } }] }", "loss must be a share"),
         ("{ ports: [{ tap: 't0', up: 'worse' }] }", "or the name of one in links, not 'worse'"),
-        ("{ ports: [{ up: 'loss=5%' }] }", "this has no 'tap'"),
-        ("{ ports: [{ tap: 't0', speed: 1 }] }", "'speed' is not part of a port; it has tap, in"),
+        ("{ ports: [{ up: 'loss=5%' }] }", "the key 'tap' is missing"),
+        ("{ ports: [{ tap: 't0', speed: 1 }] }", "unknown key 'speed' in a port; the keys are tap, in"),
         ("{ proxies: [{ listen: '127.0.0.1:1', to: 'x:2', ports: 65 }] }", "a whole number from 1 to 64"),
-        ("{ ports: [{ tap: 't0', up: { cuts: [{ at: 1 }] } }] }", "this has no 'for'"),
-        ("{ seed: 1 }", "there are neither ports nor proxies"),
+        ("{ ports: [{ tap: 't0', up: { cuts: [{ at: 1 }] } }] }", "the key 'for' is missing"),
+        ("{ seed: 1 }", "the file defines no ports or proxies"),
         ("[]", "must be an object"),
     ])
     func `a mistake is told, with its place`(text: String, message: String) {

@@ -72,7 +72,7 @@ import Testing
             Issue.record("it was let in")
             return
         }
-        #expect(reason.contains("use its whole join URL, with pin="), "\(reason)")
+        #expect(reason.contains("use its full join URL, with pin="), "\(reason)")
         #expect(server.next() == nil)
     }
 

@@ -33,7 +33,7 @@ import Testing
     @Test(arguments: ["burst-time", "cut-every"])
     func `outages too many to be drawn are refused`(name: String) throws {
         let error = #expect(throws: StageError.self) { _ = try read([(name, "9us")]) }
-        #expect(error?.message == "link: \(name) must be 0, or 10us at least")
+        #expect(error?.message == "link: \(name) must be 0 or at least 10us")
         _ = try read([(name, "10us")])
     }
 
