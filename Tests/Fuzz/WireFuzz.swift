@@ -32,6 +32,7 @@ private func fuzzRTP(_ bytes: RawSpan) {
 }
 
 private func fuzzRTCP(_ bytes: RawSpan, allowsReducedSize: Bool) {
+    if let packet = GroupRetransmission.packet(in: bytes) { precondition(packet.byteCount < bytes.byteCount) }
     guard var packets = CompoundPacket(parsing: bytes, allowsReducedSize: allowsReducedSize) else { return }
     var count = 0
     while let packet = packets.next() {
@@ -113,6 +114,9 @@ private func fuzzGroupMessages(_ packet: borrowing RTCPPacket) {
         again({ $0.write(report) }) { precondition(GroupReport($0) == report) }
     }
     if let mark = SegmentMark(packet) { again({ $0.write(mark) }) { precondition(SegmentMark($0) == mark) } }
+    if let mark = ControlPortMark(packet) {
+        again({ $0.write(mark) }) { precondition(ControlPortMark($0) == mark) }
+    }
     if let digest = AckDigest(packet) {
         again({ $0.write(digest) }) { precondition(AckDigest($0) == digest) }
     }

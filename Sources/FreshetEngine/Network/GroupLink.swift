@@ -36,8 +36,10 @@ final class GroupLink {
     @exclusivity(unchecked) private var addresses: [SocketAddress] = []
     /// Whose number goes next when all are taken.
     @exclusivity(unchecked) private var oldest = 0
+    /// Room for any control datagram, and for the longest packet as a ``GroupRetransmission``.
     private let datagram = UnsafeMutableRawBufferPointer.allocate(
-        byteCount: GroupRepair.datagramByteCount, alignment: 8)
+        byteCount: 2048 + GroupRetransmission.overheadByteCount, alignment: 8)
+    @exclusivity(unchecked) private var hasUsedMediaPort = false
     /// What the counters were told already.
     @exclusivity(unchecked) private var toldRefused: UInt64 = 0
 
@@ -109,10 +111,11 @@ final class GroupLink {
             send(kind, RawSpan(_unsafeBytes: written), address)
         }
         while let repair = node.nextRepair(pool: context.pool, now: context.now) {
-            // Members hear media at the group's port only: what is for one goes to his segment.
+            // Members listen at the group's address only: what is for one goes to its segment.
             var kind = Kind.segmentRepair
             if case .group = repair.destination { kind = .repair }
-            give(repair.takePacket(), kind, context: &context, send)
+            let port = repair.port
+            give(repair.takePacket(), kind, port, context: &context, send)
         }
         let refused = node.counts.refused &+ node.counts.overLimit &+ node.counts.ignored
         context.counters.add(.requestsRefused, Int(refused &- toldRefused))
@@ -121,12 +124,29 @@ final class GroupLink {
 
     /// A function of its own: in the loop the compiler puts each repair on the heap.
     private func give(
-        _ packet: borrowing Packet, _ kind: Kind, context: inout StageContext,
+        _ packet: borrowing Packet, _ kind: Kind, _ port: RetransmissionPort, context: inout StageContext,
         _ send: (GroupLink.Kind, RawSpan, SocketAddress) -> Void
     ) {
         context.counters.add(.repairsOut)
         context.counters.add(.repairBytesOut, packet.byteCount)
+        var bytes = MutableRawSpan(_unsafeBytes: datagram)
+        if port == .control,
+            let count = GroupRetransmission.write(packet.bytes, from: node.configuration.ssrc, into: &bytes)
+        {
+            send(kind, RawSpan(_unsafeBytes: UnsafeRawBufferPointer(rebasing: datagram[..<count])), control)
+            return
+        }
+        if !hasUsedMediaPort { reportMediaPort(context: &context) }
         send(kind, packet.bytes, media)
+    }
+
+    @inline(never)
+    private func reportMediaPort(context: inout StageContext) {
+        hasUsedMediaPort = true
+        context.report(
+            .notice(
+                "a receiver of \(media) takes retransmissions only on the media port, where they can disturb "
+                    + "other players; update it, or run it with --repair off"))
     }
 
     private func address(of destination: Destination, _ group: SocketAddress) -> SocketAddress? {

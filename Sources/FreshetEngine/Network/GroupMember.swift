@@ -105,15 +105,17 @@ final class GroupMember {
 
     /// A media packet of the source came, or a repair of it from anybody.
     @inline(__always)
-    func note(_ packet: borrowing Packet, now: Instant) {
+    func note(_ packet: borrowing Packet, port: RetransmissionPort = .media, now: Instant) {
         guard consent.follows() else { return }
-        link.node.note(packet, isLocal: packet.info.flags.contains(.isFromNeighbour), now: now)
+        link.node.note(packet, isLocal: packet.info.flags.contains(.isFromNeighbour), port: port, now: now)
         if isActive { deadline = link.deadline }
     }
 
     /// Another member sends a packet again; true when it fills a hole here.
-    func noteNeighboursRepair(_ sequenceNumber: UInt16, now: Instant) -> Bool {
-        link.node.noteNeighboursRepair(sequenceNumber, now: now)
+    func noteNeighboursRepair(_ sequenceNumber: UInt16, port: RetransmissionPort = .media, now: Instant)
+        -> Bool
+    {
+        link.node.noteNeighboursRepair(sequenceNumber, port: port, now: now)
     }
 
     /// A control datagram came from anybody; `isSource` when it is the source's.

@@ -63,8 +63,11 @@ final class GroupSource {
         return isFirst
     }
 
-    /// True for what this sender said itself: a group that loops back is heard by its source too.
-    func isOwn(_ bytes: RawSpan) -> Bool { bytes.byteCount >= 8 && bytes.uint32(at: 4) == stream.ssrc }
+    /// True for retransmissions, and for this sender's own reports: a group that loops back is heard by its source too.
+    func ignores(_ bytes: RawSpan) -> Bool {
+        if bytes.byteCount >= 8, bytes.uint32(at: 4) == stream.ssrc { return true }
+        return GroupRetransmission.packet(in: bytes) != nil
+    }
 
     /// A member said something, to the group or to the source alone.
     func read(_ bytes: RawSpan, from member: SocketAddress, now: Instant) {

@@ -252,7 +252,7 @@ final class SenderRepair {
         _ packet: borrowing Packet, from sender: SocketAddress, _ source: GroupSource,
         context: inout StageContext
     ) {
-        if source.isOwn(packet.bytes) { return }
+        if source.ignores(packet.bytes) { return }
         lastHeard = context.now
         if let control = CompoundPacket(parsing: packet.bytes, allowsReducedSize: true) {
             note(control, context: &context)

@@ -36,11 +36,11 @@ final class StreamReceiver {
     @exclusivity(unchecked) private var controlPoller: Poller
     private let monitor: InterfaceMonitor
     /// Hears parity beside the stream; `nil` when that is not wanted.
-    private let parity: FECReceiver?
+    let parity: FECReceiver?
     /// The source, once there is one.
     @exclusivity(unchecked) var ssrc: UInt32 = 0
     /// Counts the sources; the first is 0.
-    @exclusivity(unchecked) private var epoch: UInt32 = 0
+    @exclusivity(unchecked) private(set) var epoch: UInt32 = 0
     @exclusivity(unchecked) var hasSource = false
     @exclusivity(unchecked) var sequence = SequenceExtender()
     @exclusivity(unchecked) private var retransmissionMark = RetransmissionMark()
@@ -48,7 +48,9 @@ final class StreamReceiver {
     @exclusivity(unchecked) private var ending = StreamEnding()
     @exclusivity(unchecked) private var receivedInEpoch = 0
     /// Nothing came twice or behind a later one in this epoch.
-    @exclusivity(unchecked) private var isInOrder = true
+    @exclusivity(unchecked) var isInOrder = true
+    /// Retransmissions from a group's control port that wait for room in the output.
+    @exclusivity(unchecked) var retransmissions = PacketBatch(capacity: 512)
     @exclusivity(unchecked) var epochStart = Instant.zero
     @exclusivity(unchecked) var lastArrival: Instant
     @exclusivity(unchecked) private var hasReportedSilence = false
@@ -134,6 +136,9 @@ final class StreamReceiver {
         context.isReadable = isReadable
         // After the media: what is said of a source is heard once the source is known.
         if context.isControlReadable { readControl(context: &context) }
+        if !retransmissions.isEmpty, !giveRetransmissions(into: &output, context: &context) {
+            isDrained = false
+        }
         if let parity, parity.hasRecovered { give(from: parity, into: &output, context: &context) }
         repair?.run(paths, context: &context)
         for path in paths { path.member?.run(context: &context) }
@@ -287,7 +292,7 @@ final class StreamReceiver {
     }
 
     @inline(__always)
-    private func give(
+    func give(
         _ packet: consuming Packet, _ arrival: Instant, payloadByteCount: Int, into output: inout PacketBatch,
         context: inout StageContext
     ) {
@@ -350,6 +355,7 @@ final class StreamReceiver {
         hasSource = true
         self.ssrc = ssrc
         sequence.reset()
+        retransmissions.removeAll()
         retransmissionMark = RetransmissionMark()
         ending.reset()
         repair?.restart()
@@ -402,6 +408,9 @@ final class StreamReceiver {
         _ packet: borrowing Packet, from sender: SocketAddress, arrival: Instant, _ path: ReceivingPath,
         context: inout StageContext
     ) {
+        if takeRetransmission(packet.bytes, from: sender, arrival: arrival, path, context: &context) {
+            return
+        }
         let isSource = path.selector.isChosenHost(sender)
         path.member?.read(packet.bytes, from: sender, isSource: isSource, ssrc: ssrc, now: context.now)
         // Whoever cannot send from the source's own address cannot end the stream; nor can what was said before
@@ -416,11 +425,6 @@ final class StreamReceiver {
         if isGoodbye, path.goodbyeAt == nil { path.goodbyeAt = context.now }
         if let sent = ending.announcedSequence { parity?.noteSent(sent) }
         repair?.read(packet.bytes, ssrc: ssrc, arrival: arrival, now: max(arrival, context.now))
-    }
-
-    /// What packets say of how long to wait, in milliseconds.
-    private var latencyMilliseconds: UInt16 {
-        UInt16(clamping: ((repair?.latency ?? options.latency).count + 999_999) / 1_000_000)
     }
 
     private func rejoin(context: inout StageContext) {

@@ -30,7 +30,7 @@ extension GroupRepair {
             wait = NackBackoff.draw(window: window, groupSize: size, random: &random)
         }
         _ = answers.request(
-            sequence, scope: .segment, due: now + wait, holdOff: patience, now: now)
+            sequence, scope: .segment, port: ask.port, due: now + wait, holdOff: patience, now: now)
     }
 
     private mutating func considerAsSource(_ sequence: Int64, _ ask: Ask, now: Instant) {
@@ -48,7 +48,8 @@ extension GroupRepair {
         // is coming. Who asks again after the quiet time of a quarter more has not got it.
         let holdOff = census.roundTrip + census.roundTrip / 8
         let isNew = answers.request(
-            sequence, scope: .group, due: now + configuration.answerHoldOff, holdOff: holdOff, now: now)
+            sequence, scope: .group, port: ask.port, due: now + configuration.answerHoldOff, holdOff: holdOff,
+            now: now)
         if isNew, ask.ssrc != 0 {
             namedCaller = ask.ssrc
             hasGroupCaller = true
@@ -56,7 +57,7 @@ extension GroupRepair {
     }
 
     /// A packet is missing in a digest: a repair to its sender alone, or to the segment when others miss it too.
-    mutating func considerDigest(_ sequence: Int64, peer: Peer, now: Instant) {
+    mutating func considerDigest(_ sequence: Int64, peer: Peer, port: RetransmissionPort, now: Instant) {
         guard held.contains(sequence) else {
             if let highest, sequence > highest { counts.refused &+= 1 }
             return
@@ -67,7 +68,7 @@ extension GroupRepair {
         }
         // All digests of one interval first, so that one repair answers all of them.
         _ = answers.request(
-            sequence, scope: isSource ? .group : .segment, onlyAsker: peer,
+            sequence, scope: isSource ? .group : .segment, port: port, onlyAsker: peer,
             due: now + configuration.digestInterval, holdOff: configuration.digestInterval * 2, now: now)
     }
 
@@ -87,7 +88,7 @@ extension GroupRepair {
             }
             counts.repairs &+= 1
             counts.repairBytes &+= UInt64(packet.byteCount)
-            return OutgoingRepair(packet: packet, destination: answer.destination)
+            return OutgoingRepair(packet: packet, destination: answer.destination, port: answer.port)
         }
         return nil
     }

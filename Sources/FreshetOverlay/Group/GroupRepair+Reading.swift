@@ -22,9 +22,13 @@ extension GroupRepair {
                     // It was not meant to come this far.
                     if !isLocal { return }
                     ask.note(mark)
+                } else if let digest = AckDigest(packet) {
+                    if digest.mediaSSRC == mediaSSRC { read(digest, ask, now: now) }
                 } else {
                     readMessage(packet, from: peer, isLocal: isLocal, isBelieved: isBelieved, now: now)
                 }
+            } else if ControlPortMark(packet) != nil {
+                ask.port = .control
             } else if let request = RetransmissionRequest(packet), request.mediaSSRC == mediaSSRC {
                 if request.senderSSRC == configuration.ssrc { return }
                 ask.ssrc = request.senderSSRC
@@ -87,8 +91,6 @@ extension GroupRepair {
             }
         } else if let report = GroupReport(packet) {
             if report.mediaSSRC == mediaSSRC, isSource { read(report, now: now) }
-        } else if let digest = AckDigest(packet) {
-            if digest.mediaSSRC == mediaSSRC { read(digest, from: peer, now: now) }
         }
     }
 
@@ -197,12 +199,12 @@ extension GroupRepair {
         if serves { consider(sequence, ask, now: now) }
     }
 
-    private mutating func read(_ digest: AckDigest, from peer: Peer, now: Instant) {
+    private mutating func read(_ digest: AckDigest, _ ask: Ask, now: Instant) {
         guard serves, isSource || election.isElected, digest.senderSSRC != configuration.ssrc,
             let base = near(UInt16(truncatingIfNeeded: digest.base))
         else { return }
         for index in 0..<digest.bitCount where digest.isMissing(index) {
-            considerDigest(base &+ Int64(index), peer: peer, now: now)
+            considerDigest(base &+ Int64(index), peer: ask.peer, port: ask.port, now: now)
         }
     }
 }
@@ -216,6 +218,8 @@ struct Ask {
     var ssrc: UInt32 = 0
     /// Whom it asks.
     var scope = RepairScope.group
+    /// Where the requester listens for the retransmission.
+    var port = RetransmissionPort.media
     /// How long the asker waits before it asks again; `nil`: it does not say.
     var patience: Nanoseconds?
     /// Its place in the table of promises, once it was looked up; who asks the segment promises nothing: whether it is

@@ -66,6 +66,7 @@ extension GroupRepair {
         }
         if !entries.isEmpty {
             counts.segmentRequests &+= 1
+            writer.write(ControlPortMark(senderSSRC: configuration.ssrc))
             writer.writeRequest(
                 senderSSRC: configuration.ssrc, mediaSSRC: mediaSSRC, entries: entries.span)
         }
@@ -83,6 +84,7 @@ extension GroupRepair {
         var writer = CompoundWriter(&bytes)
         begin(&writer)
         counts.groupRequests &+= 1
+        writer.write(ControlPortMark(senderSSRC: configuration.ssrc))
         writer.writeRequest(senderSSRC: configuration.ssrc, mediaSSRC: mediaSSRC, entries: entries.span)
         return (destination, writer.byteCount)
     }
@@ -175,6 +177,7 @@ extension GroupRepair {
         digestEnd = first &+ Int64(digest.bitCount)
         var writer = CompoundWriter(&bytes)
         begin(&writer)
+        writer.write(ControlPortMark(senderSSRC: configuration.ssrc))
         writer.write(digest)
         return (.peer(peer), writer.byteCount)
     }

@@ -1,12 +1,22 @@
 public import FreshetCore
 import FreshetWire
 
-/// A repair to send: the packet, marked as a retransmission, and where it goes (the media port).
+/// The port of a group on which a retransmission travels.
+public enum RetransmissionPort: UInt8, Sendable {
+    /// The media port, as bare RTP. Plain players get it too, so it is only for requesters that listen nowhere else.
+    case media
+    /// The control port, inside RTCP.
+    case control
+}
+
+/// A repair to send: the packet, marked as a retransmission, and where it goes.
 public struct OutgoingRepair: ~Copyable {
     /// The packet.
     public var packet: Packet
     /// Where it goes.
     public let destination: Destination
+    /// The port on which its requesters listen.
+    public let port: RetransmissionPort
 
     /// Gives the packet out.
     public consuming func takePacket() -> Packet { packet }
@@ -159,8 +169,10 @@ public struct GroupRepair: ~Copyable {
 
     /// A packet of the stream passed: a source gives every packet it sends, a member every packet it
     /// receives, duplicates and repairs too. A node that serves keeps a share of it. `isLocal` says whether
-    /// it came from the own segment, if that is known; it serves the counts.
-    public mutating func note(_ packet: borrowing Packet, isLocal: Bool? = nil, now: Instant) {
+    /// it came from the own segment, if that is known; it serves the counts. `port` is the one that it came on.
+    public mutating func note(
+        _ packet: borrowing Packet, isLocal: Bool? = nil, port: RetransmissionPort = .media, now: Instant
+    ) {
         let info = packet.info
         guard info.flags.contains(.hasSequence) else { return }
         let isRetransmission = info.flags.contains(.isRetransmission)
@@ -168,15 +180,16 @@ public struct GroupRepair: ~Copyable {
         if serves, !held.contains(info.extendedSequence) { held.put(packet, now: now) }
         note(
             info.extendedSequence, isRetransmission: isRetransmission, byteCount: packet.byteCount,
-            isLocal: isLocal, now: now)
+            isLocal: isLocal, port: port, now: now)
     }
 
     /// A packet passed, of which only the number is known: for a member that keeps none.
     public mutating func note(
-        _ sequence: Int64, isRetransmission: Bool, byteCount: Int, isLocal: Bool? = nil, now: Instant
+        _ sequence: Int64, isRetransmission: Bool, byteCount: Int, isLocal: Bool? = nil,
+        port: RetransmissionPort = .media, now: Instant
     ) {
         if isRetransmission {
-            noteRepair(sequence, now: now)
+            noteRepair(sequence, port: port, now: now)
         } else {
             allowance.earn(byteCount)
             askers.notePacket()
@@ -221,20 +234,26 @@ public struct GroupRepair: ~Copyable {
 
     /// A repair of `sequence`, which is not missing here, passed: later requests for it are late. What
     /// ``note(_:isLocal:now:)`` does with such a packet, for who has no packet at hand.
-    public mutating func noteForeignRepair(_ sequence: Int64, now: Instant) { noteRepair(sequence, now: now) }
+    public mutating func noteForeignRepair(_ sequence: Int64, now: Instant) {
+        noteRepair(sequence, port: .media, now: now)
+    }
 
     /// Somebody else than the source sends the packet again whose number ends in `sequenceNumber`. True when it fills a
     /// hole here and is to be taken: nothing else is taken from others, so that nobody replaces what the source is still
     /// to send, or makes its numbers look as if they began again. Of one that is here it is only noted that it passed.
-    public mutating func noteNeighboursRepair(_ sequenceNumber: UInt16, now: Instant) -> Bool {
+    public mutating func noteNeighboursRepair(
+        _ sequenceNumber: UInt16, port: RetransmissionPort = .media, now: Instant
+    ) -> Bool {
         guard let sequence = near(sequenceNumber), let highest, sequence <= highest else { return false }
         if holes.index(of: sequence) != nil { return true }
-        noteRepair(sequence, now: now)
+        noteRepair(sequence, port: port, now: now)
         return false
     }
 
-    private mutating func noteRepair(_ sequence: Int64, now: Instant) {
-        if let time = answers.noteRepair(sequence, now: now), !isSource { segmentAnswer.note(time) }
+    private mutating func noteRepair(_ sequence: Int64, port: RetransmissionPort, now: Instant) {
+        if let time = answers.noteRepair(sequence, port: port, now: now), !isSource {
+            segmentAnswer.note(time)
+        }
     }
 
     // MARK: Time

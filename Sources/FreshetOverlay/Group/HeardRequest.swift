@@ -24,6 +24,9 @@ public struct HeardRequest: Sendable {
             } else if let mark = SegmentMark(packet) {
                 guard found == nil, isLocal else { return nil }
                 ask.note(mark)
+            } else if ControlPortMark(packet) != nil {
+                guard found == nil else { return nil }
+                ask.port = .control
             } else if packet.kind != RTCPPacket.Kind.receiverReport,
                 packet.kind != RTCPPacket.Kind.sourceDescription
             {

@@ -13,6 +13,8 @@ public struct PendingAnswers: ~Copyable {
         var due = Instant.zero
         var requestCount: UInt8 = 0
         var scope = RepairScope.segment
+        // While pending, the port that all requesters listen on; afterwards, the port of the last retransmission.
+        var port = RetransmissionPort.control
         // The only one who asked, when a repair to it alone would do.
         var onlyAsker: Peer?
         var isPending = false
@@ -40,8 +42,12 @@ public struct PendingAnswers: ~Copyable {
     /// Somebody asks for `sequence`: it will be answered at `due` unless somebody else does. False when that
     /// needs nothing new: it is pending already, was answered within `holdOff`, or the place is taken. With
     /// `onlyAsker` the repair goes to that peer alone unless another asks too before it leaves.
+    ///
+    /// Every requester listens on the media port, and only some on the control port. So one request for the media port
+    /// moves a pending answer there, and a retransmission on the control port does not answer such a request.
     public mutating func request(
-        _ sequence: Int64, scope: RepairScope, onlyAsker: Peer? = nil, due: Instant, holdOff: Nanoseconds,
+        _ sequence: Int64, scope: RepairScope, port: RetransmissionPort = .media, onlyAsker: Peer? = nil,
+        due: Instant, holdOff: Nanoseconds,
         now: Instant
     ) -> Bool {
         let index = place(sequence)
@@ -49,15 +55,18 @@ public struct PendingAnswers: ~Copyable {
             if entries[index].isPending {
                 if entries[index].requestCount < .max { entries[index].requestCount &+= 1 }
                 if scope == .group { entries[index].scope = .group }
+                if port == .media { entries[index].port = .media }
                 if entries[index].onlyAsker != onlyAsker { entries[index].onlyAsker = nil }
                 return false
             }
-            if now - entries[index].due < holdOff { return false }
+            let wasHeard = port == .control || entries[index].port == .media
+            if wasHeard, now - entries[index].due < holdOff { return false }
         } else if entries[index].isPending {
             return false
         }
         entries[index] = Entry(
-            sequence: sequence, heard: now, due: due, requestCount: 1, scope: scope, onlyAsker: onlyAsker,
+            sequence: sequence, heard: now, due: due, requestCount: 1, scope: scope, port: port,
+            onlyAsker: onlyAsker,
             isPending: true)
         nextDue = earliest(nextDue, due)
         return true
@@ -83,16 +92,20 @@ public struct PendingAnswers: ~Copyable {
 
     /// A repair of `sequence` was heard: nothing is left to answer. Gives the time since the request when
     /// that was the only one, which tells how long answers take.
-    public mutating func noteRepair(_ sequence: Int64, now: Instant) -> Nanoseconds? {
+    public mutating func noteRepair(_ sequence: Int64, port: RetransmissionPort = .media, now: Instant)
+        -> Nanoseconds?
+    {
         let index = place(sequence)
         guard entries[index].sequence == sequence else {
             // A repair that nobody here was asked for: later requests for it are late all the same.
             if !entries[index].isPending {
-                entries[index] = Entry(sequence: sequence, heard: now, due: now)
+                entries[index] = Entry(sequence: sequence, heard: now, due: now, port: port)
             }
             return nil
         }
+        if port == .control, entries[index].isPending, entries[index].port == .media { return nil }
         let requestCount = entries[index].requestCount
+        entries[index].port = port
         entries[index].isPending = false
         entries[index].isReady = false
         entries[index].due = now
@@ -122,12 +135,12 @@ public struct PendingAnswers: ~Copyable {
     }
 
     /// The next answer to give, and where it is to go.
-    public mutating func next() -> (sequence: Int64, destination: Destination)? {
+    public mutating func next() -> (sequence: Int64, destination: Destination, port: RetransmissionPort)? {
         while let sequence = ready.popFirst() {
             let entry = entries[place(sequence)]
             guard entry.sequence == sequence, entry.isPending, entry.isReady else { continue }
-            if let peer = entry.onlyAsker { return (sequence, .peer(peer)) }
-            return (sequence, entry.scope == .group ? .group : .segment)
+            if let peer = entry.onlyAsker { return (sequence, .peer(peer), entry.port) }
+            return (sequence, entry.scope == .group ? .group : .segment, entry.port)
         }
         return nil
     }

@@ -229,7 +229,9 @@ extension World where Node: ~Copyable {
                 found = .trifle(isRepair: false)
             } else if RetransmissionRequest(part) != nil {
                 found = .request
-            } else if part.kind == RTCPPacket.Kind.application, SegmentMark(part) == nil {
+            } else if part.kind == RTCPPacket.Kind.application, SegmentMark(part) == nil,
+                ControlPortMark(part) == nil
+            {
                 return nil
             }
         }

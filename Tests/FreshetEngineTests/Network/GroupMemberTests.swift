@@ -34,6 +34,64 @@ import Testing
         #expect(bench.count(.duplicates) == 439)
     }
 
+    @Test("A NACK is answered on either port, and only gaps are filled", arguments: [false, true])
+    func isRepairedOnEitherPort(usesControlPort: Bool) throws {
+        let group = try #require(SocketAddress(Self.group, port: freePort()))
+        let bench = try StreamBench.receiver(
+            "rtp://\(group)?interface=lo", [("repair", "on"), ("latency", "5s")])
+        let control = try GroupListener(group.with(port: group.port + 1))
+        let source = try Hand(Self.group, group.port)
+        for sequence in 0..<10 where sequence != 5 { source.send(rtp(sequence)) }
+        // Any source understands the request: it ends in a generic NACK.
+        let entry = GroupVectors.request(5, isMarked: true).suffix(8)
+        try bench.run {
+            control.listen()
+            return control.heard.contains {
+                $0.bytes.suffix(8) == entry && $0.bytes.suffix(16).starts(with: [0x81, 205])
+            }
+        }
+        if usesControlPort {
+            // One that is here, one that is not sent yet, and one of another stream come first.
+            for (sequence, ssrc) in [(4, 3), (10, 3), (5, 7), (5, 3), (5, 3)] as [(Int, UInt32)] {
+                let datagram = GroupVectors.retransmission(sequence, ssrc: ssrc)
+                let error = source.socket.send(datagram.span.bytes, to: group.with(port: group.port + 1))
+                #expect(error == nil)
+            }
+            try bench.run { bench.count(.duplicates) == 3 }
+        } else {
+            source.send(rtp(5, ssrc: 3))
+        }
+        try bench.run(untilSeen: 10)
+        #expect(bench.seen.map(\.bytes) == [0, 1, 2, 3, 4, 6, 7, 8, 9, 5].map { rtp($0) })
+        #expect(bench.seen.last?.sequence == 5)
+    }
+
+    @Test("A local repairer answers on the port that the requester listens on")
+    func answersOnEitherPort() throws {
+        let group = try #require(SocketAddress(Self.group, port: freePort()))
+        let bench = try StreamBench.receiver("rtp://\(group)?interface=lo", [("repair", "designated")])
+        bench.hold()
+        let (media, control) = (try GroupListener(group), try GroupListener(group.with(port: group.port + 1)))
+        let source = try Hand(Self.group, group.port)
+        let neighbour = try Hand(Self.group, group.port + 1)
+        for sequence in 0..<10 { source.send(rtp(sequence)) }
+        source.tell(ControlDatagram(ssrc: Self.ssrc, highest: 9, count: 10, answersRequests: true))
+        try bench.run(untilSeen: 10)
+        func run(until condition: () -> Bool) throws {
+            try bench.run {
+                bench.skip(.microseconds(100))
+                control.listen()
+                media.listen()
+                return condition()
+            }
+        }
+        neighbour.send(GroupVectors.request(5, isMarked: true))
+        try run { control.heard.contains { GroupVectors.isRetransmission($0.bytes, of: 5) } }
+        neighbour.send(GroupVectors.request(6, isMarked: false))
+        try run { media.heard.count > 10 }
+        #expect(media.heard.map(\.bytes) == (0..<10).map { rtp($0) } + [rtp(6, ssrc: 3)])
+    }
+
     @Test("A stream too fast to be followed until its source answers is followed anew from then on")
     func fastStream() throws {
         let text = "rtp://\(Self.group):\(freePort())?interface=lo"

@@ -5,25 +5,6 @@ import Testing
 @testable import FreshetEngine
 
 @Suite struct GroupSourceTests {
-    /// What comes to one port of a group, and from whom.
-    private final class Ear {
-        // In this order: packets go home before their pool goes.
-        private let port: ControlPort
-        private var context = StageContext(pool: PacketPool(slotCount: 128), random: PRNG(seed: 1))
-        private(set) var heard: [(bytes: [UInt8], sender: SocketAddress)] = []
-
-        init(_ address: SocketAddress) throws {
-            port = ControlPort(
-                try ListeningSocket(address, interface: "lo", source: nil, bufferByteCount: 212_992))
-        }
-
-        func listen() {
-            _ = port.read(limit: 8, context: &context) { packet, sender, _, _ in
-                heard.append((Array(packet.unsafeBytes), sender))
-            }
-        }
-    }
-
     private let pool = PacketPool(slotCount: 8)
 
     @Test func `who asks the source of one of two groups alone is answered in that group`() throws {
@@ -33,8 +14,8 @@ import Testing
         let urls = groups.map { "rtp://\($0)?interface=lo" }
         let bench = try StreamBench(
             UDPSendStage.self, [("to", urls.joined(separator: ",")), ("history", "20s")])
-        let media = try groups.map { try Ear($0) }
-        let control = try groups.map { try Ear($0.with(port: $0.port + 1)) }
+        let media = try groups.map { try GroupListener($0) }
+        let control = try groups.map { try GroupListener($0.with(port: $0.port + 1)) }
         for number in 0..<10 { try bench.give(number) }
         try bench.run {
             for ear in control { ear.listen() }
@@ -53,6 +34,34 @@ import Testing
                 return ear.heard.contains { $0.bytes == repair }
             }
         }
+    }
+
+    @Test func `a retransmission uses the media port only for a requester that listens nowhere else`() throws
+    {
+        let group = try #require(SocketAddress("239.77.252.8", port: freePort()))
+        let bench = try StreamBench(
+            UDPSendStage.self, [("to", "rtp://\(group)?interface=lo"), ("history", "20s")])
+        let (media, control) = (try GroupListener(group), try GroupListener(group.with(port: group.port + 1)))
+        let member = try Hand(group.host, group.port + 1)
+        func run(until condition: () -> Bool) throws {
+            try bench.run {
+                control.listen()
+                media.listen()
+                return condition()
+            }
+        }
+        func notices() -> Int { bench.events.count { "\($0)".contains("only on the media port") } }
+        for number in 0..<10 { try bench.give(number) }
+        try run { media.heard.count == 10 }
+        member.send(GroupVectors.request(5, isMarked: true))
+        try run { control.heard.contains { GroupVectors.isRetransmission($0.bytes, of: 5) } }
+        #expect(media.heard.map(\.bytes) == (0..<10).map { rtp($0) } && notices() == 0)
+        // Receivers know the source's retransmissions from a neighbour's by the address that they come from.
+        let answer = control.heard.first { GroupVectors.isRetransmission($0.bytes, of: 5) }
+        #expect(answer?.sender == media.heard[0].sender)
+        for sequence in [5, 6] as [UInt8] { member.send(GroupVectors.request(sequence, isMarked: false)) }
+        try run { media.heard.count == 12 }
+        #expect(media.heard.suffix(2).map(\.bytes) == [rtp(5, ssrc: 3), rtp(6, ssrc: 3)] && notices() == 1)
     }
 
     @Test(arguments: [0, 2] as [UInt32])

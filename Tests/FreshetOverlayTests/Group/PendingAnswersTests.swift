@@ -35,6 +35,39 @@ import Testing
         #expect(next == nil)
     }
 
+    @Test func theMediaPortIsUsedOnlyIfARequesterNeedsIt() {
+        var answers = PendingAnswers(capacity: 16)
+        let requests: [(Int64, RetransmissionPort)] = [
+            (7, .control), (7, .control), (8, .control), (8, .media), (9, .media), (9, .control),
+        ]
+        for (sequence, port) in requests {
+            _ = answers.request(sequence, scope: .group, port: port, due: now, holdOff: holdOff, now: now)
+        }
+        answers.advance(to: now)
+        var ports: [RetransmissionPort] = []
+        while let answer = answers.next() { ports.append(answer.port) }
+        #expect(ports == [.control, .media, .media])
+    }
+
+    @Test func aRetransmissionOnTheControlPortDoesNotAnswerARequestForTheMediaPort() {
+        var answers = PendingAnswers(capacity: 16)
+        _ = answers.noteRepair(7, port: .control, now: now)
+        let isRepeated = answers.request(
+            7, scope: .group, port: .control, due: now, holdOff: holdOff, now: now)
+        let isNew = answers.request(7, scope: .group, port: .media, due: now, holdOff: holdOff, now: now)
+        #expect(!isRepeated && isNew)
+        _ = answers.noteRepair(7, port: .control, now: now)
+        answers.advance(to: now)
+        let port = answers.next()?.port
+        #expect(port == .media)
+        answers.finish(7, now: now)
+        for port in [RetransmissionPort.media, .control] {
+            let isRepeated = answers.request(
+                7, scope: .group, port: port, due: now, holdOff: holdOff, now: now)
+            #expect(!isRepeated)
+        }
+    }
+
     @Test func oneAskerIsAnsweredAloneAndTwoTogether() {
         var answers = PendingAnswers(capacity: 16)
         _ = answers.request(7, scope: .segment, onlyAsker: Peer(1), due: now, holdOff: holdOff, now: now)
