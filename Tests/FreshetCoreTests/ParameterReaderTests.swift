@@ -18,6 +18,30 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        ("30min", 1_800), ("1h30m", 5_400), ("1h 30min 15s", 5_415), ("90 s", 90), ("2 hours", 7_200),
+        ("1.5H", 5_400), ("1d", 86_400), ("10sec", 10), ("1m500ms500000µs", 61),
+    ])
+    func `durations are read as people write them`(text: String, seconds: Int64) {
+        for kind in [.seconds, .duration, .latency] as [StageParameter.Kind] {
+            #expect(read(text, kind) == .duration(.seconds(seconds)))
+        }
+    }
+
+    @Test(arguments: ["1h30", "30m1h", "1s1s", "1,5s", "h", "1 month", "1h-30m", "100000d2400000h", "1 0s"])
+    func `a duration that could mean two things is refused`(text: String) {
+        #expect(read(text, .seconds) == nil)
+    }
+
+    @Test func `rates are read as people write them, but never as bytes`() {
+        for text in ["2Mbps", "2 Mbit/s", "2Mb/s", "2mbps", "2m", "2000kbps", "2000 KBit/s", "2000000bps"] {
+            #expect(read(text, .bitRate) == .bitRate(2_000_000), "\(text)")
+        }
+        for text in ["2MB/s", "2MBps", "2MB", "2MiB", "2,5M", "Mbps", "2MM", ""] {
+            #expect(read(text, .bitRate) == nil, "\(text)")
+        }
+    }
+
     @Test func longSpansCountInSeconds() {
         #expect(read("8", .seconds) == .duration(.seconds(8)))
         #expect(read("200ms", .seconds) == .duration(.milliseconds(200)))

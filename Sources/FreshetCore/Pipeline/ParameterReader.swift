@@ -34,7 +34,7 @@ public enum ParameterReader {
         case .seconds:
             return span(text, bare: 1_000_000_000).map { .duration($0) }
         case .bitRate:
-            return scaled(text, suffixes: bitRateSuffixes, bare: 1).map { .bitRate($0) }
+            return bitRate(text).map { .bitRate($0) }
         case .ratio:
             return partsPerMillion(text).map { .ratio($0) }
         case .flag:
@@ -54,21 +54,65 @@ public enum ParameterReader {
                 : "a whole number from \(range.lowerBound) to \(range.upperBound)"
         case .duration: "a time such as 200 (ms), 200ms, 1.5s or 40us"
         case .latency: "a time such as 200 (ms), 200ms or 1.5s, or auto"
-        case .seconds: "a time such as 10 (seconds), 1.5s, 30m, 200ms or 1:30:00"
-        case .bitRate: "a bit rate such as 5000000, 5M or 800k"
-        case .ratio: "a share such as 5%, 0.05 or 1/20"
+        case .seconds: "a time such as 10 (seconds), 1.5s, 30min, 1h30m or 1:30:00"
+        case .bitRate: "a bit rate such as 800k, 5M or 2.5Mbps (bits per second)"
+        case .ratio: "a ratio such as 5%, 0.05 or 1/20"
         case .flag: "true or false"
         case .choice(let words): "one of \(words.joined(separator: ", "))"
         }
     }
 
-    private static let durationSuffixes: [(String, Int)] = [
-        ("ns", 1), ("us", 1_000), ("ms", 1_000_000), ("s", 1_000_000_000), ("m", 60_000_000_000),
-        ("h", 3_600_000_000_000),
-    ]
-    private static let bitRateSuffixes: [(String, Int)] = [
-        ("k", 1_000), ("K", 1_000), ("M", 1_000_000), ("G", 1_000_000_000),
-    ]
+    /// Nanoseconds in the unit of time called `name`.
+    private static func timeUnit(_ name: Substring) -> Int? {
+        switch name.lowercased() {
+        case "ns": 1
+        case "us", "µs", "μs", "usec": 1_000
+        case "ms", "msec", "millisecond", "milliseconds": 1_000_000
+        case "s", "sec", "secs", "second", "seconds": 1_000_000_000
+        case "m", "min", "mins", "minute", "minutes": 60_000_000_000
+        case "h", "hr", "hrs", "hour", "hours": 3_600_000_000_000
+        case "d", "day", "days": 86_400_000_000_000
+        default: nil
+        }
+    }
+
+    /// Nanoseconds of numbers with units, the larger unit first: `90s`, `30 min`, `1h30m`.
+    private static func sumOfUnits(_ text: String) -> Int? {
+        var rest = text[...]
+        var sum = 0
+        var lastUnit = Int.max
+        repeat {
+            let number = takeNumber(&rest)
+            let name = rest.prefix(while: \.isLetter)
+            rest = rest[name.endIndex...].drop { $0 == " " }
+            guard let unit = timeUnit(name), unit < lastUnit, let part = decimal(number, scale: unit),
+                part <= Int.max - sum
+            else { return nil }
+            sum += part
+            lastUnit = unit
+        } while !rest.isEmpty
+        return sum
+    }
+
+    /// Bits per second of `5000000`, `800k`, `2Mbps` or `2 Mbit/s`. `2MB/s` is refused: it may mean bytes.
+    private static func bitRate(_ text: String) -> Int? {
+        var unit = text[...]
+        let number = takeNumber(&unit)
+        let prefixes: [Character: Int] = ["k": 1_000, "m": 1_000_000, "g": 1_000_000_000]
+        let scale = unit.lowercased().first.flatMap { prefixes[$0] }
+        if scale != nil { unit = unit.dropFirst() }
+        let isBits =
+            ["", "b", "bps", "b/s"].contains(unit)
+            || ["bit", "bits", "bit/s", "bits/s", "bit/sec"].contains(unit.lowercased())
+        return isBits ? decimal(number, scale: scale ?? 1) : nil
+    }
+
+    /// Takes the digits and points at the start of `rest`, and the spaces after them.
+    private static func takeNumber(_ rest: inout Substring) -> Substring {
+        let number = rest.prefix { $0.isNumber || $0 == "." }
+        rest = rest[number.endIndex...].drop { $0 == " " }
+        return number
+    }
 
     /// A span from text such as `200` (milliseconds), `1.5s`, `40us` or `1:30:00`; `nil` when it is none, or
     /// longer than ``longestSpan``.
@@ -80,7 +124,7 @@ public enum ParameterReader {
     }
 
     private static func nanoseconds(_ text: String, bare: Int) -> Int? {
-        scaled(text, suffixes: durationSuffixes, bare: bare) ?? clock(text)
+        decimal(text[...], scale: bare) ?? sumOfUnits(text) ?? clock(text)
     }
 
     /// Nanoseconds of `HOURS:MM:SS`, with any fraction of a second. `1:30` is none: it is minutes to FFmpeg, and hours to
@@ -94,7 +138,7 @@ public enum ParameterReader {
     }
 
     private static func flag(_ text: String) -> Bool? {
-        switch text {
+        switch text.lowercased() {
         case "true", "yes", "on", "1": true
         case "false", "no", "off", "0": false
         default: nil
@@ -115,13 +159,6 @@ public enum ParameterReader {
             ? decimal(text.dropLast(), scale: 10_000) : decimal(text[...], scale: 1_000_000)
         guard let share, share <= 1_000_000 else { return nil }
         return share
-    }
-
-    private static func scaled(_ text: String, suffixes: [(String, Int)], bare: Int) -> Int? {
-        for (suffix, scale) in suffixes where text.hasSuffix(suffix) {
-            if let value = decimal(text.dropLast(suffix.count), scale: scale) { return value }
-        }
-        return decimal(text[...], scale: bare)
     }
 
     /// A non-negative decimal number times `scale`, rounded down; `nil` for anything else or past 64 bits.

@@ -23,6 +23,8 @@ public struct StageArguments: Sendable {
     /// The descriptor they were read against.
     public let descriptor: StageDescriptor
     private var values: [String: ParameterValue] = [:]
+    /// The texts given for each parameter, in order.
+    private var given: [String: [String]] = [:]
 
     /// The defaults of `descriptor` with `texts` (name and text) on top.
     public init(descriptor: StageDescriptor, texts: [(name: String, text: String)]) throws(StageError) {
@@ -31,7 +33,9 @@ public struct StageArguments: Sendable {
             guard let parameter = descriptor.parameter(name) else {
                 throw .usage(StageArguments.unknown(name, descriptor))
             }
-            values[name] = try ParameterReader.read(text, as: parameter, of: descriptor.name)
+            let value = try ParameterReader.read(text, as: parameter, of: descriptor.name)
+            if !parameter.isList || values[name] == nil { values[name] = value }
+            given[name, default: []].append(text)
         }
         for parameter in descriptor.parameters where values[parameter.name] == nil {
             guard let text = parameter.defaultText else {
@@ -50,7 +54,16 @@ public struct StageArguments: Sendable {
     /// True when the parameter was given or has a default.
     public func has(_ name: String) -> Bool { values[name] != nil }
 
-    /// The text of a text or choice parameter; "" when left out.
+    /// True when the parameter was given, even with an empty value; false for a default.
+    public func isGiven(_ name: String) -> Bool { given[name] != nil }
+
+    /// The values of a list parameter in order, or its default; empty when left out.
+    public func list(_ name: String) -> [String] {
+        guard case .text(let first)? = value(name) else { return [] }
+        return given[name] ?? [first]
+    }
+
+    /// The text of a text or choice parameter, the first of a list; "" when left out.
     public func text(_ name: String) -> String {
         guard let value = value(name) else { return "" }
         guard case .text(let text) = value else { preconditionFailure("\(name) is not text") }

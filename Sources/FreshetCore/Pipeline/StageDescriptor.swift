@@ -61,13 +61,13 @@ public struct StageParameter: Sendable {
         case text
         /// A whole number in a range.
         case integer(ClosedRange<Int>)
-        /// A span of time: a number of milliseconds, or a number with `ns`, `us`, `ms`, `s`, `m` or `h`.
+        /// A span of time: a number of milliseconds, or numbers with units, such as `1.5s`, `30min` or `1h30m`.
         case duration
         /// A span of time whose bare number is seconds.
         case seconds
         /// A span of time as ``duration``, or `auto`.
         case latency
-        /// Bits per second: a number, or one with `k`, `M` or `G`.
+        /// Bits per second: a number, or one with a unit, such as `800k`, `2Mbps` or `2 Mbit/s`.
         case bitRate
         /// A share: `5%`, `0.05`, or `1/20`; kept as parts per million.
         case ratio
@@ -85,6 +85,8 @@ public struct StageParameter: Sendable {
     public var defaultText: String?
     /// One line: what it does.
     public var help: String
+    /// It may be given several times; ``StageArguments/list(_:)`` returns the values in order.
+    public var isList = false
 
     /// A parameter; see the properties.
     public init(_ name: String, _ kind: Kind, default defaultText: String?, _ help: String) {
@@ -92,6 +94,12 @@ public struct StageParameter: Sendable {
         self.kind = kind
         self.defaultText = defaultText
         self.help = help
+    }
+
+    /// A text parameter that may be given several times.
+    public init(list name: String, default defaultText: String?, _ help: String) {
+        self.init(name, .text, default: defaultText, help)
+        isList = true
     }
 
     /// The unit of a bare number, as help shows it; `nil` where there is none.

@@ -8,7 +8,8 @@ public struct JSON5Parser {
     private let file: String
     private var index = 0
     private var line = 1
-    private var lineStart = 0
+    /// The last offset in this line whose column is known. Counting goes on from there, so a long line is counted once.
+    private var counted = (index: 0, column: 1)
     private var depth = 0
 
     private init(_ text: String, file: String) {
@@ -40,12 +41,19 @@ public struct JSON5Parser {
         guard isAtLineEnd else { return index += 1 }
         index += bytes[index...].starts(with: [0x0D, 0x0A]) ? 2 : 1
         line += 1
-        lineStart = index
+        counted = (index, 1)
     }
 
     private var location: TextLocation {
-        let column = String(decoding: bytes[lineStart..<index], as: UTF8.self).count + 1
+        let column = counted.column + String(decoding: bytes[counted.index..<index], as: UTF8.self).count
         return TextLocation(file: file, line: line, column: column)
+    }
+
+    /// The current location, remembered for the next one.
+    private mutating func mark() -> TextLocation {
+        let here = location
+        counted = (index, here.column)
+        return here
     }
 
     private func error(_ message: String) -> TextError { TextError(message, at: location) }
@@ -84,7 +92,7 @@ public struct JSON5Parser {
             return true
         }
         guard bytes[index + 1] == UInt8(ascii: "*") else { return false }
-        let start = location
+        let start = mark()
         index += 2
         while index + 1 < bytes.count {
             if bytes[index] == UInt8(ascii: "*") && bytes[index + 1] == UInt8(ascii: "/") {
@@ -100,7 +108,7 @@ public struct JSON5Parser {
 
     private mutating func value() throws(TextError) -> JSON5Value {
         guard let byte = peek else { throw error("a value is missing at the end of the text") }
-        let start = location
+        let start = mark()
         switch byte {
         case UInt8(ascii: "{"):
             return JSON5Value(content: .object(try object()), location: start)
@@ -120,16 +128,17 @@ public struct JSON5Parser {
     }
 
     private mutating func object() throws(TextError) -> [JSON5Member] {
-        let start = location
+        let start = mark()
         try enter()
         var members: [JSON5Member] = []
+        var names: Set<String> = []
         while true {
             try skipSpace()
             guard let byte = peek else { throw TextError("this '{' has no '}'", at: start) }
             if byte == UInt8(ascii: "}") { break }
-            let nameLocation = location
+            let nameLocation = mark()
             let name = try memberName()
-            if members.contains(where: { $0.name == name }) {
+            if !names.insert(name).inserted {
                 throw TextError("'\(name)' stands here a second time", at: nameLocation)
             }
             try skipSpace()
@@ -145,7 +154,7 @@ public struct JSON5Parser {
     }
 
     private mutating func array() throws(TextError) -> [JSON5Value] {
-        let start = location
+        let start = mark()
         try enter()
         var values: [JSON5Value] = []
         while true {
@@ -200,7 +209,7 @@ public struct JSON5Parser {
     }
 
     private mutating func word() throws(TextError) -> JSON5Value.Content {
-        let start = location
+        let start = mark()
         let begin = index
         while let byte = peek {
             switch byte {
@@ -241,7 +250,7 @@ public struct JSON5Parser {
     // MARK: Strings
 
     private mutating func string() throws(TextError) -> String {
-        let start = location
+        let start = mark()
         let quote = bytes[index]
         advance()
         var text: [UInt8] = []
