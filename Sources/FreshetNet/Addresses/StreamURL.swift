@@ -37,122 +37,115 @@ public struct StreamURL: Equatable, Sendable, CustomStringConvertible {
     public var hello: Nanoseconds?
     /// `loopback=on|off`: receivers on the sending host get multicast too.
     public var hasLoopback: Bool?
+    /// FFmpeg's `timeout=`: a receiver ends after this long without a packet.
+    package var timeout: Nanoseconds?
+    /// FFmpeg's `buffer_size=` and `fifo_size=`: the socket's buffer holds at least this many bytes.
+    package var bufferByteCount: Int?
 
-    /// The query keys, for messages.
-    static let keys = ["interface", "source", "ttl", "latency", "control", "dscp", "loopback", "hello"]
-
-    /// A place without options.
+    /// A URL without options.
     public init(scheme: Scheme, address: SocketAddress) {
         self.scheme = scheme
         self.address = address
     }
 
-    /// The place that `text` names; without a scheme it is taken as one of `defaultScheme`. Host names are
-    /// looked up.
+    /// The URL in `text`; without a scheme it is taken as one of `defaultScheme`. Host names are looked up.
+    ///
+    /// The forms of VLC and multicat are understood: `rtp://@GROUP:PORT`, `udp://SOURCE@GROUP:PORT`, and after an `@`
+    /// no port for VLC's default. So are FFmpeg's options, such as `localaddr` and `pkt_size`.
     public init(_ text: String, defaultScheme: Scheme? = nil) throws(StageError) {
-        var rest = Substring(text)
-        if let mark = text.range("://") {
-            guard let scheme = Scheme(rawValue: String(text[..<mark.lowerBound])) else {
-                throw .usage("'\(text)': the address must begin with rtp://, rist:// or udp://")
-            }
-            self.scheme = scheme
-            rest = text[mark.upperBound...]
-        } else if let defaultScheme {
-            scheme = defaultScheme
-        } else {
+        guard let scheme = URLParts.scheme(of: text).map(Scheme.init(rawValue:)) ?? defaultScheme else {
             throw .usage("'\(text)': the address must begin with rtp://, rist:// or udp://")
         }
-        var query = Substring()
-        if let mark = rest.firstIndex(of: "?") {
-            query = rest[rest.index(after: mark)...]
-            rest = rest[..<mark]
-        }
-        if rest.last == "/" { rest = rest.dropLast() }
-        // multicat and VLC write udp://@GROUP:PORT for "listen here"; it says nothing more.
-        if rest.first == "@" { rest = rest.dropFirst() }
-        address = try StreamURL.address(rest, in: text)
+        let parts = try URLParts(text)
+        self.scheme = scheme
+        address = try StreamURL.address(parts, scheme)
         // TR-06-1 §5.1.1: media on an even port, RTCP on the odd one above it.
         if scheme == .rist && address.port % 2 != 0 {
-            throw .usage("'\(text)': the port of a rist:// address must be even, not \(address.port)")
+            throw parts.error("the port of a rist:// address must be even, not \(address.port)")
         }
-        for pair in query.split(separator: "&") { try apply(pair, in: text) }
+        if !parts.path.isEmpty {
+            throw parts.error("nothing follows the port but options, as in ?interface=eth0&ttl=4")
+        }
+        if let user = parts.user, !user.isEmpty {
+            // VLC allows a port after the sender's address, and does not use it.
+            try setSource((try? URLParts(String(user)))?.host ?? String(user), parts)
+        }
+        for (key, value) in try StreamURLOptions.read(parts) { try apply(key, value, parts) }
+        if source != nil, !address.isMulticast {
+            throw parts.error("a source can be chosen only in a multicast group, and \(address.host) is none")
+        }
     }
 
-    private static func address(_ rest: Substring, in text: String) throws(StageError) -> SocketAddress {
-        guard let colon = rest.lastIndex(of: ":"), rest.last != "]" else {
-            throw .usage("'\(text)': the port is missing; write ADDRESS:PORT")
+    /// The URLs that `text` joins by commas. A comma that no scheme follows belongs to the URL before it.
+    package static func split(list text: String) -> [String] {
+        var urls: [String] = []
+        for part in text.split(separator: ",").map(String.init) {
+            if URLParts.scheme(of: part) == nil, urls.last?.utf8.contains(UInt8(ascii: "?")) == true {
+                urls[urls.count - 1] += "," + part
+            } else {
+                urls.append(part)
+            }
         }
-        let portText = rest[rest.index(after: colon)...]
-        guard let port = UInt16(portText), port > 0 else {
-            throw .usage("'\(text)': the port must be a number from 1 to 65535, not '\(portText)'")
+        return urls
+    }
+
+    private static func address(_ parts: URLParts, _ scheme: Scheme) throws(StageError) -> SocketAddress {
+        let vlcPort: UInt16? = parts.user == nil ? nil : scheme == .udp ? 1234 : 5004
+        guard let port = try parts.port(from: 1) ?? vlcPort else {
+            throw parts.error("the port is missing; write ADDRESS:PORT")
         }
-        var host = rest[..<colon]
-        if host.first == "[" && host.last == "]" {
-            host = host.dropFirst().dropLast()
-        } else if host.contains(":") {
-            throw .usage("'\(text)': an IPv6 address must stand in brackets, as in [ff15::7]:5004")
-        }
-        if host.isEmpty || host == "*" { return .any(.ipv4, port: port) }
-        guard let address = SocketAddress.resolve(String(host), port: port) else {
-            throw .usage("'\(text)': '\(host)' is neither an address nor the name of a host")
+        if parts.host.isEmpty || parts.host == "*" { return .any(.ipv4, port: port) }
+        guard let address = SocketAddress.resolve(parts.host, port: port) else {
+            throw parts.error("'\(parts.host)' is neither an address nor the name of a host")
         }
         return address
     }
 
-    private mutating func apply(_ pair: Substring, in text: String) throws(StageError) {
-        let parts = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-        let key = String(parts[0])
-        let value = parts.count > 1 ? String(parts[1]) : ""
+    private mutating func setSource(_ value: String, _ parts: URLParts) throws(StageError) {
+        guard let sender = SocketAddress(value, port: 0) else {
+            let wanted = value.contains(",") ? "one address" : "an address"
+            throw parts.error("source must be \(wanted), not '\(value)'")
+        }
+        if sender.isMulticast {
+            throw parts.error("source must be the address of a host, not the group '\(value)'")
+        }
+        if let source, source != sender { throw parts.error("two different sources are given") }
+        source = sender.isAny ? nil : sender
+    }
+
+    private mutating func apply(_ key: String, _ value: String, _ parts: URLParts) throws(StageError) {
         switch key {
         case "interface": interface = value
-        case "source":
-            guard let address = SocketAddress(value, port: 0) else {
-                throw .usage("'\(text)': source must be an address, not '\(value)'")
-            }
-            if address.isMulticast {
-                throw .usage("'\(text)': source must be the address of a host, not the group '\(value)'")
-            }
-            source = address
-        case "ttl": ttl = try StreamURL.number(value, 0...255, key, text)
-        case "dscp": dscp = try StreamURL.number(value, 0...63, key, text)
-        case "latency":
-            // What fits itself to the link is no number to tell here.
-            if value == "auto" { return }
-            guard let span = ParameterReader.duration(value) else {
-                throw .usage(
-                    "'\(text)': latency must be a time such as 200 (ms) or 1.5s, or auto, not '\(value)'")
-            }
-            latency = span
-        case "hello":
-            guard let span = ParameterReader.duration(value) else {
-                throw .usage("'\(text)': hello must be a time such as 500 (ms) or 2s, not '\(value)'")
-            }
-            hello = span
-        case "control": hasControl = try StreamURL.flag(value, key, text)
-        case "loopback": hasLoopback = try StreamURL.flag(value, key, text)
-        default:
-            let known = StreamURL.keys.joined(separator: ", ")
-            throw .usage("'\(text)': there is no option '\(key)'; there are: \(known)")
+        case "source": try setSource(value, parts)
+        case "ttl": ttl = try StreamURLOptions.number(value, 0...255, key, parts)
+        case "dscp": dscp = try StreamURLOptions.number(value, 0...63, key, parts)
+        case "latency": latency = value == "auto" ? nil : try StreamURL.duration(value, key, parts)
+        case "hello": hello = try StreamURL.duration(value, key, parts)
+        case "timeout": timeout = try StreamURL.duration(value, key, parts)
+        case "control": hasControl = try StreamURL.flag(value, key, parts)
+        case "loopback": hasLoopback = try StreamURL.flag(value, key, parts)
+        case "socket-buffer": bufferByteCount = min(1 << 30, max(bufferByteCount ?? 0, Int(value) ?? 0))
+        // `ts-packets` is for the stage that makes the datagrams; a pipeline passes it on with `query`.
+        default: break
         }
     }
 
-    private static func number(
-        _ value: String, _ range: ClosedRange<Int>, _ key: String, _ text: String
-    ) throws(StageError) -> Int {
-        guard let number = Int(value), range.contains(number) else {
-            throw .usage(
-                "'\(text)': \(key) must be a number from \(range.lowerBound) to \(range.upperBound), not '\(value)'"
-            )
+    private static func duration(
+        _ value: String, _ key: String, _ parts: URLParts
+    ) throws(StageError) -> Nanoseconds {
+        guard let span = ParameterReader.duration(value) else {
+            let other = key == "latency" ? ", or auto" : ""
+            throw parts.error("\(key) must be a time such as 200ms or 1.5s\(other), not '\(value)'")
         }
-        return number
+        return span
     }
 
-    private static func flag(_ value: String, _ key: String, _ text: String) throws(StageError) -> Bool {
-        switch value {
-        case "on", "true", "yes", "1": return true
-        case "off", "false", "no", "0": return false
-        default: throw .usage("'\(text)': \(key) must be on or off, not '\(value)'")
+    private static func flag(_ value: String, _ key: String, _ parts: URLParts) throws(StageError) -> Bool {
+        let parameter = StageParameter(key, .flag, default: nil, "")
+        guard case .flag(let flag)? = try? ParameterReader.read(value, as: parameter, of: "") else {
+            throw parts.error("\(key) must be on or off, not '\(value)'")
         }
+        return flag
     }
 
     /// The scheme, address and port.
@@ -161,17 +154,5 @@ public struct StreamURL: Equatable, Sendable, CustomStringConvertible {
     /// Where RTCP goes: the next port (RFC 3550 §11); `nil` when there is none.
     public var controlAddress: SocketAddress? {
         address.port < .max ? address.with(port: address.port + 1) : nil
-    }
-}
-
-extension String {
-    /// Where `part` first stands; a plain search, for short texts.
-    fileprivate func range(_ part: String) -> Range<Index>? {
-        var start = startIndex
-        while start < endIndex {
-            if self[start...].hasPrefix(part) { return start..<index(start, offsetBy: part.count) }
-            start = index(after: start)
-        }
-        return nil
     }
 }

@@ -1,3 +1,5 @@
+internal import FreshetCore
+
 /// Where a stream's coordinator is: `freshet://HOST:PORT/NAME?pin=…&token=…`, for its source with `&source=…`.
 ///
 /// The pin is the SHA-256 of the coordinator's public key (SubjectPublicKeyInfo, as in RFC 7469 §2.4) in base64url
@@ -36,30 +38,33 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
         self.sourceToken = sourceToken
     }
 
-    /// The place that `text` names.
+    /// The options of the query, for help and messages.
+    package static let options: [(key: String, value: String, help: String)] = [
+        ("pin", "FINGERPRINT", "the coordinator's public-key fingerprint, as it prints it"),
+        ("token", "TOKEN", "access token, if the stream needs one"),
+        ("source", "TOKEN", "the source's token; only in the URL for the sender"),
+    ]
+
+    /// The URL in `text`.
     public init(_ text: String) throws(ControlError) {
-        guard text.hasPrefix("freshet://") else {
+        guard URLParts.scheme(of: text) == "freshet" else {
             throw .usage("'\(text)': the address of a stream's coordinator begins with freshet://")
         }
-        var rest = text.dropFirst("freshet://".count)
-        var query = Substring()
-        if let mark = rest.firstIndex(of: "?") {
-            query = rest[rest.index(after: mark)...]
-            rest = rest[..<mark]
-        }
-        guard let slash = rest.firstIndex(of: "/"), rest.index(after: slash) < rest.endIndex else {
-            throw .usage("'\(text)': the stream's name is missing; write freshet://HOST:PORT/NAME")
-        }
-        name = try ControlURL.unescape(rest[rest.index(after: slash)...], "name", in: text)
-        do { try ControlURL.check(name: name) } catch { throw .usage("'\(text)': \(error)") }
-        (host, port) = try ControlURL.place(rest[..<slash], in: text)
+        do { try self.init(URLParts(text)) } catch { throw .usage(error.message) }
+    }
+
+    private init(_ parts: URLParts) throws(StageError) {
+        let path = parts.path.last == "/" ? parts.path.dropLast() : parts.path
+        if path.isEmpty { throw parts.error("the stream's name is missing; write freshet://HOST:PORT/NAME") }
+        if parts.user != nil { throw parts.error("there is no user name in this URL; write ?token=TOKEN") }
+        self.init(
+            host: parts.host, port: try parts.port(from: 0) ?? ControlURL.defaultPort,
+            name: try ControlURL.unescape(path, "name", parts))
+        do { try ControlURL.check(name: name) } catch { throw parts.error(error.message) }
         if host.isEmpty || port == 0 {
-            throw .usage("'\(text)': the host or its port is missing; write freshet://HOST:PORT/NAME")
+            throw parts.error("the host or its port is missing; write freshet://HOST:PORT/NAME")
         }
-        pin = nil
-        token = ""
-        sourceToken = ""
-        for pair in query.split(separator: "&") { try apply(pair, in: text) }
+        for (key, value) in try parts.options() { try apply(key, value, parts) }
     }
 
     /// Throws when no stream can be called `name`.
@@ -73,64 +78,47 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
 
     /// The host and the port that `rest` names, an IPv6 address in brackets.
     public static func place(_ rest: Substring, in text: String) throws(ControlError) -> (String, UInt16) {
-        var host = rest
-        var port = ControlURL.defaultPort
-        if let colon = rest.lastIndex(of: ":"), rest.last != "]" {
-            let digits = rest[rest.index(after: colon)...]
-            guard let number = UInt16(digits), digits.first != "+" else {
-                throw .usage("'\(text)': the port must be a number from 0 to 65535, not '\(digits)'")
+        do {
+            let parts = try URLParts(String(rest))
+            guard parts.scheme == nil, parts.user == nil, parts.path.isEmpty, parts.query.isEmpty else {
+                throw StageError.usage("'\(text)': write only ADDRESS:PORT here")
             }
-            port = number
-            host = rest[..<colon]
-        }
-        if host.first == "[", host.last == "]" {
-            host = host.dropFirst().dropLast()
-        } else if host.contains(":") {
-            throw .usage("'\(text)': an IPv6 address must stand in brackets, as in [2001:db8::1]:7400")
-        }
-        return (String(host), port)
+            return (parts.host, try parts.port(from: 0) ?? ControlURL.defaultPort)
+        } catch { throw .usage("\(error)") }
     }
 
-    private mutating func apply(_ pair: Substring, in text: String) throws(ControlError) {
-        let parts = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-        let value = parts.count > 1 ? parts[1] : ""
-        switch parts[0] {
+    private mutating func apply(_ key: String, _ value: Substring, _ parts: URLParts) throws(StageError) {
+        switch key {
         case "pin":
             guard let bytes = Base64URL.decode(value), bytes.count == 32 else {
-                throw .usage(
-                    "'\(text)': a pin has 43 letters, digits, - and _; this one was not copied whole")
+                throw parts.error(
+                    "the fingerprint (pin=) has 43 letters, digits, - and _; this one was not copied whole")
             }
             pin = bytes
-        case "token":
-            token = try ControlURL.unescapeToken(value, in: text)
-        case "source":
-            sourceToken = try ControlURL.unescapeToken(value, in: text)
-        default: throw .usage("'\(text)': there is no option '\(parts[0])'; there are: pin, token, source")
+        case "token": token = try ControlURL.unescapeToken(value, parts)
+        case "source": sourceToken = try ControlURL.unescapeToken(value, parts)
+        default: throw parts.unknownOption(key, known: ControlURL.options.map(\.key))
         }
     }
 
-    private static func unescapeToken(
-        _ value: Substring, in text: String
-    ) throws(ControlError) -> String {
-        let token = try unescape(value, "token", in: text)
+    private static func unescapeToken(_ value: Substring, _ parts: URLParts) throws(StageError) -> String {
+        let token = try unescape(value, "token", parts)
         guard token.utf8.count <= tokenByteCountLimit else {
-            throw .usage("'\(text)': a token has at most \(tokenByteCountLimit) bytes")
+            throw parts.error("a token has at most \(tokenByteCountLimit) bytes")
         }
         return token
     }
 
     /// `text` with its percent escapes resolved; `nil` when that is no text.
-    public static func plain(_ text: Substring) -> String? {
-        PercentText.decode(text).flatMap { String(validating: $0, as: UTF8.self) }
-    }
+    public static func plain(_ text: Substring) -> String? { PercentText.plain(text) }
 
     /// `text` with its percent escapes (RFC 3986 §2.1) resolved.
     private static func unescape(
-        _ text: Substring, _ part: String, in whole: String
-    ) throws(ControlError) -> String {
-        guard let bytes = PercentText.decode(text), let plain = String(validating: bytes, as: UTF8.self),
-            !bytes.contains(where: { $0 < 0x20 || $0 == 0x7F })
-        else { throw .usage("'\(whole)': the \(part) is not plain text") }
+        _ text: Substring, _ part: String, _ parts: URLParts
+    ) throws(StageError) -> String {
+        guard let plain = plain(text), !plain.utf8.contains(where: { $0 < 0x20 || $0 == 0x7F }) else {
+            throw parts.error("the \(part) is not plain text")
+        }
         return plain
     }
 

@@ -64,6 +64,11 @@ enum PercentText {
         return written
     }
 
+    /// `text` with its escapes resolved; `nil` when that is not UTF-8.
+    static func plain(_ text: Substring) -> String? {
+        decode(text).flatMap { String(validating: $0, as: UTF8.self) }
+    }
+
     /// The bytes that `text` stands for; `nil` when an escape is not whole.
     static func decode(_ text: Substring) -> [UInt8]? {
         var bytes: [UInt8] = []
