@@ -7,6 +7,7 @@ struct CommandArguments {
     /// Values for the pipeline's parameters, in order; a list parameter given several times is joined by
     /// commas.
     private(set) var given: [(name: String, text: String)] = []
+    private let lists: Set<String>
     /// Options of the command line itself.
     private(set) var options = RunOptions()
     /// `--help` was asked for.
@@ -17,6 +18,7 @@ struct CommandArguments {
     /// Sorts `words` for `pipeline`. `name=value` is taken too when `takesAssignments`. What follows `--` is positional,
     /// whatever it looks like (POSIX, utility syntax guideline 10).
     init(_ words: [String], for pipeline: PipelineDescription, takesAssignments: Bool) throws(PipelineError) {
+        lists = Set(pipeline.parameters.filter(\.isList).map(\.name))
         var positional = pipeline.positionalNames[...]
         var rest = words[...]
         while let word = rest.popFirst() {
@@ -40,6 +42,7 @@ struct CommandArguments {
         guard let name = positional.popFirst() else {
             throw .usage("\(pipeline.name) does not know what to do with '\(word)'")
         }
+        if lists.contains(name) { positional = [name] }
         give(name, word)
     }
 
@@ -49,7 +52,7 @@ struct CommandArguments {
         for parameter in pipeline.parameters
         where parameter.defaultText == nil || parameter.name == "to" && parameter.defaultText == "" {
             if !given.contains(where: { $0.name == parameter.name }) {
-                given.append((parameter.name, parameter.name))
+                given.append((parameter.name, pipeline.details[parameter.name]?.example ?? parameter.name))
             }
         }
     }
@@ -62,7 +65,7 @@ struct CommandArguments {
     }
 
     private mutating func give(_ name: String, _ text: String) {
-        if let index = given.firstIndex(where: { $0.name == name }) {
+        if !lists.contains(name), let index = given.firstIndex(where: { $0.name == name }) {
             given[index].text += "," + text
         } else {
             given.append((name, text))

@@ -86,7 +86,8 @@ struct PipelinePlanner {
             throw .usage("there is no stage '\(node.name)'\(hint)", at: node.location)
         }
         let input = try flow(into: kind.descriptor, at: node, from: previous, fed: fed)
-        let arguments = try arguments(node, kind.descriptor)
+        let texts = PipelinePlanner.texts(node, kind.descriptor)
+        let arguments = try arguments(texts, node, kind.descriptor)
         let output = kind.output(input, arguments)
         var branches: [[PlannedStage]] = []
         if kind.descriptor.name == TeeStage.descriptor.name {
@@ -98,7 +99,7 @@ struct PipelinePlanner {
             throw .usage("only tee has branches, not \(node.name)", at: node.location)
         }
         return PlannedStage(
-            kind: kind, arguments: arguments, argumentTexts: node.arguments, location: node.location,
+            kind: kind, arguments: arguments, argumentTexts: texts, location: node.location,
             input: input,
             output: output, branches: branches)
     }
@@ -127,20 +128,31 @@ struct PipelinePlanner {
         throw .usage("\(giver) gives \(fed) but \(descriptor.name) \(takes)\(hint)", at: node.location)
     }
 
+    /// A stage's arguments, with one for each value of a list parameter.
+    private static func texts(_ node: StageNode, _ descriptor: StageDescriptor) -> [StageArgumentText] {
+        node.arguments.flatMap { argument -> [StageArgumentText] in
+            guard let items = argument.items, descriptor.parameter(argument.name)?.isList == true else {
+                return [argument]
+            }
+            return items.map { StageArgumentText(name: argument.name, text: $0, location: argument.location) }
+        }
+    }
+
     /// Reads a stage's parameters; an error names the place of the one that is wrong.
     private func arguments(
-        _ node: StageNode, _ descriptor: StageDescriptor
+        _ written: [StageArgumentText], _ node: StageNode, _ descriptor: StageDescriptor
     ) throws(PipelineError) -> StageArguments {
+        var seen: Set<String> = []
         var texts: [(name: String, text: String)] = []
-        for argument in node.arguments {
+        for argument in written {
             guard let parameter = descriptor.parameter(argument.name) else {
                 let names = descriptor.parameters.map(\.name)
                 let hint =
-                    StageRegistry.nearest(to: argument.name, among: names).map { "; did you mean \($0)?" }
+                    Spelling.nearest(to: argument.name, among: names).map { "; did you mean \($0)?" }
                     ?? "; it has: \(names.isEmpty ? "none" : names.joined(separator: ", "))"
                 throw .usage("\(node.name) has no parameter '\(argument.name)'\(hint)", at: argument.location)
             }
-            if texts.contains(where: { $0.name == argument.name }) {
+            if !parameter.isList, !seen.insert(argument.name).inserted {
                 throw .usage("\(argument.name) is given twice", at: argument.location)
             }
             do { _ = try ParameterReader.read(argument.text, as: parameter, of: node.name) } catch {

@@ -17,6 +17,10 @@ public struct PipelineDescription: Sendable {
     public var examples: [String] = []
     /// The stages in order; a `tee` at the end has branches.
     public var stages: [StageNode]
+    /// What a parameter says beyond its kind, default and help, by its name.
+    package var details: [String: ParameterDetails] = [:]
+    /// At least one of these parameters must be given.
+    package var oneOf: [String] = []
 
     /// A pipeline; see the properties.
     public init(
@@ -29,6 +33,33 @@ public struct PipelineDescription: Sendable {
         self.positionalNames = positionalNames
         self.stages = stages
     }
+
+    /// A parameter as the command line writes it: `SOURCE` or `--latency`.
+    package func label(_ name: String) -> String {
+        details[name]?.isPositional == true ? name.uppercased() : "--" + name
+    }
+}
+
+/// The rules of a pipeline's parameter, and how help shows it.
+package struct ParameterDetails: Sendable {
+    /// What help calls the value, such as `URL`; `nil`: by its kind.
+    package var valueName: String?
+    /// The heading under which help lists it.
+    package var group: String?
+    /// The value that `freshet check` uses when none is given.
+    package var example: String?
+    /// It stands without a name on the command line.
+    var isPositional = false
+    /// The value is a path or a URL, whose scheme may have any letter case.
+    var isLocation = false
+    /// An empty value is accepted.
+    var allowsEmpty = true
+    /// It may be given only when this holds.
+    var needs: PipelineCondition?
+    /// It may not be given when this holds.
+    var excludes: PipelineCondition?
+    /// Values that ask for nothing, such as `off`: `needs` and `excludes` do not apply to them.
+    var neutralValues: [ParameterValue] = []
 }
 
 /// One stage of a pipeline as it was written.
@@ -45,6 +76,12 @@ public struct StageNode: Sendable {
     public var choice: StageChoice?
     /// Instead of a stage: the sentence by which a pipeline whose choices lead here is refused.
     public var refusal: String?
+    /// Instead of a stage: stages that are used under a condition, or once for each value of a list.
+    var group: StageGroup?
+    /// Instead of a stage: `branches` are outputs, behind a `tee` with `arguments` if several of them are used.
+    var isOutputs = false
+    /// Further arguments for when this stage is the last of its line.
+    var argumentsAtEnd: [StageArgumentText] = []
 
     /// A stage; see the properties.
     public init(
@@ -66,6 +103,16 @@ public struct StageArgumentText: Sendable {
     public var text: String
     /// Where it stands.
     public var location: SourceLocation
+    /// The separate values, when `text` is a list joined by commas.
+    var items: [String]?
+}
+
+/// `{ when: …, each: "name", stages: … }`.
+struct StageGroup: Sendable {
+    var condition: PipelineCondition?
+    /// The list parameter for each of whose values the stages are repeated.
+    var each: String?
+    var stages: [StageNode]
 }
 
 /// Stages chosen by a parameter's value: `{ choose: "$source", from: { "rtp://*": "…", "*": "…" } }`.

@@ -1,97 +1,166 @@
 internal import FreshetCore
 
-/// Puts the values of a pipeline's parameters in place of `$name` and `${name}`, and takes the chosen
-/// alternatives.
+/// A pipeline with values for its parameters: puts them in place of `$name` and `${name}`, and keeps the stages whose
+/// conditions hold.
 ///
-/// `$$` is a dollar sign. A value that comes out empty leaves the stage's parameter at its own default.
+/// `$$` is a dollar sign. A value that comes out empty leaves the stage's parameter at its own default. Values are
+/// put in after the text is parsed, so none of their characters has a meaning.
 public struct PipelineParameters {
-    private let pipeline: PipelineDescription
-    private var texts: [String: String] = [:]
+    private let stages: [StageNode]
+    private let values: ParameterValues
 
     /// The parameters of `pipeline` with the `given` values (name and text), each read by its kind, and
     /// defaults.
     public init(
         of pipeline: PipelineDescription, given: [(name: String, text: String)]
     ) throws(PipelineError) {
-        self.pipeline = pipeline
-        for (name, text) in given { try set(name, text) }
-        for (name, url) in pipeline.queryParameters where texts[name] == nil {
-            guard let location = texts[url] else { continue }
-            if let text = PipelineParameters.query(name, of: location) { try set(name, text) }
-        }
-        for parameter in pipeline.parameters where texts[parameter.name] == nil {
-            guard let text = parameter.defaultText else {
-                throw .usage("\(pipeline.name) needs \(parameter.name) (\(parameter.help))")
-            }
-            texts[parameter.name] = text
-        }
+        stages = pipeline.stages
+        values = try ParameterValues(of: pipeline, given: given)
     }
 
-    private mutating func set(_ name: String, _ text: String) throws(PipelineError) {
-        guard let parameter = pipeline.parameters.first(where: { $0.name == name }) else {
-            let known = pipeline.parameters.map(\.name).joined(separator: ", ")
-            throw .usage(
-                "\(pipeline.name) has no parameter '\(name)'; it has: \(known.isEmpty ? "none" : known)")
+    /// The pipeline's stages with every `$name` replaced and every condition decided. Branches that this leaves without
+    /// stages are left out. Throws when a parameter's rule is broken.
+    public func resolvedStages() throws(PipelineError) -> [StageNode] {
+        var resolver = StageResolver(values: values)
+        let line = try resolver.line(stages)
+        // A refusal among the stages is about a wrong value, which may be why a rule is broken: it goes first.
+        try values.checkRules(&resolver.budget)
+        return line
+    }
+}
+
+/// One pass over a pipeline's stages.
+private struct StageResolver {
+    var values: ParameterValues
+    var budget = WorkBudget()
+
+    /// A whole line: the pipeline, or a branch.
+    mutating func line(_ nodes: [StageNode]) throws(PipelineError) -> [StageNode] {
+        var line: [StageNode] = []
+        try append(nodes, to: &line)
+        if var last = line.popLast() {
+            last.arguments += last.argumentsAtEnd
+            last.argumentsAtEnd = []
+            line.append(last)
         }
-        do { _ = try ParameterReader.read(text, as: parameter, of: pipeline.name) } catch {
-            throw PipelineError(error, at: nil)
-        }
-        texts[name] = text
+        return line
     }
 
-    /// The value of `name` in the query of a stream's URL; queries of other schemes are a server's.
-    private static func query(_ name: String, of url: String) -> String? {
-        guard ["rtp://", "rist://", "udp://"].contains(where: url.hasPrefix) else { return nil }
-        guard let mark = url.firstIndex(of: "?") else { return nil }
-        for pair in url[url.index(after: mark)...].split(whereSeparator: { $0 == "&" || $0 == "," }) {
-            if pair.hasPrefix(name + "=") { return String(pair.dropFirst(name.count + 1)) }
-        }
-        return nil
-    }
-
-    /// The pipeline's stages with every `$name` replaced and every choice taken. Branches that this leaves without stages
-    /// are left out.
-    public func resolvedStages() throws(PipelineError) -> [StageNode] { try resolve(pipeline.stages) }
-
-    private func resolve(_ nodes: [StageNode]) throws(PipelineError) -> [StageNode] {
-        var resolved: [StageNode] = []
+    private mutating func append(_ nodes: [StageNode], to line: inout [StageNode]) throws(PipelineError) {
         for node in nodes {
+            try budget.spend(node.name.utf8.count)
             if let refusal = node.refusal { throw .usage(try replace(refusal, at: node.location)) }
             if let choice = node.choice {
-                resolved += try resolve(try take(choice, at: node.location))
-                continue
+                try append(try take(choice, at: node.location), to: &line)
+            } else if let group = node.group {
+                try forEachUse(of: group) { resolver throws(PipelineError) in
+                    try resolver.append(group.stages, to: &line)
+                }
+            } else {
+                line += try stages(node)
             }
-            var copy = node
-            copy.arguments = []
-            for argument in node.arguments {
-                var argument = argument
-                let hadName = argument.text.contains("$")
-                argument.text = try replace(argument.text, at: argument.location)
-                if hadName && argument.text.isEmpty { continue }
-                copy.arguments.append(argument)
-            }
-            copy.branches = []
-            for branch in node.branches {
-                let stages = try resolve(branch)
-                if !stages.isEmpty { copy.branches.append(stages) }
-            }
-            resolved.append(copy)
         }
-        return resolved
     }
 
-    private func take(_ choice: StageChoice, at location: SourceLocation) throws(PipelineError) -> [StageNode]
-    {
+    /// The stage that `node` is; for outputs of which one or none is used, its stages without a `tee`.
+    private mutating func stages(_ node: StageNode) throws(PipelineError) -> [StageNode] {
+        var copy = node
+        copy.arguments = try fill(node.arguments)
+        copy.argumentsAtEnd = try fill(node.argumentsAtEnd)
+        copy.branches = []
+        for branch in node.branches {
+            // A branch that is one group becomes one branch for each use.
+            let whole = StageGroup(stages: branch)
+            let group = branch.count == 1 ? branch[0].group ?? whole : whole
+            try forEachUse(of: group) { resolver throws(PipelineError) in
+                let stages = try resolver.line(group.stages)
+                if !stages.isEmpty { copy.branches.append(stages) }
+            }
+        }
+        if node.isOutputs, copy.branches.count <= 1 { return copy.branches.first ?? [] }
+        try budget.addStage()
+        return [copy]
+    }
+
+    /// Calls `body` once if the group's condition holds, or once for each value of its list. Meanwhile a list has only
+    /// the values that pass the condition.
+    private mutating func forEachUse(
+        of group: StageGroup, _ body: (inout StageResolver) throws(PipelineError) -> Void
+    ) throws(PipelineError) {
+        var whole: [String: [ParameterValues.Value]] = [:]
+        defer { for (name, list) in whole { values[name] = list } }
+        if let condition = group.condition {
+            guard try values.satisfy(condition, &budget) else { return }
+            try narrow(to: condition, saving: &whole)
+        }
+        guard let name = group.each else { return try body(&self) }
+        let list = values[name] ?? []
+        if whole[name] == nil { whole[name] = list }
+        for value in list {
+            try budget.spend(1)
+            values[name] = [value]
+            try body(&self)
+        }
+    }
+
+    private mutating func narrow(
+        to condition: PipelineCondition, saving whole: inout [String: [ParameterValues.Value]]
+    ) throws(PipelineError) {
+        switch condition {
+        case .all(let parts):
+            for part in parts { try narrow(to: part, saving: &whole) }
+        case .value(let name, let test) where values.isList(name):
+            let list = values[name] ?? []
+            if whole[name] == nil { whole[name] = list }
+            var passed: [ParameterValues.Value] = []
+            for value in list where try test.passes(value, &budget) { passed.append(value) }
+            values[name] = passed
+        default: break
+        }
+    }
+
+    private mutating func take(
+        _ choice: StageChoice, at location: SourceLocation
+    ) throws(PipelineError) -> [StageNode] {
         let subject = try replace(choice.subject, at: location)
-        for alternative in choice.alternatives where Pattern.matches(subject, alternative.pattern) {
+        let characters = Array(subject)
+        for alternative in choice.alternatives
+        where try Pattern.matches(characters, alternative.pattern, &budget) {
             return alternative.stages
         }
         let known = choice.alternatives.map(\.pattern).joined(separator: ", ")
         throw .usage("'\(subject)' fits none of \(known)", at: location)
     }
 
-    private func replace(_ text: String, at location: SourceLocation) throws(PipelineError) -> String {
-        guard text.contains("$") else { return text }
+    // MARK: Values
+
+    private mutating func fill(_ arguments: [StageArgumentText]) throws(PipelineError) -> [StageArgumentText]
+    {
+        var filled: [StageArgumentText] = []
+        for var argument in arguments {
+            let hadName = argument.text.contains("$")
+            var items: [String] = []
+            for item in argument.items ?? [argument.text] { items += try texts(item, at: argument.location) }
+            argument.text = items.joined(separator: ",")
+            argument.items = items.count > 1 ? items : nil
+            if !hadName || !argument.text.isEmpty { filled.append(argument) }
+        }
+        return filled
+    }
+
+    /// The values of a list where `text` is only its name; otherwise `text` with every name replaced.
+    private mutating func texts(_ text: String, at location: SourceLocation) throws(PipelineError) -> [String]
+    {
+        let replaced = try replace(text, at: location)
+        guard text.first == "$" else { return [replaced] }
+        var rest = text.dropFirst()
+        let name = StageResolver.takeName(&rest)
+        return rest.isEmpty && values.isList(name) ? values[name]?.map(\.text) ?? [] : [replaced]
+    }
+
+    private mutating func replace(_ text: String, at location: SourceLocation) throws(PipelineError) -> String
+    {
+        try budget.spend(text.utf8.count)
         var result = ""
         var rest = text[...]
         while let dollar = rest.firstIndex(of: "$") {
@@ -102,10 +171,11 @@ public struct PipelineParameters {
                 rest = rest.dropFirst()
                 continue
             }
-            let name = PipelineParameters.takeName(&rest)
-            guard let value = texts[name] else {
+            let name = StageResolver.takeName(&rest)
+            guard let value = values[name]?.map(\.text).joined(separator: ",") else {
                 throw .usage("the pipeline has no parameter '\(name)'", at: location)
             }
+            try budget.spend(value.utf8.count)
             result += value
         }
         return result + rest
@@ -120,37 +190,5 @@ public struct PipelineParameters {
         let name = rest.prefix { $0.isLetter || $0.isNumber || $0 == "-" || $0 == "_" }
         rest = rest[name.endIndex...]
         return String(name)
-    }
-}
-
-/// Patterns of a choice: `*` stands for anything, `|` separates alternatives.
-enum Pattern {
-    /// True when `text` fits one alternative of `pattern`.
-    static func matches(_ text: String, _ pattern: String) -> Bool {
-        pattern.split(separator: "|", omittingEmptySubsequences: false).contains {
-            matches(Array(text), Array($0))
-        }
-    }
-
-    private static func matches(_ text: [Character], _ pattern: [Character]) -> Bool {
-        var textIndex = 0
-        var patternIndex = 0
-        var star: (pattern: Int, text: Int)?
-        while textIndex < text.count {
-            if patternIndex < pattern.count, pattern[patternIndex] == "*" {
-                star = (patternIndex, textIndex)
-                patternIndex += 1
-            } else if patternIndex < pattern.count, pattern[patternIndex] == text[textIndex] {
-                patternIndex += 1
-                textIndex += 1
-            } else if let last = star {
-                patternIndex = last.pattern + 1
-                textIndex = last.text + 1
-                star = (last.pattern, textIndex)
-            } else {
-                return false
-            }
-        }
-        return pattern[patternIndex...].allSatisfy { $0 == "*" }
     }
 }

@@ -9,7 +9,8 @@ public import FreshetCore
 /// spaces, a backslash keeps the next character.
 public struct PipelineText {
     private let characters: [Character]
-    private let origin: SourceLocation
+    /// Where `index` is.
+    private var location: SourceLocation
     private var index = 0
     private var depth = 0
 
@@ -26,8 +27,9 @@ public struct PipelineText {
     private var next = 0
 
     private init(_ text: String, at origin: SourceLocation) throws(PipelineError) {
+        try PipelineLimits.checkLength(of: text, file: origin.file)
         characters = Array(text)
-        self.origin = origin
+        location = origin
         while let token = try self.token() { tokens.append(token) }
     }
 
@@ -44,21 +46,18 @@ public struct PipelineText {
 
     // MARK: Words
 
-    private var location: SourceLocation {
-        var place = origin
-        for character in characters[..<index] {
-            if character.isNewline {
-                place.line += 1
-                place.column = 1
-            } else {
-                place.column += 1
-            }
+    private mutating func advance() {
+        if characters[index].isNewline {
+            location.line += 1
+            location.column = 1
+        } else {
+            location.column += 1
         }
-        return place
+        index += 1
     }
 
     private mutating func token() throws(PipelineError) -> Token? {
-        while index < characters.count, characters[index].isWhitespace { index += 1 }
+        while index < characters.count, characters[index].isWhitespace { advance() }
         guard index < characters.count else { return nil }
         var token = Token(text: "", isQuoted: false, location: location)
         while index < characters.count, !characters[index].isWhitespace {
@@ -67,9 +66,9 @@ public struct PipelineText {
                 try quoted(into: &token)
                 continue
             }
-            if character == "\\", index + 1 < characters.count { index += 1 }
+            if character == "\\", index + 1 < characters.count { advance() }
             token.text.append(characters[index])
-            index += 1
+            advance()
         }
         return token
     }
@@ -78,14 +77,14 @@ public struct PipelineText {
         let start = location
         let quote = characters[index]
         token.isQuoted = true
-        index += 1
+        advance()
         while index < characters.count, characters[index] != quote {
-            if characters[index] == "\\", index + 1 < characters.count { index += 1 }
+            if characters[index] == "\\", index + 1 < characters.count { advance() }
             token.text.append(characters[index])
-            index += 1
+            advance()
         }
         guard index < characters.count else { throw .usage("this quote is not closed", at: start) }
-        index += 1
+        advance()
     }
 
     // MARK: Stages

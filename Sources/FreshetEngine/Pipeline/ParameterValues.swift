@@ -1,0 +1,128 @@
+internal import FreshetCore
+internal import FreshetNet
+
+/// The values of a pipeline's parameters: those given, those taken from a URL's query, and defaults.
+struct ParameterValues {
+    /// One value, as written and as read by its parameter's kind. A default that cannot be read is only text.
+    struct Value {
+        var text: String
+        var parsed: ParameterValue?
+    }
+
+    private let pipeline: PipelineDescription
+    private let parameters: [String: StageParameter]
+    /// Each parameter's values; none for an empty one.
+    private var values: [String: [Value]] = [:]
+    private var givenNames: Set<String> = []
+
+    /// Reads `given`. A list parameter collects its values; for any other the last one counts.
+    init(of pipeline: PipelineDescription, given: [(name: String, text: String)]) throws(PipelineError) {
+        self.pipeline = pipeline
+        parameters = Dictionary(pipeline.parameters.map { ($0.name, $0) }) { first, _ in first }
+        for (name, text) in given { try set(name, text) }
+        givenNames = Set(values.filter { $0.value.contains { $0.parsed != .flag(false) } }.keys)
+        var queries: [String: [String: [String]]] = [:]
+        for (name, url) in pipeline.queryParameters where values[name] == nil {
+            if queries[url] == nil { queries[url] = query(of: url) }
+            guard let texts = queries[url]?[name] else { continue }
+            // Of several URLs the first counts; the smallest, where the option is a count and so a limit.
+            let smallest = texts.compactMap { Int($0) }.min()
+            if case .integer? = parameters[name]?.kind, let smallest {
+                try set(name, "\(smallest)")
+            } else {
+                try set(name, texts[0])
+            }
+        }
+        for parameter in pipeline.parameters where values[parameter.name] == nil {
+            guard let text = parameter.defaultText else {
+                throw .usage("\(pipeline.name) needs \(pipeline.label(parameter.name)) (\(parameter.help))")
+            }
+            let parsed = try? ParameterReader.read(text, as: parameter, of: pipeline.name)
+            values[parameter.name] = text.isEmpty ? [] : [Value(text: text, parsed: parsed)]
+        }
+    }
+
+    private mutating func set(_ name: String, _ given: String) throws(PipelineError) {
+        guard var parameter = parameters[name] else {
+            let known = pipeline.parameters.map(\.name).joined(separator: ", ")
+            throw .usage(
+                "\(pipeline.name) has no parameter '\(name)'; it has: \(known.isEmpty ? "none" : known)")
+        }
+        let details = pipeline.details[name] ?? ParameterDetails()
+        let text = details.isLocation ? URLParts.lowercasingScheme(given) : given
+        let parsed: ParameterValue
+        parameter.name = pipeline.label(name)
+        do { parsed = try ParameterReader.read(text, as: parameter, of: pipeline.name) } catch {
+            throw PipelineError(error, at: nil)
+        }
+        if text.isEmpty, !details.allowsEmpty {
+            throw .usage("\(pipeline.name): \(parameter.name) is empty; is a shell variable not set?")
+        }
+        if !parameter.isList || values[name] == nil { values[name] = [] }
+        if !text.isEmpty { values[name, default: []].append(Value(text: text, parsed: parsed)) }
+    }
+
+    /// The options in the stream URLs that the parameter `name` holds. The query of any other URL is a server's.
+    private func query(of name: String) -> [String: [String]] {
+        var options: [String: [String]] = [:]
+        for text in values[name, default: []].flatMap({ StreamURL.split(list: $0.text) }) {
+            guard URLParts.scheme(of: text).flatMap(StreamURL.Scheme.init) != nil else { continue }
+            // A URL that cannot be read is reported by the stage that opens it.
+            for (key, value) in (try? StreamURLOptions.read(URLParts(text))) ?? [] {
+                options[key, default: []].append(value)
+            }
+        }
+        return options
+    }
+
+    /// The values of the parameter `name`; `nil` when there is no such parameter.
+    subscript(name: String) -> [Value]? {
+        get { values[name] }
+        set { values[name] = newValue }
+    }
+
+    /// True when `name` is a list parameter.
+    func isList(_ name: String) -> Bool { parameters[name]?.isList == true }
+
+    /// True when `condition` holds.
+    func satisfy(_ condition: PipelineCondition, _ budget: inout WorkBudget) throws(PipelineError) -> Bool {
+        try budget.spend(1)
+        switch condition {
+        case .all(let parts):
+            for part in parts where try !satisfy(part, &budget) { return false }
+            return true
+        case .any(let parts):
+            for part in parts where try satisfy(part, &budget) { return true }
+            return false
+        case .not(let part): return try !satisfy(part, &budget)
+        case .given(let name): return givenNames.contains(name)
+        case .value(let name, let test):
+            for value in values[name, default: []] where try test.passes(value, &budget) { return true }
+            return false
+        }
+    }
+
+    /// Throws for the first rule that the given values break: `oneOf`, `needs` or `excludes`.
+    func checkRules(_ budget: inout WorkBudget) throws(PipelineError) {
+        if !pipeline.oneOf.isEmpty, givenNames.isDisjoint(with: pipeline.oneOf) {
+            let options = pipeline.oneOf.map { name in
+                pipeline.label(name) + (pipeline.details[name]?.valueName.map { " " + $0 } ?? "")
+            }
+            throw .usage("\(pipeline.name) needs \(ValueTest.either(options))")
+        }
+        for name in pipeline.parameters.map(\.name) where givenNames.contains(name) {
+            guard let details = pipeline.details[name] else { continue }
+            let isNeutral = values[name, default: []].allSatisfy { value in
+                details.neutralValues.contains { $0 == value.parsed }
+            }
+            if isNeutral { continue }
+            if let needs = details.needs, try !satisfy(needs, &budget) {
+                throw .usage("\(pipeline.name): \(pipeline.label(name)) needs \(needs.text(in: pipeline))")
+            }
+            if let excludes = details.excludes, try satisfy(excludes, &budget) {
+                let other = excludes.text(in: pipeline)
+                throw .usage("\(pipeline.name): \(pipeline.label(name)) cannot be used with \(other)")
+            }
+        }
+    }
+}
