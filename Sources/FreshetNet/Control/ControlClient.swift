@@ -231,8 +231,9 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
     }
 
     /// True when the handshake failed by its content (SSL_ERROR_SSL is 1) and there is no pin to know the other side by.
+    /// The first wording is that of libwebsockets up to 4.2.0; the second is that of later ones and of the shim.
     private func isUntrusted(_ reason: String) -> Bool {
-        url.pin == nil && reason.contains("SSL err 1:")
+        url.pin == nil && (reason.contains("SSL err 1:") || reason.hasPrefix("tls: "))
     }
 
     /// What a person is told when there was no connection at all. OpenSSL's words say nothing to one, and nearly always

@@ -109,10 +109,12 @@ static struct rlimit fit_descriptor_limit(struct lws_context_creation_info *info
 // The library sets signals up as it likes; they are the program's. And each time that it is told to prepare TLS for the
 // process it numbers anew what it keeps with every connection, so that those of other contexts are lost: once is right.
 // (It then does not free a later context's TLS settings, some KB: a process has one or two.)
+// From 4.5.4 on, the end of the context that prepared TLS shuts OpenSSL down for the whole process, for good. So with
+// 4.5 no context prepares it: OpenSSL initialises itself, and each vhost still asks for TLS.
 static struct lws_context *create_context(
     const struct cws_functions *lws, struct lws_context_creation_info *info) {
     static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER;
-    static int is_prepared;
+    static int is_prepared = CWS_IS_AT_LEAST(4, 5);
     pthread_mutex_lock(&one_at_a_time);
     if (is_prepared) info->options &= ~(uint64_t)LWS_SERVER_OPTION_DO_SSL_GLOBAL_INIT;
     is_prepared = 1;
@@ -148,6 +150,7 @@ static struct lws_context_creation_info creation_info(struct cws_hub *hub) {
     info.http_proxy_address = "";
     info.gid = -1;
     info.uid = -1;
+    cws_clear_policy(&info);
     return info;
 }
 

@@ -39,6 +39,11 @@ struct cws_link {
     uint8_t *message;
     size_t message_byte_count, message_capacity;
     int is_continuing;
+#if CWS_IS_AT_LEAST(4, 4)
+    /// The payload of the close frame that is arriving.
+    uint8_t goodbye[125];
+    size_t goodbye_byte_count;
+#endif
     /// The page that is being sent.
     uint8_t *body;
     size_t body_byte_count, body_sent;

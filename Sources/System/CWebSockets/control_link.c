@@ -8,6 +8,8 @@
 
 // RFC 6455 section 7.4.1.
 enum { STATUS_UNACCEPTABLE = 1003, STATUS_POLICY = 1008, STATUS_TOO_BIG = 1009 };
+// RFC 6455 section 5.5: the first opcode of a control frame.
+enum { OPCODE_CLOSE = 8 };
 
 void cws_control_explain(struct cws_link *link, const char *reason) {
     if (link->reason[0] == 0) snprintf(link->reason, sizeof link->reason, "%s", reason);
@@ -143,6 +145,27 @@ static void note_goodbye(struct cws_link *link, const uint8_t *bytes, size_t byt
     cws_control_explain(link, reason[0] != 0 ? reason : "the other side closed the connection");
 }
 
+#if CWS_IS_AT_LEAST(4, 4)
+/// Late 4.4 and early 4.5 releases give a client the payload of a control frame as if it were a message, in pieces.
+static int receive_control_frame(struct cws_link *link, int opcode, const uint8_t *bytes, size_t byte_count) {
+    if (opcode != OPCODE_CLOSE) return 0;
+    if (byte_count > sizeof link->goodbye - link->goodbye_byte_count) return -1;
+    memcpy(link->goodbye + link->goodbye_byte_count, bytes, byte_count);
+    link->goodbye_byte_count += byte_count;
+    if (link->hub->lws->lws_remaining_packet_payload(link->wsi) > 0) return 0;
+    note_goodbye(link, link->goodbye, link->goodbye_byte_count);
+    return -1;
+}
+#endif
+
+static int receive_frame(struct cws_link *link, const uint8_t *bytes, size_t byte_count) {
+#if CWS_IS_AT_LEAST(4, 4)
+    int opcode = link->hub->lws->lws_get_opcode(link->wsi);
+    if (opcode >= OPCODE_CLOSE) return receive_control_frame(link, opcode, bytes, byte_count);
+#endif
+    return receive(link, bytes, byte_count);
+}
+
 static int open_link(struct cws_link *link) {
     const struct lws_protocols *protocol = link->hub->lws->lws_get_protocol(link->wsi);
     if (protocol == NULL || protocol != NULL && strcmp(protocol->name, "http") == 0)
@@ -158,6 +181,10 @@ static int on_link(struct cws_link *link, enum lws_callback_reasons reason, void
     switch (reason) {
     case LWS_CALLBACK_CLIENT_APPEND_HANDSHAKE_HEADER:
         return check_pin(link);
+    case LWS_CALLBACK_OPENSSL_PERFORM_SERVER_CERT_VERIFICATION:
+        // The count is OpenSSL's verdict. The library ends the connection, in words that differ between its releases.
+        if (byte_count == 0 && !link->has_pin) cws_control_explain(link, "tls: the certificate is not trusted");
+        return 0;
     case LWS_CALLBACK_CLIENT_HTTP_REDIRECT:
         cws_control_explain(link, "the server sends us elsewhere, which a coordinator does not");
         return -1;
@@ -166,7 +193,7 @@ static int on_link(struct cws_link *link, enum lws_callback_reasons reason, void
         return open_link(link);
     case LWS_CALLBACK_RECEIVE:
     case LWS_CALLBACK_CLIENT_RECEIVE:
-        return link->is_open ? receive(link, in, byte_count) : -1;
+        return link->is_open ? receive_frame(link, in, byte_count) : -1;
     case LWS_CALLBACK_SERVER_WRITEABLE:
     case LWS_CALLBACK_CLIENT_WRITEABLE:
         if (link->is_aborted) return -1;

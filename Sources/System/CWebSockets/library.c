@@ -14,6 +14,10 @@
 #define SONAME "libwebsockets.so.18"
 #elif LWS_LIBRARY_VERSION_MAJOR == 4 && LWS_LIBRARY_VERSION_MINOR == 3
 #define SONAME "libwebsockets.so.19"
+#elif LWS_LIBRARY_VERSION_MAJOR == 4 && LWS_LIBRARY_VERSION_MINOR == 4
+#define SONAME "libwebsockets.so.20"
+#elif LWS_LIBRARY_VERSION_MAJOR == 4 && LWS_LIBRARY_VERSION_MINOR == 5
+#define SONAME "libwebsockets.so.21"
 #else
 #error "the soname of this version of libwebsockets is not known: add it here"
 #endif
@@ -33,8 +37,8 @@ static int is_loaded;
 static int load(char *message, size_t capacity) {
     void *library = dlopen(SONAME, RTLD_NOW | RTLD_LOCAL);
     if (library == NULL) {
-        snprintf(message, capacity, "HTTP and the control channel need %s, which cannot be loaded (%s); install Debian's " \
-                 "libwebsockets-dev package", SONAME, dlerror());
+        snprintf(message, capacity, "HTTP and the control channel need %s, which cannot be loaded (%s); install the " \
+                 "libwebsockets package that has it", SONAME, dlerror());
         return -1;
     }
     CWS_FUNCTIONS(LOOK_UP)

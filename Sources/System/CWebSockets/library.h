@@ -4,7 +4,16 @@
 
 #include <libwebsockets.h>
 
+#define CWS_IS_AT_LEAST(major, minor) (LWS_LIBRARY_VERSION_NUMBER >= (major) * 1000000 + (minor) * 1000)
+
+#if CWS_IS_AT_LEAST(4, 4)
+#define CWS_NEWER_FUNCTIONS(F) F(lws_get_opcode)
+#else
+#define CWS_NEWER_FUNCTIONS(F)
+#endif
+
 #define CWS_FUNCTIONS(F) \
+    CWS_NEWER_FUNCTIONS(F) \
     F(lws_add_http_header_by_name) \
     F(lws_add_http_header_status) \
     F(lws_adopt_descriptor_vhost) \
@@ -47,5 +56,15 @@ struct cws_functions {
 /// The table, loading the library at the first call; NULL when it is missing or too old: `message` then tells. May be
 /// called from any thread.
 const struct cws_functions *cws_load(char *message, size_t capacity);
+
+/// Gives a context an empty Secure Streams policy. The default one, from 4.4 on, makes the library look for a captive
+/// portal by a request to a host on the internet.
+static inline void cws_clear_policy(struct lws_context_creation_info *info) {
+#if defined(LWS_WITH_SECURE_STREAMS) && !defined(LWS_WITH_SECURE_STREAMS_STATIC_POLICY_ONLY)
+    info->pss_policies_json = "{\"schema-version\":1}";
+#else
+    (void)info;
+#endif
+}
 
 #endif

@@ -358,6 +358,7 @@ static int begin(struct cws_server *server, int connection_limit) {
     info.keepalive_timeout = REQUEST_SECONDS;
     info.gid = -1;
     info.uid = -1;
+    cws_clear_policy(&info);
     // The library sets signals up as it likes; they are the program's.
     struct sigaction on_pipe, on_abort;
     sigset_t blocked;
@@ -369,6 +370,8 @@ static int begin(struct cws_server *server, int connection_limit) {
     sigaction(SIGABRT, &on_abort, NULL);
     pthread_sigmask(SIG_SETMASK, &blocked, NULL);
     if (server->context == NULL) return -1;
+    // A request goes to the first vhost with the same port, and the library's own vhosts have CONTEXT_PORT_NO_LISTEN.
+    info.port = CONTEXT_PORT_NO_LISTEN_SERVER;
     server->vhost = server->lws->lws_create_vhost(server->context, &info);
     if (server->vhost == NULL) return -1;
     lws_sock_file_fd_type descriptor = {.filefd = server->listening};
