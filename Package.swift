@@ -1,17 +1,21 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// One set of compiler settings for every Swift target: language mode 6, warnings are errors. `Lifetimes`
-/// lets a type hand out a span of its own storage (`@_lifetime(borrow self)`); it is the flag that the
-/// toolchain's own libraries build with.
-let house: [SwiftSetting] = [
-    .swiftLanguageMode(.v6),
-    .treatAllWarnings(as: .error),
-    .enableUpcomingFeature("ExistentialAny"),
-    .enableUpcomingFeature("InternalImportsByDefault"),
-    .enableUpcomingFeature("MemberImportVisibility"),
-    .enableExperimentalFeature("Lifetimes"),
-]
+/// Warnings are errors when `FRESHET_STRICT` is 1, as in `scripts/test`. Otherwise a newer compiler or library could
+/// stop the build of a user or a dependent package. Release builds are the same either way, so they are made once.
+let warnings: [SwiftSetting] =
+    Context.environment["FRESHET_STRICT"] == "1"
+    ? [.treatAllWarnings(as: .error, .when(configuration: .debug))] : []
+
+/// One set of compiler settings for every Swift target. `Lifetimes` lets a type hand out a span of its own storage
+/// (`@_lifetime(borrow self)`); it is the flag that the toolchain's own libraries build with.
+let house: [SwiftSetting] =
+    [.swiftLanguageMode(.v6)] + warnings + [
+        .enableUpcomingFeature("ExistentialAny"),
+        .enableUpcomingFeature("InternalImportsByDefault"),
+        .enableUpcomingFeature("MemberImportVisibility"),
+        .enableExperimentalFeature("Lifetimes"),
+    ]
 
 /// Pure rooms hold no pointers of their own: every one lives in FreshetCore's buffers.
 let pure: [SwiftSetting] = house + [.strictMemorySafety()]
