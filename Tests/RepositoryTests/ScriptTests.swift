@@ -10,7 +10,12 @@ struct ScriptTests {
 
     @Test("The scripts that people are told of are there")
     func present() {
-        for name in ["setup", "demo", "test", "check", "bench", "make-media", "make-test-media", "fuzz"] {
+        let names = [
+            "setup", "demo", "test", "check", "bench", "make-media", "make-test-media", "fuzz", "build",
+            "install",
+            "package", "lint", "test-ffmpeg",
+        ]
+        for name in names {
             #expect(ScriptTests.scripts.contains("scripts/" + name), "\(name)")
         }
         #expect(ScriptTests.scripts.contains(".ci/run"))
@@ -31,6 +36,37 @@ struct ScriptTests {
         let shown = try await run(Repository.path(script), ["--no-such-option"], within: 20)
         #expect(shown.status == 2, "\(shown)")
         #expect(shown.errorLines.count == 1, "\(shown)")
+    }
+
+    @Test(
+        "A warning is an error for the tests, but not for a package that depends on this one",
+        arguments: ["", "1"])
+    func warnings(strict: String) async throws {
+        let scratch = try Scratch()
+        let words = [
+            "package", "--package-path", Repository.root.path, "--scratch-path", scratch.path, "dump-package",
+        ]
+        let dumped = try await Running("swift", words, environment: ["FRESHET_STRICT": strict]).end(
+            within: 120)
+        #expect(dumped.status == 0, "\(dumped)")
+        #expect(dumped.output.contains("treatAllWarnings") == (strict == "1"))
+    }
+
+    @Test(
+        "The README check fails on a command that does not do its job",
+        arguments: [
+            ("```sh\nfreshet fails\n```", "ended with status 1"),
+            ("```sh\nfreshet record show.mkv\n```", "left nothing in show.mkv"),
+            ("```\nfreshet record\n```", "mark the block"),
+            ("```text\nfreshet record\n```", "has no commands"),
+        ])
+    func readme(page: String, complaint: String) async throws {
+        let scratch = try Scratch()
+        try page.write(toFile: scratch.file("page.md"), atomically: false, encoding: .utf8)
+        let program = page.contains("fails") ? "/bin/false" : "/bin/true"
+        let checked = try await run(
+            Repository.path("Tests/Scripts/readme.py"), [program, scratch.file("page.md")])
+        #expect(checked.status == 1 && checked.errors.contains(complaint), "\(checked)")
     }
 
     @Test("Every bash script stops at its first mistake")
