@@ -17,7 +17,9 @@ struct Reporter {
         self.options = options
         nextReport = start + .seconds(1)
         last = (start, 0)
-        if let path = options.statsPath { statistics = try StatisticsOutput(path: path) }
+        if let path = options.statsPath {
+            statistics = try StatisticsOutput(path: path, isQuiet: options.isQuiet)
+        }
     }
 
     /// Called now and then while the pipeline runs.

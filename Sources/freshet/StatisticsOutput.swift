@@ -3,39 +3,70 @@ import FreshetEngine
 import FreshetMedia
 import Glibc
 
-/// Where statistics go: a file, a named pipe, or a descriptor that is open already; one JSON object a line.
+/// Where statistics go: a file, a named pipe, or a descriptor that is already open; one JSON object a line.
 ///
-/// Nobody waits for who reads them. What a pipe has no reader or no room for is left out, by whole objects.
+/// Writing never waits for a reader. Objects that a pipe has no reader or no room for are left out whole.
 struct StatisticsOutput {
-    private let path: String
-    /// -1 while a named pipe has had no reader.
-    private var descriptor: Int32
+    private var reservation: OutputReservation?
+    /// A regular file; `nil` for anything else, and after a write has failed.
+    private var file: TextOutput?
+    /// The path of a named pipe that has had no reader yet.
+    private var unreadPipe: String?
+    private var descriptor: Int32 = -1
+    private var isQuiet = false
 
     /// To an open descriptor.
-    init(descriptor: Int32) {
-        path = ""
-        self.descriptor = descriptor
-    }
+    init(descriptor: Int32) { self.descriptor = descriptor }
 
-    /// To the file or named pipe at `path`, "-" for standard error. A file that is there is replaced.
-    init(path: String) throws(PipelineError) {
-        self.path = path
-        descriptor = path == "-" ? STDERR_FILENO : StatisticsOutput.opened(path)
-        if descriptor >= 0 { return }
-        let (code, reason) = (errno, Terminal.lastError)
-        if code != ENXIO || !NamedPipe.isThere(path) {
-            throw PipelineError(.failure, "the statistics file \(path) cannot be written (\(reason))")
+    /// To the file or named pipe at `path`, "-" for standard error. An existing file is replaced by the first object,
+    /// or refused with `noOverwrite`.
+    init(path: String, noOverwrite: Bool = false, isQuiet: Bool = false) throws(PipelineError) {
+        self.isQuiet = isQuiet
+        var status = stat()
+        let exists = stat(path, &status) == 0
+        // A second descriptor for the log file would write over the messages.
+        if path == "-" || exists && StatisticsOutput.isStandardError(status) {
+            descriptor = STDERR_FILENO
+            return
         }
+        do throws(StageError) {
+            let reservation = try OutputReservation(path: path, policy: .init(noOverwrite: noOverwrite))
+            self.reservation = reservation
+            if !exists || status.st_mode & S_IFMT == S_IFREG {
+                file = try TextOutput(reservation)
+            } else if NamedPipe.isThere(path) {
+                unreadPipe = path
+                openPipe()
+            } else {
+                descriptor = NamedPipe.openAtOnce(path, O_WRONLY)
+                if descriptor < 0 { throw .failure("cannot write \(path): \(Terminal.lastError)") }
+            }
+        } catch { throw PipelineError(.failure, "statistics: \(error.message)") }
     }
 
     /// Writes `object` and ends the line.
     mutating func write(_ object: String) {
-        if descriptor < 0 { descriptor = StatisticsOutput.opened(path) }
-        if descriptor >= 0 { Terminal.offer(object + "\n", to: descriptor) }
+        let line = object + "\n"
+        openPipe()
+        if descriptor >= 0 { return Terminal.offer(line, to: descriptor) }
+        do throws(StageError) {
+            if let notice = try file?.write(line), !isQuiet {
+                Terminal.error("freshet: statistics: \(notice)")
+            }
+        } catch {
+            file = nil
+            Terminal.error("freshet: statistics end here: \(error.message)")
+        }
     }
 
-    /// The descriptor of what was opened at `path`; -1, and ENXIO, for a pipe without a reader.
-    private static func opened(_ path: String) -> Int32 {
-        NamedPipe.openAtOnce(path, O_WRONLY | O_CREAT | O_TRUNC)
+    private mutating func openPipe() {
+        guard let path = unreadPipe else { return }
+        descriptor = NamedPipe.openAtOnce(path, O_WRONLY)
+        if descriptor >= 0 { unreadPipe = nil }
+    }
+
+    private static func isStandardError(_ status: stat) -> Bool {
+        var own = stat()
+        return fstat(STDERR_FILENO, &own) == 0 && (own.st_dev, own.st_ino) == (status.st_dev, status.st_ino)
     }
 }

@@ -1,3 +1,4 @@
+import FreshetMedia
 import Glibc
 
 /// Standard output and standard error, whole lines at a time.
@@ -34,6 +35,7 @@ enum Terminal {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return nil }
         defer { close(descriptor) }
+        FileInUse.keep(path: path)
         var bytes: [UInt8] = []
         var chunk = [UInt8](repeating: 0, count: 65536)
         while bytes.count < 16 << 20 {

@@ -15,7 +15,7 @@ import Testing
             try #require(mkfifo(path, 0o600) == 0)
             MediaInterrupt.request()
             _ = try MediaInput(.init(location: path))
-            _ = try FileOutput(path: path)
+            _ = try FileOutput(OutputReservation(path: path, policy: .replace))
         }
     }
 }

@@ -1,7 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
 internal import FreshetWire
-internal import Glibc
 
 /// The working part of both sending stages: destinations, and the reports beside the stream. One call a
 /// batch.
@@ -212,8 +211,8 @@ final class StreamSender {
 
     // MARK: Describing
 
-    /// Writes a session description of the first RTP destination to `path` (RFC 8866).
-    static func describe(_ requests: [DestinationRequest], to path: String) throws(StageError) {
+    /// The session description of the first RTP destination (RFC 8866).
+    static func description(of requests: [DestinationRequest]) throws(StageError) -> String {
         guard let request = requests.first(where: { $0.url.scheme != .udp }) else {
             throw .usage("sdp describes an rtp:// destination, and there is none")
         }
@@ -226,14 +225,6 @@ final class StreamSender {
             address: address.host,
             port: address.port, timeToLive: UInt8(clamping: request.ttl ?? 1),
             sources: address.isSourceSpecific ? [origin].compactMap { $0 } : [])
-        let descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
-        guard descriptor >= 0 else {
-            throw .failure("the description \(path) cannot be written (\(String(cString: strerror(errno))))")
-        }
-        defer { close(descriptor) }
-        let bytes = Array(description.text.utf8)
-        guard write(descriptor, bytes, bytes.count) == bytes.count else {
-            throw .failure("the description \(path) cannot be written (\(String(cString: strerror(errno))))")
-        }
+        return description.text
     }
 }

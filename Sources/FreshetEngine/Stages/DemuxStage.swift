@@ -41,6 +41,8 @@ public struct DemuxStage: Stage, ~Copyable {
     }
 
     private var medium: ReturningInput
+    /// Keeps outputs off the files that will be read.
+    private let files: InputFiles
     private var isAtEnd = false
     private var isIdle = false
 
@@ -68,6 +70,7 @@ public struct DemuxStage: Stage, ~Copyable {
             throw .usage(
                 "demux: reconnect is for live sources, not \(options.location); loop plays a file again")
         }
+        files = InputFiles(options.location)
         medium = ReturningInput(options, returns: returns)
     }
 

@@ -11,24 +11,26 @@ public struct FileStage: Stage, ~Copyable {
             parameters: [
                 StageParameter("path", .text, default: nil, "the file"),
                 StageParameter("append", .flag, default: "false", "add to the file instead of replacing it"),
+                StageParameter(
+                    "no-overwrite", .flag, default: "false", "fail instead of replacing an existing file"),
             ],
             mayBlock: true, batchInterval: .milliseconds(50),
             example: "demux input=clip.ts ! file path=copy.ts")
     }
 
-    private let path: String
-    private let isAppending: Bool
+    private let reservation: OutputReservation
     private var sink: ByteSink?
 
-    /// A stage with the given parameters; opens nothing.
+    /// A stage with the given parameters; reserves the file and changes nothing on disk.
     public init(arguments: StageArguments) throws(StageError) {
-        path = arguments.text("path")
-        isAppending = arguments.flag("append")
+        let policy = OutputReservation.Policy(noOverwrite: arguments.flag("no-overwrite"))
+        reservation = try OutputReservation(
+            path: arguments.text("path"), policy: arguments.flag("append") ? .append : policy)
     }
 
     /// Opens the file.
     public mutating func start(context: inout StageContext) throws(StageError) {
-        sink = try ByteSink(path: path, isAppending: isAppending)
+        sink = try ByteSink(reservation)
     }
 
     /// Writes what comes.
@@ -42,14 +44,14 @@ public struct FileStage: Stage, ~Copyable {
     public mutating func advance(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        try sink?.flush()
+        try sink?.flush(context: &context)
     }
 
     /// Gives, or completes, what is still held.
     public mutating func finish(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
-        try sink?.flush()
+        try sink?.flush(context: &context)
         return true
     }
 

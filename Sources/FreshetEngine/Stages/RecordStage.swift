@@ -7,12 +7,12 @@ public struct RecordStage: Stage, ~Copyable {
     public static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "record",
-            summary: "records to .ts bit for bit, or to .mkv, .mp4 and others without coding anew",
+            summary: "records to .ts bit for bit, or to .mkv, .mp4 and others without re-encoding",
             takes: [.transportStream, .samples, .bytes], gives: .none,
             parameters: [
                 StageParameter(
                     "output", .text, default: nil,
-                    "the file; strftime's patterns (%Y-%m-%d) are filled in, and its number for %05d"),
+                    "the file; may contain strftime fields (%Y-%m-%d) and %05d for the segment number"),
                 StageParameter(
                     "format", .text, default: "",
                     "the container, where the file's name says nothing: ts, mkv, fragmented-mp4, mp4, mov, "
@@ -23,7 +23,9 @@ public struct RecordStage: Stage, ~Copyable {
                     "begin a new file at the first keyframe after so long; 0 for one file"),
                 StageParameter(
                     "index", .text, default: "",
-                    "a list of the files: CSV where it is called .csv, else one JSON object a line"),
+                    "write a list of the files: CSV if its name ends in .csv, else JSON lines"),
+                StageParameter(
+                    "no-overwrite", .flag, default: "false", "fail instead of replacing an existing file"),
                 StageParameter("duration", .seconds, default: "0", "end after so long; 0 for no limit"),
                 StageParameter(
                     "streams", .text, default: "",
@@ -38,7 +40,7 @@ public struct RecordStage: Stage, ~Copyable {
     private let recorder: Recorder
     private var retry: Instant?
 
-    /// A stage with the given parameters; opens nothing.
+    /// A stage with the given parameters; reserves its files and changes nothing on disk.
     public init(arguments: StageArguments) throws(StageError) {
         var options = Recorder.Options(path: arguments.text("output"))
         options.formatName = arguments.text("format")
@@ -46,11 +48,12 @@ public struct RecordStage: Stage, ~Copyable {
         options.duration = arguments.duration("duration") ?? .zero
         options.indexPath = arguments.text("index")
         options.streams = arguments.text("streams")
+        options.noOverwrite = arguments.flag("no-overwrite")
         recorder = try Recorder(options)
     }
 
-    /// Sees whether the file and the index can be made.
-    public mutating func start(context: inout StageContext) throws(StageError) { try recorder.checkPlace() }
+    /// Opens and locks the files whose names are known.
+    public mutating func start(context: inout StageContext) throws(StageError) { try recorder.open() }
 
     /// Writes what comes; leaves what a slow disk has no room for.
     public mutating func process(
@@ -66,6 +69,7 @@ public struct RecordStage: Stage, ~Copyable {
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         try recorder.flushIfDue(now: context.now)
+        recorder.report(context: &context)
     }
 
     /// Completes the files; may take several calls.

@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetNet
 
 /// The parameters that both sending stages have beside their destinations.
@@ -21,6 +22,8 @@ enum SendParameters {
             ),
             FECPlan.parameter,
             StageParameter("sdp", .text, default: "", "write a session description to this file"),
+            StageParameter(
+                "no-overwrite", .flag, default: "false", "fail instead of replacing an existing sdp file"),
         ] + HistoryOptions.parameters
 
     /// The destination that `url` is, with the stage's parameters where it does not say.
@@ -50,7 +53,7 @@ protocol SendPlace {
 struct SendStage<Place: SendPlace>: Stage, ~Copyable {
     private let requests: [DestinationRequest]
     private let bufferByteCount: Int
-    private let descriptionPath: String
+    private let descriptionFile: OutputReservation?
     private let fec: FECPlan
     private let history: HistoryOptions
     private var sender: StreamSender?
@@ -58,10 +61,14 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
     /// Reads the destinations; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
         let requests = try Place.requests(arguments)
+        let (path, policy) = (
+            arguments.text("sdp"), OutputReservation.Policy(noOverwrite: arguments.flag("no-overwrite"))
+        )
+        let file = path.isEmpty ? nil : try OutputReservation(path: path, policy: policy)
         fec = try FECPlan(arguments.text("fec"))
         self.requests = requests
         bufferByteCount = arguments.integer("buffer") ?? 0
-        descriptionPath = arguments.text("sdp")
+        descriptionFile = file
         let latency = arguments.latency("latency") ?? requests.compactMap(\.url.latency).max()
         history = HistoryOptions(arguments, latency: latency)
     }
@@ -74,7 +81,10 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
             requests, sendBufferByteCount: bufferByteCount, history: history, fec: fec,
             random: &context.random)
         if let trouble = sender?.trouble { context.report(.notice(trouble)) }
-        if !descriptionPath.isEmpty { try StreamSender.describe(requests, to: descriptionPath) }
+        if let descriptionFile {
+            let text = try StreamSender.description(of: requests)
+            if let notice = try TextOutput(descriptionFile).write(text) { context.report(.notice(notice)) }
+        }
     }
 
     mutating func process(

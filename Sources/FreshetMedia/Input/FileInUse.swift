@@ -1,28 +1,51 @@
 import Glibc
 import Synchronization
 
-/// A file that this process reads, as long as the value lives: a recording must not be written over it.
-final class FileInUse: Sendable {
-    private struct Identity: Hashable {
-        var device: dev_t
-        var number: ino_t
+/// Identifies a file, whichever name or link leads to it.
+struct FileIdentity: Hashable {
+    private let device: dev_t
+    private let number: ino_t
+
+    init(_ status: stat) {
+        device = status.st_dev
+        number = status.st_ino
+    }
+}
+
+extension stat {
+    /// The status of the file that `path` leads to; `nil`, with `errno` set, when there is none.
+    static func of(_ path: String) -> stat? {
+        var status = stat()
+        return fstatat(AT_FDCWD, path, &status, 0) == 0 ? status : nil
     }
 
-    private static let counts = Mutex<[Identity: Int]>([:])
-    private let identity: Identity
+    /// The status of an open file.
+    static func of(descriptor: Int32) -> stat? {
+        var status = stat()
+        return fstat(descriptor, &status) == 0 ? status : nil
+    }
 
-    /// Notes the regular file of `status`; `nil` for anything else.
+    /// The file's type: `S_IFREG`, `S_IFIFO` and so on.
+    var fileType: mode_t { st_mode & S_IFMT }
+}
+
+/// Marks a file as an input of this process while the value lives. No output may write to such a file.
+package final class FileInUse: Sendable {
+    private static let counts = Mutex<[FileIdentity: Int]>([:])
+    private static let permanent = Mutex<[FileInUse]>([])
+    private let identity: FileIdentity
+
+    /// Marks the regular file of `status`; `nil` for anything else.
     init?(_ status: stat) {
-        guard status.st_mode & S_IFMT == S_IFREG else { return nil }
-        let identity = Identity(device: status.st_dev, number: status.st_ino)
+        guard status.fileType == S_IFREG else { return nil }
+        let identity = FileIdentity(status)
         self.identity = identity
         FileInUse.counts.withLock { $0[identity, default: 0] += 1 }
     }
 
-    /// Notes the file at `path`.
-    convenience init?(path: String) {
-        var status = stat()
-        guard stat(path, &status) == 0 else { return nil }
+    /// Marks the file at `path`.
+    package convenience init?(path: String) {
+        guard let status = stat.of(path) else { return nil }
         self.init(status)
     }
 
@@ -34,8 +57,11 @@ final class FileInUse: Sendable {
         }
     }
 
-    /// True while the file of `status` is being read.
-    static func contains(_ status: stat) -> Bool {
-        counts.withLock { $0[Identity(device: status.st_dev, number: status.st_ino)] != nil }
+    /// Marks the file at `path` until the process ends: for a file that is read once, such as a pipeline file.
+    package static func keep(path: String) {
+        if let use = FileInUse(path: path) { permanent.withLock { $0.append(use) } }
     }
+
+    /// True while the file of `status` is an input.
+    static func contains(_ status: stat) -> Bool { counts.withLock { $0[FileIdentity(status)] != nil } }
 }

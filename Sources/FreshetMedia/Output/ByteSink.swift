@@ -7,12 +7,13 @@ public final class ByteSink {
     private let file: FileOutput
     private let writer = GatheredWriter()
     private let gathers: Bool
+    private var notice: String?
 
-    /// Writes to the file at `path`, from its start or with `isAppending` at its end; gathers small pieces
-    /// for up to a quarter of a second.
-    public init(path: String, isAppending: Bool) throws(StageError) {
-        file = try FileOutput(path: path, isAppending: isAppending)
+    /// Writes to the reserved file; gathers small pieces for up to a quarter of a second.
+    package init(_ reservation: OutputReservation) throws(StageError) {
+        file = try FileOutput(reservation)
         gathers = true
+        file.report = { [unowned self] in notice = $0 }
     }
 
     /// Writes to standard output; each hand-over at once, as one piece.
@@ -31,11 +32,19 @@ public final class ByteSink {
             context.counters.add(.bytesIn, packet.byteCount)
         }
         if !gathers { try writer.flush(to: file) }
+        report(context: &context)
     }
 
-    /// When ``flush()`` is due; `nil` when nothing waits.
+    /// When ``flush(context:)`` is due; `nil` when nothing waits.
     public var nextDeadline: Instant? { writer.deadline }
 
     /// Hands what waits to the system.
-    public func flush() throws(StageError) { try writer.flush(to: file) }
+    public func flush(context: inout StageContext) throws(StageError) {
+        defer { report(context: &context) }
+        try writer.flush(to: file)
+    }
+
+    private func report(context: inout StageContext) {
+        if let line = notice.take() { context.report(.notice(line)) }
+    }
 }

@@ -2,13 +2,17 @@ import CFFmpeg
 import FreshetCore
 import Glibc
 
-/// A file that a recording is written to: plain writes, so that all that was written stays if the process is
-/// killed.
+/// An output file, written with plain system calls, so that what was written survives a killed process.
+///
+/// A regular file is locked while it is open. What it held before is kept until the first write.
 final class FileOutput: MuxedBytes {
     /// The file's path.
     let path: String
     /// Why a write failed, once one did. What was written before stays good.
     private(set) var failure: StageError?
+    /// Called with a line for the user when the file's former content is replaced.
+    var report: ((String) -> Void)?
+    private let reservation: OutputReservation
     private let descriptor: Int32
     private var position: Int64 = 0
     private var size: Int64 = 0
@@ -16,31 +20,71 @@ final class FileOutput: MuxedBytes {
     /// A pipe, a socket or a terminal: somebody reads it, or does not.
     private let hasReader: Bool
     /// Nobody takes what is written, and the program is to end: it goes nowhere.
-    private var isReaderStuck = false
-
-    /// What the file held before is still in it.
-    private var holdsFormer: Bool
+    private var isReaderStuck: Bool
+    /// The file existed, and nothing has been written to it yet.
+    private var isUntouched: Bool
     /// There was nothing at the path before.
     private let isNew: Bool
 
-    /// Makes the file at `path`, or empties it with the first write; with `isAppending`, adds to it.
-    init(path: String, isAppending: Bool = false) throws(StageError) {
-        self.path = path
-        var status = stat()
-        isNew = lstat(path, &status) != 0
-        descriptor = FileOutput.open(path, O_WRONLY | O_CREAT | (isAppending ? O_APPEND : 0))
-        isReaderStuck = descriptor < 0 && errno == ENXIO && MediaInterrupt.isRequested
-        guard descriptor >= 0 || isReaderStuck else {
-            throw .failure("cannot write \(path): \(FileBytes.errorText())")
+    /// Opens the reserved file, or creates it.
+    convenience init(_ reservation: OutputReservation) throws(StageError) {
+        let flags = O_WRONLY | (reservation.policy == .append ? O_APPEND : 0)
+        var descriptor = FileOutput.open(reservation.path, flags)
+        var isNew = false
+        if descriptor < 0, errno == ENOENT {
+            descriptor = FileOutput.open(reservation.resolvedPath, flags | O_CREAT | O_EXCL)
+            isNew = descriptor >= 0
+            if !isNew, errno == EEXIST { descriptor = FileOutput.open(reservation.path, flags) }
         }
-        let kind = fstat(descriptor, &status) == 0 ? status.st_mode & S_IFMT : 0
-        isSeekable = kind == S_IFREG && !isAppending
-        holdsFormer = isSeekable
-        if isSeekable, FileInUse.contains(status) {
+        guard descriptor >= 0 || errno == ENXIO && MediaInterrupt.isRequested else {
+            throw .cannotWrite(reservation.path)
+        }
+        try self.init(reservation, descriptor: descriptor, isNew: isNew)
+    }
+
+    /// Creates a file at `path`, with its folders; `nil` when the name is taken, even by a link that leads nowhere.
+    static func create(path: String) throws(StageError) -> FileOutput? {
+        try Folder.create(for: path)
+        guard let reservation = try? OutputReservation(path: path, policy: .refuse, status: nil) else {
+            return nil
+        }
+        let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL)
+        if descriptor >= 0 { return try FileOutput(reservation, descriptor: descriptor, isNew: true) }
+        if errno == EEXIST { return nil }
+        throw .cannotWrite(path)
+    }
+
+    /// Standard output.
+    convenience init(standardOutput: Void) throws(StageError) {
+        guard let status = stat.of(descriptor: STDOUT_FILENO) else {
+            throw .failure("standard output is closed")
+        }
+        let reservation = try OutputReservation(path: "standard output", policy: .append, status: status)
+        let descriptor = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0)
+        guard descriptor >= 0 else { throw .cannotWrite(reservation.path) }
+        try self.init(reservation, descriptor: descriptor, isNew: false)
+    }
+
+    /// Takes over `descriptor`, which is -1 for a pipe that got no reader before the program was to end.
+    private init(_ reservation: OutputReservation, descriptor: Int32, isNew: Bool) throws(StageError) {
+        let status = stat.of(descriptor: descriptor) ?? stat()
+        let isRegular = status.fileType == S_IFREG
+        do throws(StageError) {
+            if isRegular, !isNew { try OutputReservation.refuseInput(status, path: reservation.path) }
+            if isRegular, !isNew, reservation.policy == .refuse { throw .exists(reservation.path) }
+            if isRegular, !WriterLock.take(descriptor) { throw .locked(reservation.path) }
+        } catch {
             close(descriptor)
-            throw .failure("\(path) is what is being read: write to another file")
+            throw error
         }
-        hasReader = kind == S_IFIFO || kind == S_IFSOCK || kind == S_IFCHR
+        path = reservation.path
+        self.reservation = reservation
+        self.descriptor = descriptor
+        self.isNew = isNew
+        isUntouched = isRegular && !isNew
+        isSeekable = isRegular && reservation.policy != .append
+        hasReader = [S_IFIFO, S_IFSOCK, S_IFCHR].contains(status.fileType)
+        isReaderStuck = descriptor < 0
     }
 
     /// Opens `path`, and waits for a pipe's reader; -1 with `errno` set when it cannot be opened, ENXIO when the
@@ -54,23 +98,38 @@ final class FileOutput: MuxedBytes {
         }
     }
 
-    /// Standard output.
-    init(standardOutput: Void) throws(StageError) {
-        path = "standard output"
-        descriptor = dup(1)
-        guard descriptor >= 0 else { throw .failure("standard output is closed") }
-        isSeekable = false
-        holdsFormer = false
-        isNew = false
-        var status = stat()
-        hasReader = fstat(descriptor, &status) != 0 || status.st_mode & S_IFMT != S_IFREG
+    deinit {
+        WriterLock.release(descriptor)
+        close(descriptor)
     }
 
-    deinit { close(descriptor) }
-
-    /// Removes the file if it was made here and nothing was written.
+    /// Removes the file if it was created here and nothing was written.
     func removeIfUnused() {
-        if isNew && size == 0 { unlink(path) }
+        guard isNew, let own = stat.of(descriptor: descriptor), own.st_size == 0,
+            stat.of(reservation.resolvedPath).map(FileIdentity.init) == FileIdentity(own)
+        else { return }
+        unlink(reservation.resolvedPath)
+    }
+
+    /// Cuts off what follows the first `byteCount` bytes of a file that is appended to.
+    func truncate(to byteCount: Int) throws(StageError) {
+        guard ftruncate(descriptor, off_t(byteCount)) == 0 else { throw .cannotWrite(path) }
+    }
+
+    /// Writes all of `text`.
+    func write(text: String) throws(StageError) {
+        if Array(text.utf8).withUnsafeBytes(write) < 0 { throw failure ?? .failure("cannot write \(path)") }
+    }
+
+    /// Empties a file that is to be replaced, unless it has become an input since it was opened.
+    private func prepareFirstWrite() throws(StageError) {
+        guard let status = stat.of(descriptor: descriptor) else { throw .cannotWrite(path) }
+        try OutputReservation.refuseInput(status, path: path)
+        if isSeekable, status.st_size > 0 {
+            try truncate(to: 0)
+            report?("replacing the existing file \(path)")
+        }
+        isUntouched = false
     }
 
     override var canSeek: Bool { isSeekable }
@@ -85,9 +144,11 @@ final class FileOutput: MuxedBytes {
     }
 
     override func write(_ bytes: UnsafeRawBufferPointer) -> Int32 {
-        if holdsFormer {
-            holdsFormer = false
-            _ = ftruncate(descriptor, 0)
+        if isUntouched, !bytes.isEmpty {
+            do throws(StageError) { try prepareFirstWrite() } catch {
+                failure = error
+                return -EPERM
+            }
         }
         var rest = bytes[...]
         while !rest.isEmpty && !isReaderStuck {

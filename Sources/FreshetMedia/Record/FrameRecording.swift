@@ -9,11 +9,9 @@ import FreshetCore
 final class FrameRecording {
     /// What to record to.
     struct Options {
-        var path: String
         var container: MediaContainer
         var segmentMicroseconds: Int64 = 0
         var durationMicroseconds: Int64 = 0
-        var indexPath = ""
     }
 
     /// A file being written.
@@ -37,8 +35,7 @@ final class FrameRecording {
     private(set) var isComplete = false
     private let ffmpeg: FFmpeg
     private let options: Options
-    private var path: RecordingPath
-    private let index: RecordingIndex?
+    private let files: RecordingFiles
     private var format: MediaFormat?
     private var current: Part?
     private var previous: Part?
@@ -51,11 +48,10 @@ final class FrameRecording {
     private var line = TimestampLine(trackCount: 0, mayJump: true)
 
     /// A recording that has written nothing; its files are made when the first format is known.
-    init(_ ffmpeg: FFmpeg, _ options: Options) throws(StageError) {
+    init(_ ffmpeg: FFmpeg, _ options: Options, files: RecordingFiles) {
         self.ffmpeg = ffmpeg
         self.options = options
-        path = RecordingPath(options.path, isSegmented: options.segmentMicroseconds > 0)
-        index = options.indexPath.isEmpty ? nil : try RecordingIndex(path: options.indexPath)
+        self.files = files
     }
 
     /// What the frames from now on are. A second format begins a new file.
@@ -146,7 +142,7 @@ final class FrameRecording {
     func finish() throws(StageError) {
         try complete(&previous)
         try complete(&current)
-        if completedCount == 0 { throw .failure("no frame came: \(options.path) was not written") }
+        if completedCount == 0 { throw .failure("no frame came: \(files.name) was not written") }
     }
 
     private func put(_ sample: consuming Sample, in part: Part) throws(StageError) {
@@ -176,7 +172,7 @@ final class FrameRecording {
     }
 
     private func open(_ format: MediaFormat, zero: Int64) throws(StageError) -> Part {
-        let file = try FileOutput(path: path.next(at: wallClockSeconds()))
+        let file = try files.next()
         var muxing = MediaMuxer.Options(container: options.container)
         muxing.isOnLine = true
         if options.container.muxerName == "mpegts" {
@@ -203,8 +199,8 @@ final class FrameRecording {
         do throws(StageError) { try done.muxer.finish() } catch { throw done.file.failure ?? error }
         if let failure = done.file.failure { throw failure }
         completedCount += 1
-        try index?.add(
-            path: done.file.path, startMicroseconds: position(of: done.start),
-            durationMicroseconds: done.end - done.start, byteCount: done.file.byteCount)
+        try files.add(
+            done.file, startMicroseconds: position(of: done.start),
+            durationMicroseconds: done.end - done.start)
     }
 }

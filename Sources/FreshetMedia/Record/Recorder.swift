@@ -24,6 +24,8 @@ public final class Recorder {
         public var streams = ""
         /// Where to list the files as they are completed; "" for nowhere.
         public var indexPath = ""
+        /// Fail instead of replacing an existing file.
+        public var noOverwrite = false
 
         /// A recording to `path`.
         public init(path: String) { self.path = path }
@@ -39,13 +41,14 @@ public final class Recorder {
     private let options: Options
     private let container: MediaContainer
     private let board = NoticeBoard()
+    private let files: RecordingFiles
     // Unchecked exclusivity: touched by the stage's own thread only.
     @exclusivity(unchecked) private var way = Way.undecided
     @exclusivity(unchecked) private var selection: SampleSelection
     @exclusivity(unchecked) private var lastFlush = Instant.zero
     @exclusivity(unchecked) private var isComplete = false
 
-    /// A recorder that has written nothing. Fails when `format=` is unknown.
+    /// A recorder that has written nothing. Fails when `format=` is unknown, or a file may not be written.
     public init(_ options: Options) throws(StageError) {
         self.options = options
         selection = SampleSelection(options.streams)
@@ -72,32 +75,14 @@ public final class Recorder {
                 "no container is called '\(options.formatName)'; there are "
                     + MediaContainer.names.joined(separator: ", "))
         }
+        files = try RecordingFiles(
+            name: options.path, isSegmented: options.segment.count > 0, indexPath: options.indexPath,
+            noOverwrite: options.noOverwrite
+        ) { [board] in board.post([$0]) }
     }
 
-    /// Fails when the first file or the index could not be made: told at once, not when the first packet comes.
-    public func checkPlace() throws(StageError) {
-        var path = RecordingPath(options.path, isSegmented: options.segment.count > 0)
-        try Recorder.checkPlace(of: path.next(at: wallClockSeconds()))
-        if !options.indexPath.isEmpty { try Recorder.checkPlace(of: options.indexPath) }
-    }
-
-    private static func checkPlace(of file: String) throws(StageError) {
-        if FileBytes.exists(file) {
-            var status = stat()
-            if stat(file, &status) == 0, status.st_mode & S_IFMT == S_IFDIR {
-                throw .failure("\(file) is a folder; give the name of a file in it")
-            }
-            guard access(file, W_OK) == 0 else {
-                throw .failure("cannot write \(file): \(FileBytes.errorText())")
-            }
-            return
-        }
-        let slash = file.lastIndex(of: "/")
-        let folder = slash.map { $0 == file.startIndex ? "/" : String(file[..<$0]) } ?? "."
-        guard access(folder, W_OK | X_OK) == 0 else {
-            throw .failure("cannot write \(file): \(FileBytes.errorText())")
-        }
-    }
+    /// Opens and locks the files whose names are known, so that a second recorder is refused before a packet comes.
+    public func open() throws(StageError) { try files.open() }
 
     /// Takes packets of `input`; leaves what it has no room for.
     public func take(_ input: inout PacketBatch, context: inout StageContext) throws(StageError) {
@@ -180,7 +165,8 @@ public final class Recorder {
         return true
     }
 
-    private func report(context: inout StageContext) {
+    /// Reports the notices that have gathered, and asks for the end when the recording is complete.
+    public func report(context: inout StageContext) {
         let (notices, isWorkComplete) = board.take()
         for notice in notices { context.report(.notice(notice)) }
         if isWorkComplete { isComplete = true }
@@ -190,19 +176,18 @@ public final class Recorder {
     private func decide(_ first: borrowing Packet) throws(StageError) {
         if first.unsafeAttachment != nil {
             let ffmpeg = try FFmpeg.load()
-            way = .frames(try FrameRecording(ffmpeg, frameOptions), ffmpeg)
+            way = .frames(FrameRecording(ffmpeg, frameOptions, files: files), ffmpeg)
             return
         }
         if container.muxerName == "mpegts" && options.streams.isEmpty {
-            var plain = StreamRecording.Options(path: options.path)
+            var plain = StreamRecording.Options()
             plain.segmentMicroseconds = options.segment.count / 1000
             plain.durationNanoseconds = options.duration.count
-            plain.indexPath = options.indexPath
-            way = .stream(try StreamRecording(plain))
+            way = .stream(try StreamRecording(plain, files: files))
             return
         }
         let ffmpeg = try FFmpeg.load()
-        let writer = RecordingWriter(try FrameRecording(ffmpeg, frameOptions), board)
+        let writer = RecordingWriter(FrameRecording(ffmpeg, frameOptions, files: files), board)
         way = .remux(
             try RemuxWorker(
                 ffmpeg, name: "the stream", isTransportStream: isTransportStream(first.bytes),
@@ -210,10 +195,9 @@ public final class Recorder {
     }
 
     private var frameOptions: FrameRecording.Options {
-        var frames = FrameRecording.Options(path: options.path, container: container)
+        var frames = FrameRecording.Options(container: container)
         frames.segmentMicroseconds = options.segment.count / 1000
         frames.durationMicroseconds = options.duration.count / 1000
-        frames.indexPath = options.indexPath
         return frames
     }
 }

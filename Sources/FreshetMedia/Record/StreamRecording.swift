@@ -3,20 +3,17 @@ import FreshetCore
 
 /// Writes a line of bytes to a file as they come: a transport stream stays what it is, bit for bit.
 final class StreamRecording {
-    /// What to record to.
+    /// How long the files and the recording are.
     struct Options {
-        var path: String
         var segmentMicroseconds: Int64 = 0
         var durationNanoseconds: Int64 = 0
-        var indexPath = ""
     }
 
     /// True once `durationNanoseconds` of the stream are in: by its own time, or by arrival where it tells none.
     // Unchecked exclusivity here and below: touched by the stage's own thread only.
     @exclusivity(unchecked) private(set) var isComplete = false
     private let options: Options
-    private var path: RecordingPath
-    private let index: RecordingIndex?
+    private let files: RecordingFiles
     private let writer = GatheredWriter()
     @exclusivity(unchecked) private var file: FileOutput
     @exclusivity(unchecked) private var cutter: StreamCutter?
@@ -27,13 +24,12 @@ final class StreamRecording {
     private var startMicroseconds: Int64 = 0
 
     /// Makes the first file.
-    init(_ options: Options) throws(StageError) {
+    init(_ options: Options, files: RecordingFiles) throws(StageError) {
         self.options = options
-        path = RecordingPath(options.path, isSegmented: options.segmentMicroseconds > 0)
-        index = options.indexPath.isEmpty ? nil : try RecordingIndex(path: options.indexPath)
-        file = try FileOutput(path: path.next(at: wallClockSeconds()))
+        self.files = files
+        file = try files.next()
         let segment = options.segmentMicroseconds > 0 ? options.segmentMicroseconds : nil
-        if segment != nil || index != nil || options.durationNanoseconds > 0 {
+        if segment != nil || files.hasIndex || options.durationNanoseconds > 0 {
             cutter = StreamCutter(lengthMicroseconds: segment)
         }
     }
@@ -93,7 +89,7 @@ final class StreamRecording {
     private func beginNextFile(now: Instant) throws(StageError) {
         try flush()
         try complete(isLast: false)
-        file = try FileOutput(path: path.next(at: wallClockSeconds()))
+        file = try files.next()
         fileBegun = now
         // Each file is playable alone: it begins with the tables that say what is in it.
         if let tables = cutter?.tables { try writer.append(tables, to: file, now: now) }
@@ -103,9 +99,7 @@ final class StreamRecording {
     private func complete(isLast: Bool) throws(StageError) {
         let played = isLast ? cutter?.playedMicroseconds : cutter?.cutMicroseconds
         let span = played.map { $0 - startMicroseconds } ?? (latest - (fileBegun ?? latest)).count / 1000
-        try index?.add(
-            path: file.path, startMicroseconds: startMicroseconds, durationMicroseconds: span,
-            byteCount: file.byteCount)
+        try files.add(file, startMicroseconds: startMicroseconds, durationMicroseconds: span)
         startMicroseconds += span
     }
 }

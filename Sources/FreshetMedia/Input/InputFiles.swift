@@ -1,0 +1,176 @@
+import Glibc
+
+/// Marks every local file that an input leads to as ``FileInUse``, before any of them is opened.
+///
+/// The last member of a list is opened long after an output has begun to write, so marking a file when it is opened is
+/// too late. This type plays nothing, so it reads generously: a name counts if any list format would take it for a file.
+package struct InputFiles {
+    /// Only so much of a list is read.
+    private static let listByteLimit = 16 << 20
+    /// FFmpeg's protocols that read another URL.
+    private static let wrappers = ["file:", "async:", "cache:", "crypto:", "crypto+", "hls+", "concatf:"]
+    private var uses: [FileIdentity: FileInUse] = [:]
+    /// Files that may be lists and have not been read yet.
+    private var unread: [String] = []
+
+    /// The files of `location`: a path, `-`, one of FFmpeg's URLs, or a filter graph.
+    package init(_ location: String) {
+        add(location[...], in: "")
+        for part in location.split(separator: "movie=", omittingEmptySubsequences: false).dropFirst() {
+            let value = part.trimmingPrefix("filename=")
+            let name = value.first == "'" ? value : value.prefix { !":,;[".contains($0) }
+            add(InputFiles.unquoted(name)[...], in: "")
+        }
+        while let path = unread.popLast() {
+            let folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
+            for line in InputFiles.lines(of: path) {
+                for name in InputFiles.names(in: line) { add(name, in: folder) }
+            }
+        }
+    }
+
+    /// Adds what `location` names; a relative path starts at `folder`, which is empty or ends with a slash.
+    private mutating func add(_ location: Substring, in folder: String) {
+        if location.isEmpty || location.utf8.count > 1 << 20 { return }
+        if location == "-" || location == "fd:" || location.hasPrefix("pipe:") {
+            let descriptor = Int32(location.dropFirst(5)) ?? STDIN_FILENO
+            if let status = stat.of(descriptor: descriptor) { uses[FileIdentity(status)] = FileInUse(status) }
+            return
+        }
+        for var part in location.hasPrefix("concat:")
+            ? location.dropFirst(7).split(separator: "|") : [location]
+        {
+            while let inner = InputFiles.unwrapped(part) { part = inner }
+            part = part.trimmingPrefix("//localhost")
+            if part.contains("://") { continue }
+            let spellings: Set = [
+                String(part), InputFiles.percentDecoded(part), String(part.map { $0 == "\\" ? "/" : $0 }),
+            ]
+            for name in spellings {
+                let path = name.hasPrefix("/") ? name : folder + name
+                if !add(path: path) { for path in InputFiles.files(numberedLike: path) { add(path: path) } }
+            }
+        }
+    }
+
+    /// False when there is no file at `path`.
+    @discardableResult
+    private mutating func add(path: String) -> Bool {
+        guard let status = stat.of(path) else { return false }
+        if uses[FileIdentity(status)] == nil, let use = FileInUse(status) {
+            uses[FileIdentity(status)] = use
+            unread.append(path)
+        }
+        return true
+    }
+
+    /// The URL inside one that only wraps it; `nil` for any other.
+    private static func unwrapped(_ url: Substring) -> Substring? {
+        let start = url.prefix(8).lowercased()
+        if let wrapper = wrappers.first(where: start.hasPrefix) { return url.dropFirst(wrapper.count) }
+        guard start == "subfile," || start == "subfile:", let colon = url.firstIndex(of: ":") else {
+            return nil
+        }
+        return url[colon...].dropFirst()
+    }
+
+    /// The lines of the file at `path`; none unless it is text.
+    private static func lines(of path: String) -> [Substring] {
+        let descriptor = NamedPipe.openAtOnce(path, O_RDONLY)
+        guard descriptor >= 0 else { return [] }
+        defer { close(descriptor) }
+        var bytes: [UInt8] = []
+        var chunk = [UInt8](repeating: 0, count: 4096)
+        while bytes.count < listByteLimit {
+            let count = read(descriptor, &chunk, chunk.count)
+            if count <= 0 { break }
+            if chunk[..<count].contains(where: { $0 < 9 }) { return [] }
+            bytes += chunk[..<count]
+        }
+        return bytes.trimmingPrefix([0xEF, 0xBB, 0xBF]).split { $0 == 10 || $0 == 13 }.map { line in
+            var line = line.drop { $0 <= 32 }
+            while let last = line.last, last <= 32 { line.removeLast() }
+            return String(decoding: line, as: UTF8.self)[...]
+        }
+    }
+
+    /// What a line of an M3U, HLS, PLS, concat or DASH list may name.
+    private static func names(in line: Substring) -> [Substring] {
+        if line.hasPrefix("#") || line.hasPrefix("<") {
+            return ["URI=\"", "media=\"", "initialization=\"", "sourceURL=\"", "<BaseURL>"].flatMap { key in
+                line.split(separator: key, omittingEmptySubsequences: false).dropFirst()
+                    .map { $0.prefix { $0 != "\"" && $0 != "<" } }
+            }
+        }
+        guard line.prefix(4).lowercased() == "file" else { return [line] }
+        let rest = line.dropFirst(4)
+        if rest.first?.isWhitespace == true {
+            return [line, unquoted(rest.drop(while: \.isWhitespace))[...]]
+        }
+        return [line, rest.drop { $0 != "=" }.dropFirst().drop(while: \.isWhitespace)]
+    }
+
+    /// The first word of `text` by FFmpeg's quoting rules: single quotes and backslashes.
+    private static func unquoted(_ text: Substring) -> String {
+        var (word, rest, isQuoted) = ("", text, false)
+        while let character = rest.popFirst() {
+            if character == "'" {
+                isQuoted.toggle()
+            } else if isQuoted {
+                word.append(character)
+            } else if character == "\\" {
+                if let escaped = rest.popFirst() { word.append(escaped) }
+            } else if character.isWhitespace
+                || !word.isEmpty && text.first == "'" && ":,;[".contains(character)
+            {
+                break
+            } else {
+                word.append(character)
+            }
+        }
+        return word
+    }
+
+    private static func percentDecoded(_ text: Substring) -> String {
+        var (bytes, rest) = ([UInt8](), Array(text.utf8)[...])
+        while let first = rest.first {
+            let escaped = FileNamePattern.escapedByte(rest)
+            bytes.append(escaped ?? first)
+            rest = rest.dropFirst(escaped == nil ? 1 : 3)
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    /// The files of an image sequence (`%03d`) or of a DASH template (`$Number$`).
+    private static func files(numberedLike path: String) -> [String] {
+        guard path.utf8.count < PATH_MAX, path.contains(where: { $0 == "%" || $0 == "$" }) else { return [] }
+        var (pattern, rest, hasNumber) = ("", path[...], false)
+        while let character = rest.popFirst() {
+            let field = rest.drop { character == "$" ? $0 != "$" : $0.isNumber }
+            if character == "%" && field.first == "d" || character == "$" && !field.isEmpty {
+                pattern += "[0-9]*"
+                rest = field.dropFirst()
+                hasNumber = true
+            } else {
+                pattern += Glob.literal(String(character))
+            }
+        }
+        return hasNumber ? Glob.paths(matching: pattern) : []
+    }
+}
+
+/// Finds files by the shell's wildcards.
+enum Glob {
+    /// The pattern that matches only `text`.
+    static func literal(_ text: String) -> String {
+        text.unicodeScalars.map { "*?[\\".unicodeScalars.contains($0) ? "\\\($0)" : "\($0)" }.joined()
+    }
+
+    /// The paths that match `pattern`, in any order.
+    static func paths(matching pattern: String) -> [String] {
+        var found = glob_t()
+        defer { globfree(&found) }
+        guard glob(pattern, GLOB_NOSORT, nil, &found) == 0 else { return [] }
+        return (0..<Int(found.gl_pathc)).compactMap { found.gl_pathv[$0].map { String(cString: $0) } }
+    }
+}

@@ -1,0 +1,174 @@
+package import FreshetCore
+import Glibc
+import Synchronization
+
+/// The right to write one file, which no other output of this process gets while the value lives.
+///
+/// Making a reservation changes nothing on disk. Stages make theirs before any stage starts, so a pipeline that is
+/// refused has not touched a file. The file is checked again when it is opened, and again before it is emptied.
+package final class OutputReservation: Sendable {
+    /// What happens to a file that exists.
+    package enum Policy: Sendable {
+        case replace, refuse, append
+
+        /// The policy of the `no-overwrite` parameter.
+        package init(noOverwrite: Bool) { self = noOverwrite ? .refuse : .replace }
+    }
+
+    private enum Key: Hashable {
+        case path(String)
+        case file(FileIdentity)
+    }
+
+    private static let taken = Mutex<Set<Key>>([])
+
+    /// The path as it was given.
+    package let path: String
+    let policy: Policy
+    /// The absolute path without links, also of a file that does not exist yet.
+    let resolvedPath: String
+    private let keys: Set<Key>
+
+    /// Reserves `path`. Fails for an input, another output, a file that another process is writing, and a file that
+    /// cannot be written. With `createsFolders` its folder may be missing.
+    package convenience init(path: String, policy: Policy, createsFolders: Bool = false) throws(StageError) {
+        let status = stat.of(path)
+        if status == nil, errno != ENOENT { throw .cannotWrite(path) }
+        try self.init(path: path, policy: policy, status: status)
+        guard let status else {
+            try Folder.checkWritable(Folder.containing(resolvedPath), for: path, mayBeMissing: createsFolders)
+            return
+        }
+        if status.fileType == S_IFDIR { throw .failure("\(path) is a folder; give the name of a file in it") }
+        try OutputReservation.refuseInput(status, path: path)
+        guard access(path, W_OK) == 0 else { throw .cannotWrite(path) }
+        guard status.fileType == S_IFREG else { return }
+        if WriterLock.isHeld(path: path) { throw .locked(path) }
+        if policy == .refuse { throw .exists(path) }
+    }
+
+    /// Reserves the file of `status`, or a new one at `path`, against this process's other outputs only.
+    init(path: String, policy: Policy, status: stat?) throws(StageError) {
+        let resolvedPath = OutputReservation.resolve(path)
+        // Any number of outputs may go to a device such as /dev/null.
+        let isShared = status?.fileType == S_IFCHR
+        let keys =
+            isShared ? [] : Set([.path(resolvedPath)] + (status.map { [Key.file(FileIdentity($0))] } ?? []))
+        let isFree = OutputReservation.taken.withLock { taken in
+            guard taken.isDisjoint(with: keys) else { return false }
+            taken.formUnion(keys)
+            return true
+        }
+        guard isFree else { throw .failure("\(path) is used for two outputs; give each a file of its own") }
+        self.path = path
+        self.policy = policy
+        self.resolvedPath = resolvedPath
+        self.keys = keys
+    }
+
+    deinit {
+        let keys = keys
+        OutputReservation.taken.withLock { $0.subtract(keys) }
+    }
+
+    /// Fails when the file of `status` is an input.
+    static func refuseInput(_ status: stat, path: String) throws(StageError) {
+        if FileInUse.contains(status) {
+            throw .failure("\(path) is what is being read: write to another file")
+        }
+    }
+
+    private static func resolve(_ path: String, linksLeft: Int = 40) -> String {
+        if let real = realpath(path, nil) {
+            defer { free(real) }
+            return String(cString: real)
+        }
+        let folder = Folder.containing(path)
+        if folder == path { return path }
+        var target = [UInt8](repeating: 0, count: Int(PATH_MAX))
+        let count = readlink(path, &target, target.count)
+        guard count > 0, linksLeft > 0 else {
+            return resolve(folder, linksLeft: linksLeft) + "/" + (path.split(separator: "/").last ?? "")
+        }
+        let link = String(decoding: target[..<count], as: UTF8.self)
+        return resolve(link.hasPrefix("/") ? link : folder + "/" + link, linksLeft: linksLeft - 1)
+    }
+}
+
+/// The folders of output files.
+enum Folder {
+    /// The folder that `path` is in.
+    static func containing(_ path: String) -> String {
+        guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return "." }
+        return slash == path.startIndex ? "/" : String(path[..<slash])
+    }
+
+    /// Fails when the file `path` cannot be created in `folder`, or a missing folder in the nearest one that exists.
+    static func checkWritable(_ folder: String, for path: String, mayBeMissing: Bool) throws(StageError) {
+        var folder = folder
+        while mayBeMissing, stat.of(folder) == nil, folder != containing(folder) {
+            folder = containing(folder)
+        }
+        guard access(folder + "/", W_OK | X_OK) == 0 else { throw .cannotWrite(path) }
+    }
+
+    /// Creates the folders that lead to `path`.
+    static func create(for path: String) throws(StageError) {
+        let folder = containing(path)
+        if folder == path || stat.of(folder) != nil { return }
+        try create(for: folder)
+        guard mkdir(folder, 0o777) == 0 || errno == EEXIST else {
+            throw .failure("cannot create the folder \(folder): \(FileBytes.errorText())")
+        }
+    }
+}
+
+/// The advisory lock that a process holds on a file while it writes it; see fcntl(2), open file description locks.
+///
+/// It covers one byte far behind any content, so it never blocks a player where locks are mandatory, as on SMB shares.
+/// A file system without locks is written without one.
+enum WriterLock {
+    /// `F_OFD_GETLK` and `F_OFD_SETLK`, which Swift does not import.
+    private static let (test, set): (Int32, Int32) = (36, 37)
+
+    /// Takes the lock; false when another process has it.
+    static func take(_ descriptor: Int32) -> Bool {
+        var lock = request(F_WRLCK)
+        return fcntl(descriptor, set, &lock) == 0 || errno != EAGAIN && errno != EACCES
+    }
+
+    /// Releases the lock. Closing is not enough where the descriptor is shared with another process.
+    static func release(_ descriptor: Int32) {
+        var lock = request(F_UNLCK)
+        _ = fcntl(descriptor, set, &lock)
+    }
+
+    /// True when the file at `path` is locked.
+    static func isHeld(path: String) -> Bool {
+        let descriptor = NamedPipe.openAtOnce(path, O_RDONLY)
+        guard descriptor >= 0 else { return false }
+        defer { close(descriptor) }
+        var lock = request(F_WRLCK)
+        return fcntl(descriptor, test, &lock) == 0 && lock.l_type != F_UNLCK
+    }
+
+    private static func request(_ type: Int32) -> flock {
+        flock(l_type: Int16(type), l_whence: Int16(SEEK_SET), l_start: .max - 1, l_len: 1, l_pid: 0)
+    }
+}
+
+extension StageError {
+    /// The last system call on the output `path` failed.
+    static func cannotWrite(_ path: String) -> StageError {
+        let reason = FileBytes.errorText()
+        return .failure("cannot write \(path): \(reason)")
+    }
+
+    static func locked(_ path: String) -> StageError {
+        .failure("\(path) is being written by another process; stop that one, or write to another file")
+    }
+
+    static func exists(_ path: String) -> StageError {
+        .failure("\(path) exists and no-overwrite is set; remove it, or write to another file")
+    }
+}

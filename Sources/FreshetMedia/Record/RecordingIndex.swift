@@ -1,0 +1,149 @@
+import FreshetCore
+import Glibc
+
+/// A list of a recording's files, one JSON object a line, each line written when its file is complete:
+/// `{"file":"show-00001.ts","start":0.000,"duration":6.000,"bytes":1234567}`,
+/// in seconds of the stream's own clock. A list called `.csv` has the same as comma-separated values.
+///
+/// When an index is appended to, `start` goes on where its last row ends.
+final class RecordingIndex {
+    private static let header = "file,start,duration,bytes\n"
+    /// So much of the end of an earlier index is read: many rows, even with the longest paths.
+    private static let tailByteCount = 1 << 20
+
+    /// The last file that was listed before this recording began.
+    private(set) var lastEarlierFile: String?
+    private let file: FileOutput
+    private let isTable: Bool
+    /// What goes before the next row: the header, or the newline that the last row lacks.
+    private var lead: String
+    private var earlierMicroseconds: Int64 = 0
+
+    /// Opens the reserved file. `report` gets the lines for the user.
+    init(_ reservation: OutputReservation, report: @escaping (String) -> Void) throws(StageError) {
+        file = try FileOutput(reservation)
+        file.report = report
+        isTable = reservation.path.hasSuffix(".csv")
+        lead = isTable ? RecordingIndex.header : ""
+        if reservation.policy == .append { try resume(report: report) }
+    }
+
+    deinit { file.removeIfUnused() }
+
+    /// Writes the header, which replaces an index that is not appended to.
+    func begin() throws(StageError) {
+        try file.write(text: lead)
+        lead = ""
+    }
+
+    /// Adds a complete file.
+    func add(
+        path: String, startMicroseconds: Int64, durationMicroseconds: Int64, byteCount: Int64
+    ) throws(StageError) {
+        try begin()
+        let start = RecordingIndex.seconds(earlierMicroseconds + max(0, startMicroseconds))
+        let duration = RecordingIndex.seconds(durationMicroseconds)
+        if isTable {
+            return try file.write(text: "\(RecordingIndex.cell(path)),\(start),\(duration),\(byteCount)\n")
+        }
+        try file.write(
+            text: "{\"file\":\(RecordingIndex.quoted(path)),\"start\":\(start),"
+                + "\"duration\":\(duration),\"bytes\":\(byteCount)}\n")
+    }
+
+    // MARK: Appending
+
+    /// Fails when the file at `path` is not text: a row at its end would damage it.
+    static func checkAppendable(path: String) throws(StageError) {
+        // A power failure can leave zeros at the end of a file.
+        let text = tail(of: path).bytes.reversed().drop { $0 == 0 }
+        if text.contains(where: { $0 == 0 }) {
+            throw .failure("\(path) exists and is not a segment index; write the index to another file")
+        }
+    }
+
+    /// Reads where the index ends, and removes a last row that was cut off.
+    private func resume(report: (String) -> Void) throws(StageError) {
+        let (bytes, offset) = RecordingIndex.tail(of: file.path)
+        if bytes.isEmpty { return }
+        var lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+        let unended = lines.removeLast()
+        let earlier = lines.reversed().lazy.compactMap(row).first
+        let start = Array((isTable ? RecordingIndex.header : "{\"file\":").utf8)
+        let first = bytes.trimmingPrefix([0xEF, 0xBB, 0xBF]).prefix(start.count - 1).prefix { $0 != 0 }
+        guard earlier != nil || start.starts(with: first) else {
+            lead = (unended.isEmpty ? "" : "\n") + lead
+            return report("\(file.path) does not look like a segment index; appending to it")
+        }
+        let written = unended.prefix { $0 != 0 }
+        let whole = row(written)
+        if let last = whole ?? earlier { (lastEarlierFile, earlierMicroseconds) = last }
+        if whole != nil {
+            try file.truncate(to: offset + written.endIndex)
+            lead = "\n"
+            return
+        }
+        if !lines.isEmpty { lead = "" }
+        if unended.isEmpty { return }
+        try file.truncate(to: offset + unended.startIndex)
+        report("the last line of \(file.path) was cut off and has been removed")
+    }
+
+    /// The file of a complete row, and where it ends in microseconds.
+    private func row(_ bytes: ArraySlice<UInt8>) -> (file: String, end: Int64)? {
+        let line = String(decoding: bytes.filter { $0 != UInt8(ascii: "\r") }, as: UTF8.self)
+        let cells = line.split(separator: ",", omittingEmptySubsequences: false)
+        guard cells.count >= 4, isTable || line.hasSuffix("}") else { return nil }
+        let numbers = cells.suffix(3).compactMap { cell in
+            Double(cell.split(separator: ":").last?.filter { !"\" }".contains($0) } ?? "")
+        }
+        guard numbers.count == 3, (0..<1e12).contains(numbers[0] + numbers[1]) else { return nil }
+        var name = cells.dropLast(3).joined(separator: ",")[...]
+        if !isTable { name = name.drop { $0 != ":" }.dropFirst().drop { $0 == " " } }
+        if name.first == "\"" {
+            name = name.dropFirst().dropLast().replacing(isTable ? "\"\"" : "\\\"", with: "\"")
+        }
+        return (String(name), Int64(((numbers[0] + numbers[1]) * 1000).rounded()) * 1000)
+    }
+
+    /// The end of the regular file at `path`, and where it starts in the file.
+    private static func tail(of path: String) -> (bytes: [UInt8], offset: Int) {
+        guard let status = stat.of(path), status.fileType == S_IFREG else { return ([], 0) }
+        let descriptor = NamedPipe.openAtOnce(path, O_RDONLY)
+        guard descriptor >= 0 else { return ([], 0) }
+        defer { close(descriptor) }
+        let offset = max(0, Int(status.st_size) - tailByteCount)
+        var bytes = [UInt8](repeating: 0, count: Int(status.st_size) - offset)
+        bytes.removeLast(bytes.count - max(0, pread(descriptor, &bytes, bytes.count, off_t(offset))))
+        return (bytes, offset)
+    }
+
+    // MARK: Formatting
+
+    private static func cell(_ text: String) -> String {
+        guard text.contains(where: { $0 == "," || $0 == "\"" || $0.isNewline }) else { return text }
+        let parts = text.split(separator: "\"", omittingEmptySubsequences: false)
+        return "\"" + parts.joined(separator: "\"\"") + "\""
+    }
+
+    private static func seconds(_ microseconds: Int64) -> String {
+        let milliseconds = (max(0, microseconds) + 500) / 1000
+        let rest = String(milliseconds % 1000)
+        return "\(milliseconds / 1000)." + String(repeating: "0", count: 3 - rest.count) + rest
+    }
+
+    private static func quoted(_ text: String) -> String {
+        var quoted = "\""
+        for scalar in text.unicodeScalars {
+            switch scalar {
+            case "\"": quoted += "\\\""
+            case "\\": quoted += "\\\\"
+            case _ where scalar.value < 0x20:
+                let hex = String(scalar.value, radix: 16)
+                quoted += "\\u" + String(repeating: "0", count: 4 - hex.count) + hex
+            default: quoted.unicodeScalars.append(scalar)
+            }
+        }
+        return quoted + "\""
+    }
+}
