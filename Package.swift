@@ -46,7 +46,8 @@ let package = Package(
             name: "FreshetCoding", dependencies: ["FreshetCore", "FreshetWire", "CISAL"], swiftSettings: house
         ),
         .target(
-            name: "FreshetOverlay", dependencies: ["FreshetCore", "FreshetWire", "FreshetCoding"],
+            name: "FreshetOverlay",
+            dependencies: ["FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages"],
             swiftSettings: pure),
 
         // Edge rooms: Linux and FFmpeg; no protocol.
@@ -131,9 +132,15 @@ let package = Package(
             name: "repair-grid",
             dependencies: ["FreshetCore", "FreshetStages", "FreshetOverlay", "RepairLoop"],
             path: "Tests/Benchmarks/RepairGrid", swiftSettings: house),
+        // Hand-made RTP and RTCP, for the tests of nodes with and without sockets.
+        .target(
+            name: "TestPackets", dependencies: ["FreshetCore", "FreshetWire"], path: "Tests/Packets",
+            swiftSettings: house),
         .testTarget(
             name: "FreshetOverlayTests",
-            dependencies: ["FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "RepairLoop"],
+            dependencies: [
+                "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "RepairLoop", "TestPackets",
+            ],
             swiftSettings: house),
         .testTarget(
             name: "FreshetSimulatorTests",
@@ -150,7 +157,7 @@ let package = Package(
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetEngine",
                 "FreshetNet",
-                "FreshetPipelines", "TestSupport",
+                "FreshetPipelines", "TestSupport", "TestPackets",
             ],
             swiftSettings: house),
         // Counts allocations on the packet path; means something in a release build only.

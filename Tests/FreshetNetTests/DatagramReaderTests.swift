@@ -179,15 +179,4 @@ import Testing
         #expect(dropped == 200 - came)
         #expect(again == 0)
     }
-
-    @Test func `who may wait gets datagrams one by one until there is a backlog`() throws {
-        let listener = try Listener()
-        let sender = try UDPSocket(.ipv4)
-        #expect(try listener.await() == 0)
-        for number in 0..<8 { sender.sendSurely(datagram(number, byteCount: 100), to: listener.address) }
-        let counts = try (0..<5).map { _ in try listener.await() }
-        // Without the kernel's stamp nobody knows whether the first had waited; then nothing is left but to wait.
-        #expect(counts == [1, 7, 0, 0, 0])
-        #expect(listener.datagrams == (0..<8).map { datagram($0, byteCount: 100) })
-    }
 }

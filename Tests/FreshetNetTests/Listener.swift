@@ -46,14 +46,6 @@ final class Listener {
         return kept.count - before
     }
 
-    /// Waits for datagrams with one system call; keeps them and gives how many.
-    func await() throws -> Int {
-        let before = kept.count
-        _ = try reader.await(socket, atMost: .milliseconds(10), limit: 64, pool: pool).get()
-        while let packet = reader.next(pool: pool) { kept.append(packet) }
-        return kept.count - before
-    }
-
     /// Receives until `count` datagrams are kept.
     func receive(until count: Int, limit: Int = 64) throws {
         while kept.count < count {

@@ -8,7 +8,7 @@ enum RoomRules {
         "FreshetWire": ["FreshetCore"],
         "FreshetCoding": ["FreshetCore", "FreshetWire", "CISAL"],
         "FreshetStages": ["FreshetCore", "FreshetWire"],
-        "FreshetOverlay": ["FreshetCore", "FreshetWire", "FreshetCoding"],
+        "FreshetOverlay": ["FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages"],
         "FreshetTrust": ["FreshetCore", "FreshetWire", "CSodium", "CSRTP"],
         "FreshetNet": ["FreshetCore", "CLinux", "CWebSockets"],
         "FreshetMedia": ["FreshetCore", "FreshetWire", "CFFmpeg", "CLinux"],

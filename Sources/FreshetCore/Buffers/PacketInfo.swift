@@ -26,6 +26,14 @@ public struct PacketInfo: Sendable {
     public var headerByteCount: UInt16
     /// How long the stages behind are to wait for what is missing, in milliseconds; 0: as they were told.
     public var latencyMilliseconds: UInt16
+    /// How often the source's sequence numbers had wrapped where `extendedSequence` began; `.min` while unknown.
+    @usableFromInline package var sourceWraps: Int32
+
+    /// The packet's 64-bit number as its source counts it, which is the same at every receiver and on every path. It is
+    /// `nil` until a tree or a heartbeat has told it, and so for all packets of a sender other than Freshet.
+    package var sourceSequence: Int64? {
+        sourceWraps == .min ? nil : extendedSequence &+ Int64(sourceWraps) << 16
+    }
 
     /// Info that says nothing.
     @inlinable public init() {
@@ -39,6 +47,7 @@ public struct PacketInfo: Sendable {
         flags = []
         headerByteCount = 0
         latencyMilliseconds = 0
+        sourceWraps = .min
     }
 }
 

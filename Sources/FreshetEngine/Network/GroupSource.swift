@@ -9,7 +9,10 @@ final class GroupSource {
     /// Bytes of the ear's receive buffer: the system's usual.
     private static let bufferByteCount = 212_992
 
-    private let link: GroupLink
+    @exclusivity(unchecked) private var link: GroupLink
+    /// The group's RTCP address, and the name of its interface where one was given.
+    private let control: SocketAddress
+    private let interfaceName: String?
     /// Hears the group's control port.
     private let ear: ControlPort
     /// The control port that it speaks from, by its index.
@@ -33,7 +36,7 @@ final class GroupSource {
         let name = request.url.interface ?? request.interface
         let interface = try name.map { (name) throws(SystemCallError) in try NetworkInterface.named(name) }
         // A membership of its own group for all sources would have the kernel copy each packet of the stream back to
-        // this host, for nobody. Members on this host therefore tell its source alone, too (``GroupMember``).
+        // this host, for nobody. Members on this host therefore tell its source alone, too (``GroupPath``).
         let way = interface ?? NetworkInterface.sending(to: control)
         let own = way.flatMap { $0.isLoopback ? nil : $0.address(of: control.family) }
         ear = ControlPort(
@@ -41,8 +44,12 @@ final class GroupSource {
                 control, interface: name, source: nil, except: own,
                 bufferByteCount: GroupSource.bufferByteCount))
         self.index = index
+        self.control = control
+        interfaceName = interface?.name
         link = GroupLink(
-            configuration, request.url, control: control, interface: interface, random: &random)
+            configuration, media: request.url.address.peerAddress, control: control.peerAddress,
+            random: &random)
+        link.host = NetworkInterface.host(on: interface, towards: control)
     }
 
     /// What becomes readable with what members say.
@@ -71,7 +78,7 @@ final class GroupSource {
 
     /// A member said something, to the group or to the source alone.
     func read(_ bytes: RawSpan, from member: SocketAddress, now: Instant) {
-        link.read(bytes, from: member, isFromSource: false, now: now)
+        link.read(bytes, from: member.peerAddress, isFromSource: false, now: now)
     }
 
     /// Hears what members say to the group; see ``ControlPort/read(limit:context:_:)``.
@@ -83,14 +90,19 @@ final class GroupSource {
     /// Interfaces or addresses have changed: joins again where the membership has gone.
     func confirm() {
         ear.confirm()
-        link.confirm()
+        let interface = interfaceName.flatMap { try? NetworkInterface.named($0) }
+        if interfaceName == nil || interface != nil {
+            link.host = NetworkInterface.host(on: interface, towards: control)
+        }
     }
 
     /// Sends what is due.
     func run(_ destinations: borrowing DestinationSet, context: inout StageContext) {
         guard hasBegun else { return }
         let channel = destinations.channel(index)
-        link.run(context: &context) { kind, bytes, address in
+        let scope = control.scope
+        link.run(describing: { SocketAddress($0).description }, context: &context) { kind, bytes, peer in
+            let address = SocketAddress(peer, scope: scope)
             switch kind {
             case .repair, .segmentRepair: channel.sendMedia(bytes, to: address)
             case .control, .segmentControl: channel.control.send(bytes, to: address)

@@ -1,4 +1,3 @@
-internal import FreshetCore
 internal import FreshetNet
 
 /// A bound socket, and its membership when it listens to a group.
@@ -11,15 +10,6 @@ struct ListeningSocket: ~Copyable {
     let bufferByteCount: Int
     /// The socket cannot refuse other groups itself: the destination of each datagram must be looked at.
     let mustCheckDestination: Bool
-
-    /// Listens at `address`, a port of `url`, and joins it when it is a group.
-    init(
-        _ address: SocketAddress, of url: StreamURL, _ options: ReceiveOptions, sharesPort: Bool = false
-    ) throws(SystemCallError) {
-        try self.init(
-            address, interface: url.interface ?? options.interface, source: url.source ?? options.source,
-            bufferByteCount: options.bufferByteCount, sharesPort: sharesPort)
-    }
 
     /// Listens at `address`, and joins it on `interface` when it is a group: of any source (but for the one
     /// excepted), or of `source`.

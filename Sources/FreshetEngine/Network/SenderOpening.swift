@@ -1,5 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetOverlay
 
 /// How a stream to RIST receivers begins: first the reports alone, and the media when the receivers have answered them.
 ///

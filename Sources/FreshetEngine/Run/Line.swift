@@ -46,6 +46,8 @@ package final class Line {
     private let nothing: UnsafeMutablePointer<PacketBatch>
     /// The source says by its descriptor when it has more.
     @exclusivity(unchecked) private var isSourceWatched = false
+    /// Until then only the source runs; see ``gather(now:)``.
+    @exclusivity(unchecked) private var gatherEnd = Instant.zero
     /// The stage being finished, once the source has given everything; all before it are done.
     @exclusivity(unchecked) private var finishIndex: Int?
     /// When the line must run again if nothing comes, as of its last pass; `nil` for never.
@@ -144,9 +146,12 @@ package final class Line {
         for index in table.indices { table[index].stage._withUnsafeGuaranteedRef { $0.context.now = now } }
         for count in 0..<Line.passLimit {
             do {
+                if now < gatherEnd, try gather(now: now) { return .none }
                 switch try pass(now: now) {
-                case .none: return count == 0 ? .none : .some
-                case .some: return .some
+                case .none where count == 0: return .none
+                case .none, .some:
+                    beginGathering(now: now)
+                    return .some
                 case .unfinished: break
                 }
             } catch {
@@ -158,6 +163,28 @@ package final class Line {
             if isDone { return .some }
         }
         return .unfinished
+    }
+
+    /// Packets have passed and none is left between the stages. If the later stages are in no hurry, they rest for the
+    /// source's ``StageContext/gatherInterval``: running them for each packet costs more than receiving it.
+    private func beginGathering(now: Instant) {
+        let interval = table[0].stage._withUnsafeGuaranteedRef { $0.context.gatherInterval }
+        if interval > .zero, table.allSatisfy({ $0.output.pointee.isEmpty }) { gatherEnd = now + interval }
+    }
+
+    /// Runs the source alone; false when the whole line must run, since the source has ended or is short of room.
+    private func gather(now: Instant) throws(PipelineError) -> Bool {
+        let end = gatherEnd
+        gatherEnd = .zero
+        guard finishIndex == nil else { return false }
+        try run(0, &nothing.pointee, into: &table[0].output.pointee)
+        let isWaiting = table[0].stage._withUnsafeGuaranteedRef {
+            !$0.isSourceFinished && !$0.context.isReadable && !$0.context.isControlReadable
+        }
+        guard isWaiting, table[0].output.pointee.freeCount > 1 else { return false }
+        gatherEnd = end
+        nextDeadline = earliest(table[0].deadline, end)
+        return true
     }
 
     /// One pass over the stages: `unfinished` when something moved and another pass may move more.

@@ -14,7 +14,7 @@ protocol ReceivePlace {
 /// asked for, and again when that goes and comes back or nothing comes for 3 seconds.
 struct ReceiveStage<Place: ReceivePlace>: Stage, ~Copyable {
     private let options: ReceiveOptions
-    private var receiver: StreamReceiver?
+    private var driver: NodeDriver?
 
     /// Reads the parameters; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
@@ -30,23 +30,26 @@ struct ReceiveStage<Place: ReceivePlace>: Stage, ~Copyable {
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
-        receiver = try StreamReceiver(options, context: &context)
+        let plan = NodeDriver.Plan(direct: options, timeout: options.timeout, batch: options.batch)
+        driver = try NodeDriver(plan, context: &context)
     }
 
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        try receiver?.process(into: &output, context: &context)
+        try driver?.run(into: &output, context: &context)
     }
 
-    mutating func advance(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
-        receiver?.advance(context: &context)
+    mutating func finish(
+        into output: inout PacketBatch, context: inout StageContext
+    ) throws(StageError) -> Bool {
+        try driver?.finish(into: &output, context: &context) ?? true
     }
 
     /// When silence, the end or a request is due.
-    var nextDeadline: Instant? { receiver?.nextDeadline }
+    var nextDeadline: Instant? { driver?.nextDeadline }
     /// The media sockets.
-    var pollDescriptor: Int32 { receiver?.pollDescriptor ?? -1 }
+    var pollDescriptor: Int32 { driver?.pollDescriptor ?? -1 }
     /// RTCP, and changes of the network.
-    var controlDescriptor: Int32 { receiver?.controlDescriptor ?? -1 }
+    var controlDescriptor: Int32 { driver?.controlDescriptor ?? -1 }
 }

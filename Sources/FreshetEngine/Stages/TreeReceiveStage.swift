@@ -4,7 +4,7 @@ internal import FreshetOverlay
 internal import FreshetWire
 
 /// `tree-receive`: joins a relay tree, gives its packets as they come, and forwards them to the members that the
-/// coordinator puts below. See ``TreeMember``.
+/// coordinator puts below. See ``NodeDriver``.
 struct TreeReceiveStage: Stage, ~Copyable {
     static var descriptor: StageDescriptor {
         StageDescriptor(
@@ -15,25 +15,24 @@ struct TreeReceiveStage: Stage, ~Copyable {
                     "url", .text, default: nil, "freshet://HOST:PORT/NAME?pin=…, as the source prints it"),
                 StageParameter(
                     "latency", .latency, default: "200ms",
-                    "how long the stages behind wait for what is missing: nothing is asked for that cannot come "
-                        + "by then; auto: 200ms, since a tree does not measure how long repairs take"
+                    "how long later stages wait for a lost packet, and so how long it is requested; auto: 200ms"
                 ),
                 StageParameter("no-forward", .flag, default: "false", "receive only"),
                 StageParameter(
                     "standby", .flag, default: "false", "take over when a relay next to the source fails"),
                 StageParameter(
                     "give", .flag, default: "true",
-                    "give the packets to the stages behind; false: only forward"),
+                    "pass the packets to the next stage; false: only forward them"),
                 StageParameter(
                     "uplink", .bitRate, default: "",
-                    "what the line can give to others, once the stream's rate is known; left out: children decides"
+                    "upload bandwidth available for forwarding; applies once the stream's bit rate is known"
                 ),
                 StageParameter(
                     "batch", .duration, default: "0",
-                    "let packets wait this long for others, to forward them together: less work, more delay"),
+                    "read and forward packets only this often: less CPU, more delay"),
                 StageParameter(
                     "timeout", .seconds, default: "0", "end after this long without a packet; 0: never"),
-            ] + TreePlace.parameters,
+            ] + TreeOptions.parameters,
             example:
                 "tree-receive url=freshet://192.0.2.7:7400/show ! reorder latency=500 ! depacketize ! record output=show.ts"
         )
@@ -45,81 +44,48 @@ struct TreeReceiveStage: Stage, ~Copyable {
 
     private let arguments: StageArguments
     private let url: ControlURL
-    private let delivers: Bool
-    private let timeout: Nanoseconds
-    private var member: TreeMember?
-    private var lastPacket = Instant.zero
-    private var lastCount = 0
-    /// Nobody else shares its loop, and nobody waits for what it reads.
-    private var mayGoOn = false
+    private var driver: NodeDriver?
 
     /// Reads the parameters; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
         self.arguments = arguments
         do { url = try ControlURL(arguments.text("url")) } catch { throw .usage("\(error)") }
-        delivers = arguments.flag("give")
-        timeout = arguments.duration("timeout") ?? .zero
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
         guard let coordinator = SocketAddress.resolve(url.host, port: url.port) else {
             throw .usage("'\(url.host)' is neither an address nor the name of a host")
         }
-        var options = try TreePlace.options(
+        var options = try TreeOptions.options(
             arguments, stream: url.name, token: url.token, coordinator: coordinator)
-        options.node.join.uplinkKilobits = UInt32(clamping: (arguments.bitRate("uplink") ?? 0) / 1000)
-        options.node.join.role = arguments.flag("standby") ? .standby : delivers ? .viewer : .relay
-        if arguments.flag("no-forward") { options.node.join.forwards = false }
-        options.batch = arguments.duration("batch") ?? .zero
+        let delivers = arguments.flag("give")
+        options.member.node.join.uplinkKilobits = UInt32(clamping: (arguments.bitRate("uplink") ?? 0) / 1000)
+        options.member.node.join.role = arguments.flag("standby") ? .standby : delivers ? .viewer : .relay
+        if arguments.flag("no-forward") { options.member.node.join.forwards = false }
         options.coordinator = coordinator
-        let channel = try CoordinatorChannel(url, random: &context.random)
-        member = try TreeMember(options, control: channel, context: &context)
-        lastPacket = context.now
-        mayGoOn = !delivers && context.napper != nil
+        let plan = NodeDriver.Plan(
+            tree: (options, try CoordinatorChannel(url, random: &context.random)), delivers: delivers,
+            timeout: arguments.duration("timeout") ?? .zero, batch: arguments.duration("batch") ?? .zero)
+        driver = try NodeDriver(plan, context: &context)
     }
 
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        guard let member else { return }
-        try member.run(into: &output, delivers: delivers, context: &context)
-        if mayGoOn, member.node.childCount > 0 { member.goOnForwarding(into: &output, context: &context) }
-        if member.node.tally.receivedCount != lastCount {
-            lastCount = member.node.tally.receivedCount
-            lastPacket = context.now
-        }
-        if context.isSourceFinished { return }
-        if member.isComplete {
-            context.report(.endOfStream)
-            context.finishSource()
-        } else if timeout > .zero, context.now - lastPacket >= timeout {
-            try context.finishSource(silentFor: timeout, hasReceived: lastCount > 0)
-        }
+        try driver?.run(into: &output, context: &context)
     }
 
-    /// The stream is over, or the user asks to end: children are handed over or served to the end.
     mutating func finish(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
-        guard let member else { return true }
-        // What comes while the children are handed over is theirs.
-        try member.run(into: &output, delivers: delivers, context: &context)
-        if !member.isComplete, !member.isLeaving { member.leave(context: &context) }
-        guard member.outlet.isEmpty || member.outlet.isStuck else { return false }
-        guard member.isDone(now: context.now) || member.hasLeft else { return false }
-        member.control.close()
-        return true
+        try driver?.finish(into: &output, context: &context) ?? true
     }
 
-    /// When the node, repair or a child wants something.
-    var nextDeadline: Instant? {
-        let deadline = member?.deadline
-        return timeout > .zero ? earliest(deadline, lastPacket + timeout) : deadline
-    }
+    var nextDeadline: Instant? { driver?.nextDeadline }
     /// The neighbours.
-    var pollDescriptor: Int32 { member?.pollDescriptor ?? -1 }
+    var pollDescriptor: Int32 { driver?.pollDescriptor ?? -1 }
     /// The coordinator.
-    var controlDescriptor: Int32 { member?.control.descriptor ?? -1 }
+    var controlDescriptor: Int32 { driver?.controlDescriptor ?? -1 }
 }
 
 @section("freshet_stages") @used

@@ -3,7 +3,7 @@ internal import FreshetNet
 internal import FreshetOverlay
 internal import FreshetWire
 
-/// `tree-send`: opens a stream to a relay tree, and passes its packets on. See ``TreeMember``.
+/// `tree-send`: opens a stream to a relay tree, and passes its packets on. See ``NodeDriver``.
 struct TreeSendStage: Stage, ~Copyable {
     static var descriptor: StageDescriptor {
         StageDescriptor(
@@ -17,24 +17,25 @@ struct TreeSendStage: Stage, ~Copyable {
                 StageParameter(
                     "coordinator", .text, default: "",
                     "join the coordinator at freshet://HOST:PORT/NAME instead of having one"),
-                StageParameter("token", .text, default: "", "what members must show to be let in"),
+                StageParameter("token", .text, default: "", "the token that members need to join"),
                 StageParameter(
-                    "wait-viewers", .integer(0...100_000), default: "0", "begin when so many have joined"),
+                    "wait-viewers", .integer(0...100_000), default: "0",
+                    "start when this many viewers have joined"),
                 StageParameter(
                     "stripes", .integer(1...15), default: "1",
-                    "split the stream in so many parts, each with a tree of its own"),
+                    "split the stream into this many stripes, each with its own tree"),
                 StageParameter(
                     "parity", .flag, default: "false",
-                    "one more stripe with parity, so that a stripe whose relay fails is bridged without asking"
+                    "add an FEC stripe, so that viewers can rebuild one lost stripe without retransmission"
                 ),
                 StageParameter(
                     "latency", .latency, default: "200ms",
-                    "how long viewers wait for what is missing: history is no shorter, and at the end the source "
-                        + "stays as much longer"),
+                    "how long viewers wait for a lost packet; the source keeps packets, and stays at the end, that long"
+                ),
                 StageParameter(
                     "pass", .flag, default: "true",
-                    "give the packets to the stages behind; false: to the tree only"),
-            ] + TreePlace.parameters,
+                    "pass the packets to the next stage too; false: to the tree only"),
+            ] + TreeOptions.parameters,
             example:
                 "demux input=media/clip.ts ! packetize ! pace ! tree-send name=show listen=:7400 pass=false")
     }
@@ -49,20 +50,15 @@ struct TreeSendStage: Stage, ~Copyable {
     private let arguments: StageArguments
     private let passes: Bool
     private let host: TreeHost
-    private var member: TreeMember?
+    private var driver: NodeDriver?
     private var isWaiting: Bool
     private var waitDeadline: Instant?
-    /// Watches the coordinator's way and the neighbours, both of which are opened later.
+    /// Watches the driver, which is made with the first packet.
     private var poller: Poller?
-    private var pollNumber: Int32 = -1
-    private var nothing = PacketBatch(capacity: 1)
 
     /// How long the stream waits for the coordinator to let its source in. By more, a live one would be late for good.
     private static let entryPatience = Nanoseconds.seconds(3)
     private var entryDeadline: Instant?
-
-    private static let controlTag: UInt64 = 0
-    private static let linksTag: UInt64 = 1
 
     /// Reads the parameters; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
@@ -73,11 +69,7 @@ struct TreeSendStage: Stage, ~Copyable {
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
-        do {
-            let made = try Poller()
-            pollNumber = made.number
-            poller = consume made
-        } catch { throw .failure(error.message) }
+        do { poller = try Poller() } catch { throw .failure(error.message) }
         try host.open(context: &context)
     }
 
@@ -85,42 +77,34 @@ struct TreeSendStage: Stage, ~Copyable {
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         // What nobody has waited for goes nowhere.
-        if context.isStopping, member?.isIn != true { return input.removeAll() }
+        if context.isStopping, !isAdmitted { return input.removeAll() }
         // Until then the stream has no SSRC, and there is nothing to join for.
-        guard member != nil || !input.isEmpty else { return }
+        guard driver != nil || !input.isEmpty else { return }
         if isWaiting, !hasEnough(context.now) { return }
-        if member == nil { try join(input[0].info, context: &context) }
-        guard let member else { return }
+        if driver == nil { try join(input[0].info, context: &context) }
         if let limit = entryDeadline {
             // What is sent before nobody could get: it waits here, and so does what is behind it.
-            try run(member, context: &context)
-            if !member.isIn, context.now < limit { return }
+            try run(into: &output, context: &context)
+            if !isAdmitted, context.now < limit { return }
             entryDeadline = nil
         }
         while !output.isFull, let packet = input.popFirst() {
             guard packet.info.flags.contains(.hasSequence) else {
                 throw .usage("tree-send needs RTP packets; put packetize before it")
             }
-            member.originate(packet, context: &context)
+            driver?.node.originate(packet, context: &context)
             context.counters.add(.packetsOut)
             context.counters.add(.bytesOut, packet.byteCount &- Int(packet.info.headerByteCount))
             if passes { output.append(packet) }
         }
-        try run(member, context: &context)
+        try run(into: &output, context: &context)
     }
 
-    private mutating func run(_ member: TreeMember, context: inout StageContext) throws(StageError) {
-        if context.isReadable {
-            context.isReadable = false
-            let count = (try? poller?.wait(until: .zero)) ?? 0
-            for index in 0..<count {
-                switch poller?[index].tag {
-                case TreeSendStage.controlTag: context.isControlReadable = true
-                default: context.isReadable = true
-                }
-            }
-        }
-        try member.run(into: &nothing, delivers: false, context: &context)
+    private var isAdmitted: Bool { driver?.node.tree?.isAdmitted ?? false }
+
+    private func run(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
+        if context.isReadable { context.isControlReadable = true }
+        try driver?.run(into: &output, context: &context)
     }
 
     private mutating func hasEnough(_ now: Instant) -> Bool {
@@ -130,23 +114,24 @@ struct TreeSendStage: Stage, ~Copyable {
     }
 
     private mutating func join(_ first: PacketInfo, context: inout StageContext) throws(StageError) {
-        var options = try TreePlace.options(
+        var options = try TreeOptions.options(
             arguments, stream: host.url.name, token: host.url.token, coordinator: host.address)
-        options.node.join.role = .source
-        options.node.join.sourceToken = host.sourceToken
-        options.node.join.epoch = first.ssrc
+        options.member.node.join.role = .source
+        options.member.node.join.sourceToken = host.sourceToken
+        options.member.node.join.epoch = first.ssrc
         // Its own coordinator is on this host: it has nothing to tell.
         if !host.isOwn { options.coordinator = host.address }
         if arguments.text("address").isEmpty, host.isOwn { options.address = host.linkAddress }
         let channel = try CoordinatorChannel(host.url, random: &context.random)
-        let member = try TreeMember(options, control: channel, context: &context)
-        member.epochCount = first.epoch
-        member.node.begin(at: first.extendedSequence)
+        let plan = NodeDriver.Plan(tree: (options, channel), delivers: false)
+        let driver = try NodeDriver(plan, context: &context)
+        driver.node.tree?.begin(with: first)
         do {
-            try poller?.add(channel.descriptor, tag: TreeSendStage.controlTag, onEdge: true)
-            try poller?.add(member.port.number, tag: TreeSendStage.linksTag, onEdge: true)
+            for number in [driver.pollDescriptor, driver.controlDescriptor] {
+                try poller?.add(number, tag: 0)
+            }
         } catch { throw .failure(error.message) }
-        self.member = member
+        self.driver = driver
         entryDeadline = context.now + TreeSendStage.entryPatience
         context.isControlReadable = true
     }
@@ -155,25 +140,24 @@ struct TreeSendStage: Stage, ~Copyable {
     mutating func finish(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
-        guard let member else {
+        guard let driver else {
             host.close()
             return true
         }
-        guard member.isIn else {
+        guard isAdmitted else {
             throw .failure("nothing was sent: the coordinator has not let the source in")
         }
-        member.end(now: context.now)
-        try run(member, context: &context)
-        guard member.isDone(now: context.now) else { return false }
-        member.control.close()
+        driver.node.tree?.end()
+        if context.isReadable { context.isControlReadable = true }
+        guard try driver.finish(into: &output, context: &context) else { return false }
         host.close()
         return true
     }
 
     /// When the node, repair or a child wants something.
-    var nextDeadline: Instant? { earliest(earliest(waitDeadline, entryDeadline), member?.deadline) }
+    var nextDeadline: Instant? { earliest(earliest(waitDeadline, entryDeadline), driver?.nextDeadline) }
     /// The coordinator and the neighbours.
-    var pollDescriptor: Int32 { pollNumber }
+    var pollDescriptor: Int32 { poller.peek { $0.number } ?? -1 }
 }
 
 @section("freshet_stages") @used

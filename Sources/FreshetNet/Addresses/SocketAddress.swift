@@ -118,18 +118,13 @@ public struct SocketAddress: Equatable, Hashable, Sendable, CustomStringConverti
         }
     }
 
-    /// The address that ``mapped`` gives as these numbers, with `port`.
-    public init(mapped high: UInt64, _ low: UInt64, port: UInt16) {
-        var bytes = [UInt8](repeating: 0, count: 16)
-        if high == 0, low >> 32 == 0xFFFF {
-            for place in 0..<4 { bytes[place] = UInt8(truncatingIfNeeded: low >> UInt64(24 - 8 * place)) }
-            raw = clinux_address_make(Int32(CLINUX_IPV4), bytes, port, 0)
-        } else {
-            for place in 0..<8 {
-                bytes[place] = UInt8(truncatingIfNeeded: high >> UInt64(56 - 8 * place))
-                bytes[place + 8] = UInt8(truncatingIfNeeded: low >> UInt64(56 - 8 * place))
-            }
-            raw = clinux_address_make(Int32(CLINUX_IPV6), bytes, port, 0)
+    /// The address that ``mapped`` gives as these numbers, with `port`, and for IPv6 with `scope`. Allocates nothing.
+    public init(mapped high: UInt64, _ low: UInt64, port: UInt16, scope: UInt32 = 0) {
+        let isIPv4 = high == 0 && low >> 32 == 0xFFFF
+        let family = isIPv4 ? Family.ipv4 : .ipv6
+        raw = withUnsafeBytes(of: ((isIPv4 ? low << 32 : high).bigEndian, low.bigEndian)) {
+            clinux_address_make(
+                family.code, $0.assumingMemoryBound(to: UInt8.self).baseAddress, port, isIPv4 ? 0 : scope)
         }
     }
 

@@ -52,9 +52,6 @@ public final class ControlClient: Sendable {
         return true
     }
 
-    /// True when ``next()`` has something.
-    public var hasEvent: Bool { core.hasEvent }
-
     /// The next event; `nil` when there is none.
     public func next() -> ControlEvent? {
         let (event, resumes) = core.take()
@@ -114,8 +111,6 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
     }
 
     func close() { state.withLock { $0.isClosed = true } }
-
-    var hasEvent: Bool { state.withLock { $0.head < $0.events.count } }
 
     func take() -> (ControlEvent?, resumes: Bool) {
         state.withLock { state in

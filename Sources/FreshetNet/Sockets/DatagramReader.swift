@@ -37,11 +37,7 @@ public struct DatagramReader: ~Copyable {
     /// The kernel's stamp of the first datagram of the last batch.
     private var lastStamp: Int64 = 0
     /// When the last batch had been read: none of it came later.
-    public private(set) var readAt = Instant.zero
-    /// How long its socket lets it wait.
-    private var waitingSpan = Nanoseconds.zero
-    /// The last datagram that was waited for was there before: more may be.
-    private var isBehind = false
+    private var readAt = Instant.zero
 
     private static let spillByteCount = 65_536
 
@@ -78,30 +74,6 @@ public struct DatagramReader: ~Copyable {
     public mutating func receive(
         _ socket: borrowing UDPSocket, limit: Int, pool: PacketPool
     ) -> Result<Int, Errno> {
-        receive(socket, limit, pool, waits: false)
-    }
-
-    /// The same, but waits for a datagram first, `span` at most. As long as they come one by one only one is asked for:
-    /// looking for another costs as much as half a call. A reader waits for one socket only.
-    public mutating func await(
-        _ socket: borrowing UDPSocket, atMost span: Nanoseconds, limit: Int, pool: PacketPool
-    ) -> Result<Int, Errno> {
-        if waitingSpan != span {
-            do throws(SystemCallError) { try socket.allowWaiting(atMost: span) } catch {
-                return .failure(error.errno)
-            }
-            waitingSpan = span
-        }
-        let before = readAt
-        let result = receive(socket, isBehind ? limit : 1, pool, waits: true)
-        let isStamped = arrivals[0].realtime_nanoseconds != 0
-        isBehind = messageCount > 1 || messageCount == 1 && (!isStamped || arrivalTime(0) < before)
-        return result
-    }
-
-    private mutating func receive(
-        _ socket: borrowing UDPSocket, _ limit: Int, _ pool: PacketPool, waits: Bool
-    ) -> Result<Int, Errno> {
         precondition(isDrained)
         let wanted = fill(min(limit, capacity), pool)
         messageIndex = 0
@@ -110,7 +82,7 @@ public struct DatagramReader: ~Copyable {
         if wanted == 0 { return .success(0) }
         let number = socket.number
         let count = systemCall {
-            clinux_receive(receiver, number, Int32(truncatingIfNeeded: wanted), waits ? 1 : 0)
+            clinux_receive(receiver, number, Int32(truncatingIfNeeded: wanted), 0)
         }
         if count < 0 { return .failure(Errno(-count)) }
         messageCount = Int(count)
@@ -246,7 +218,7 @@ public struct DatagramReader: ~Copyable {
     /// Who sent the last packet.
     public var sender: SocketAddress { SocketAddress(raw: arrivals[currentIndex].from) }
 
-    /// When the kernel got the last packet; ``readAt`` when it did not say, or says something later.
+    /// When the kernel got the last packet; the time of reading when it did not say, or says something later.
     public var arrival: Instant { arrivalTime(currentIndex) }
 
     private func arrivalTime(_ index: Int) -> Instant {

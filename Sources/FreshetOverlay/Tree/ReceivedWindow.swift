@@ -28,6 +28,17 @@ struct ReceivedWindow: ~Copyable {
         return true
     }
 
+    /// Notes the numbers `run`, which follow right behind the highest; whole words at once.
+    mutating func insertRun(_ run: ClosedRange<Int64>) {
+        var next = max(run.lowerBound, run.upperBound &- mask)
+        while next <= run.upperBound {
+            let count = min(64 &- (next & 63), run.upperBound &- next &+ 1)
+            words[Int(next & mask) >> 6] |= (UInt64.max >> UInt64(64 &- count)) << UInt64(next & 63)
+            next &+= count
+        }
+        highest = run.upperBound
+    }
+
     private mutating func advance(to sequence: Int64) {
         // A difference below zero is one of numbers that only a liar sends.
         guard let old = highest, (0...mask).contains(sequence &- old) else {

@@ -10,16 +10,6 @@ extension TreeNode {
         return up.phase != .greeting
     }
 
-    /// The link that `stripe` comes by and the number of its next packet; `nil` before its first, while it starves, and
-    /// while another parent is called.
-    public func steadyFlow(of stripe: Int) -> (link: Int, next: Int64)? {
-        let link = stripes[stripe].parent
-        guard let highest = stripes[stripe].highest, isAbove(link), stripes[stripe].candidate < 0,
-            !stripes[stripe].isStarving
-        else { return nil }
-        return (link, highest &+ Int64(stripeCount))
-    }
-
     /// True when `link` leads to a child, fed or warm: it may ask for what it misses.
     public func isBelow(_ link: Int) -> Bool {
         links.indices.contains(link) && links[link]?.down != nil

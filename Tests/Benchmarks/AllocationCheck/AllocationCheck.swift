@@ -118,8 +118,8 @@ private final class Case {
                 failedCount += 1
             }
         }
-        for waits in [false, true] {
-            do { if try !passesTree(waits: waits) { failedCount += 1 } } catch {
+        for batch in ["0", "1ms"] {
+            do { if try !passesTree(batch: batch) { failedCount += 1 } } catch {
                 print("a tree's relay: \(error)")
                 failedCount += 1
             }
@@ -132,14 +132,14 @@ private final class Case {
         exit(failedCount == 0 ? 0 : 1)
     }
 
-    private static func passesTree(waits: Bool) throws -> Bool {
+    private static func passesTree(batch: String) throws -> Bool {
         let tree = try TreeCase(
-            waits: waits, source: { StageBox(EndlessStream(), context: $0) },
+            batch: batch, source: { StageBox(EndlessStream(), context: $0) },
             sink: { StageBox(CountingSink(), context: $0) })
-        let (allocations, packets) = waits ? tree.measureWaiting() : tree.measure()
-        let name = "a tree's relay with four children\(waits ? ", which waits for packets itself" : "")"
+        let (allocations, packets) = tree.measure()
+        let name = "a tree's relay with four children, batch=\(batch)"
         print("\(name): \(allocations) allocations for \(packets) packets")
-        return allocations == 0 && packets > (waits ? 64 : 500)
+        return allocations == 0 && packets > 500
     }
 
     private static func passesLink() throws -> Bool {

@@ -11,8 +11,6 @@ final class TreeCase {
     private static let windowCount = 160
     private static let windowTurnCount = 50
 
-    /// The relay waits for its packets itself, as one does that has a loop of its own; `nil`: it is told of them.
-    private let napper: Napper?
     private let registry = StageRegistry()
     /// The source, the relay, the children: in each the stage of the tree, and its line.
     private var members: [(stage: AnyStage, line: Line)] = []
@@ -22,25 +20,22 @@ final class TreeCase {
     private var pools: [PacketPool] = []
 
     init(
-        waits: Bool, source makeSource: (consuming StageContext) -> AnyStage,
+        batch: String, source makeSource: (consuming StageContext) -> AnyStage,
         sink makeSink: (consuming StageContext) -> AnyStage
     ) throws {
-        napper = waits ? Napper() : nil
         let first = contexts(seed: 1)
         let origin = try stage(
             "tree-send",
             [("name", "check"), ("listen", "127.0.0.1:0"), ("children", "1"), ("pass", "false")], first())
-        // A relay waits only when its children have caught up with the stream, and with a flood they never do.
-        let pace = waits ? [try stage("pace", [], first())] : []
-        try add(origin, [makeSource(first()), try stage("packetize", [], first())] + pace + [origin])
+        try add(origin, [makeSource(first()), try stage("packetize", [], first()), origin])
         var url = ""
         while let event = origin.context.events.popFirst() {
             if case .notice(let text) = event { url = String(text.split(separator: " ").last ?? "") }
         }
         let relay = try stage(
-            "tree-receive", [("url", url), ("give", "false"), ("children", "\(TreeCase.childCount)")],
+            "tree-receive",
+            [("url", url), ("give", "false"), ("batch", batch), ("children", "\(TreeCase.childCount)")],
             contexts(seed: 2)())
-        relay.context.napper = napper.map(Unmanaged.passUnretained)
         try add(relay, [relay])
         // One after the other, so that the relay is the source's one child.
         try turn(for: "the relay's packets") { $0.receivedCount > 0 }
@@ -84,19 +79,12 @@ final class TreeCase {
         for (index, member) in members.enumerated() {
             let before = receivedCount
             if index == 1 { allocation_counter_begin() }
-            turn(member, isReadable: index != 1 || napper == nil)
-            guard index == 1 else { continue }
-            counts = (allocation_counter_end(), receivedCount - before)
-            // Without children, and just before something is due, a relay does not wait: it is told.
-            if counts.packetCount == 0, napper != nil { turn(member, isReadable: true) }
+            member.stage.context.isReadable = true
+            member.stage.context.isControlReadable = true
+            _ = member.line.turn(now: MonotonicClock.now)
+            if index == 1 { counts = (allocation_counter_end(), receivedCount - before) }
         }
         return counts
-    }
-
-    private func turn(_ member: (stage: AnyStage, line: Line), isReadable: Bool) {
-        member.stage.context.isReadable = isReadable
-        member.stage.context.isControlReadable = true
-        _ = member.line.turn(now: MonotonicClock.now)
     }
 
     private func turn(for what: String, until isDone: (TreeCase) -> Bool) throws {
@@ -126,19 +114,5 @@ final class TreeCase {
             }
         }
         return best
-    }
-
-    /// For a relay that waits: the allocations of the median turn of those in which it took packets so, and how many
-    /// packets they took together. Such a turn lasts some milliseconds, and messages of neighbours fall into some.
-    func measureWaiting() -> (allocations: Int, packetCount: Int) {
-        let limit = MonotonicClock.now + TreeCase.patience
-        var allocations: [Int] = []
-        var packetCount = 0
-        while MonotonicClock.now < limit, allocations.count < 100 {
-            let counts = turn()
-            if counts.packetCount > 0 { allocations.append(counts.allocations) }
-            packetCount += counts.packetCount
-        }
-        return (allocations.sorted().dropFirst(allocations.count / 2).first ?? 0, packetCount)
     }
 }

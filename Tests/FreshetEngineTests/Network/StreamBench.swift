@@ -3,9 +3,8 @@ import FreshetCore
 import FreshetNet
 import FreshetWire
 import Synchronization
+@_exported import TestPackets
 import Testing
-
-struct NotInTime: Error {}
 
 /// A port with a free one after it that no other test of this process has, below those that the system gives.
 func freePort() -> UInt16 {
@@ -148,27 +147,6 @@ final class StreamBench {
         input.removeAll()
         output.removeAll()
     }
-}
-
-/// An RTP packet of one TS packet that tells its sequence number.
-func rtp(_ sequence: Int, ssrc: UInt32 = 2, payloadType: UInt8 = 33) -> [UInt8] {
-    var bytes = [UInt8](repeating: 0, count: 12) + transportPacket(sequence)
-    do {
-        var span = bytes.mutableSpan
-        var raw = span.mutableBytes
-        RTPHeader.write(
-            payloadType: payloadType, sequenceNumber: UInt16(truncatingIfNeeded: sequence),
-            timestamp: UInt32(truncatingIfNeeded: sequence), ssrc: ssrc, into: &raw)
-    }
-    return bytes
-}
-
-/// A TS packet that no other number's equals; nothing else in it looks like where one begins.
-func transportPacket(_ number: Int) -> [UInt8] {
-    let payload = (0..<184).map { (index: Int) -> UInt8 in
-        index < 8 ? UInt8(truncatingIfNeeded: number >> (8 * (7 - index))) : UInt8(0x80 | index)
-    }
-    return [0x47, 0x1F, 0xFF, 0x10] + payload
 }
 
 /// A sender made by hand: one socket, and where its media and control go.

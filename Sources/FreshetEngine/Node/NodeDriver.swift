@@ -1,0 +1,260 @@
+internal import FreshetCore
+internal import FreshetNet
+internal import FreshetOverlay
+internal import FreshetWire
+
+/// Runs a ``StreamNode`` on real sockets: reads them into the node, and hands its packets to the pipeline.
+///
+/// A driver never blocks. It offers two descriptors and a deadline for a loop to wait on, so one loop can run any number of
+/// nodes. Reading comes first in each turn, so that a process that was stalled does not mistake that for a silent source.
+final class NodeDriver {
+    /// Which paths a node has.
+    struct Plan {
+        /// Its unicast and group paths.
+        var direct: ReceiveOptions?
+        /// Its tree, and the connection to that tree's coordinator.
+        var tree: (options: TreeOptions, channel: MemberChannel)?
+        /// False for a node that gives no packets to the pipeline.
+        var delivers = true
+        /// The stream ends after so long without a packet; zero: never.
+        var timeout = Nanoseconds.zero
+        /// How often media is read; zero: whenever it comes.
+        var batch = Nanoseconds.zero
+    }
+
+    /// The most system calls of one turn that receive from one socket: a flood must not hold up the loop.
+    private static let callLimit = 16
+    /// So long a tree's member waits for room in the pipeline, before it goes on for its children's sake.
+    private static let stallLimit = Nanoseconds.milliseconds(30)
+    /// Tags of the control poller beside the indexes of sockets.
+    private static let (monitorTag, channelTag) = (UInt64.max, UInt64.max - 1)
+
+    // Unchecked exclusivity here and below: a driver belongs to one stage on one thread.
+    @exclusivity(unchecked) var node: StreamNode
+    let sockets = NodeSockets()
+    /// True while the pipeline takes too little. Its packets then wait in the node, which drops those beyond its limit.
+    @exclusivity(unchecked) private(set) var isStalled = false
+    private let media: ObjectTable<NodeSocket>
+    /// Tells which of several media sockets can be read.
+    @exclusivity(unchecked) private var mediaPoller: Poller?
+    @exclusivity(unchecked) private var controlPoller: Poller
+    private let monitor: InterfaceMonitor
+    private let batch: Nanoseconds
+    /// Places of the output that stay free. A stage with a full output is not called, and a tree's member must be.
+    private let reserve: Int
+    @exclusivity(unchecked) private var readDeadline = Instant.zero
+    /// Since when the output has had no room.
+    @exclusivity(unchecked) private var fullSince: Instant?
+    /// Finds the routers towards the coordinator during the TLS handshake, which takes longer.
+    @exclusivity(unchecked) private var route: RouteProbe?
+    /// Declared last, so that it goes last: the node and the sockets hold its packets.
+    private let pool: PacketPool
+
+    /// Opens the sockets and joins the groups.
+    init(_ plan: Plan, context: inout StageContext) throws(StageError) {
+        var configuration = plan.direct?.configuration ?? StreamNode.Configuration()
+        configuration.delivers = plan.delivers
+        configuration.timeout = plan.timeout
+        configuration.isReadAtIntervals = plan.batch > .zero
+        batch = plan.batch
+        reserve = plan.tree == nil ? 0 : 1
+        pool = context.pool
+        monitor = InterfaceMonitor(hasRoutes: plan.tree != nil)
+        do throws(SystemCallError) {
+            if let options = plan.direct {
+                for (path, url) in options.urls.enumerated() {
+                    configuration.paths.append(try sockets.open(url, path: path, options, context: &context))
+                }
+            }
+            if let (options, channel) = plan.tree {
+                let port = try sockets.openTree(at: options.address, channel: channel)
+                configuration.tree = options.configuration(port: port)
+            }
+            controlPoller = try Poller()
+        } catch { throw .failure(error.message) }
+        media = ObjectTable(sockets.all.filter(\.port.carriesMedia))
+        node = StreamNode(configuration, output: sockets, context: &context)
+        sockets.tellAddresses(to: &node)
+        do { try watch() } catch { throw .failure(error.message) }
+        if let address = plan.tree?.options.coordinator, !address.isLoopback,
+            node.tree?.node.isSource == false
+        {
+            route = try? RouteProbe(to: address)
+        }
+    }
+
+    private func watch() throws(SystemCallError) {
+        if monitor.number >= 0 { try controlPoller.add(monitor.number, tag: NodeDriver.monitorTag) }
+        if let number = sockets.channel?.descriptor, number >= 0 {
+            try controlPoller.add(number, tag: NodeDriver.channelTag)
+        }
+        for (index, socket) in sockets.all.enumerated() where !socket.port.carriesMedia {
+            try controlPoller.add(socket.number, tag: UInt64(index))
+        }
+        guard media.count > 1, batch == .zero else { return }
+        let poller = try Poller()
+        for index in media.indices { try poller.add(media[index].number, tag: UInt64(index), onEdge: true) }
+        mediaPoller = consume poller
+    }
+
+    /// Becomes readable with media; -1 when media is read at intervals.
+    var pollDescriptor: Int32 { batch > .zero ? -1 : mediaPoller?.number ?? media[0].number }
+
+    /// Becomes readable with RTCP, FEC, the coordinator's messages and changes of the network.
+    var controlDescriptor: Int32 { controlPoller.number }
+
+    /// When ``run(into:context:)`` is due if nothing comes.
+    var nextDeadline: Instant? {
+        var deadline = earliest(node.nextDeadline, sockets.retryDeadline)
+        if let fullSince, !isStalled { deadline = earliest(deadline, fullSince + NodeDriver.stallLimit) }
+        return batch > .zero ? earliest(deadline, readDeadline) : deadline
+    }
+
+    // MARK: A turn
+
+    /// Does all there is to do now. Packets go to `output` as far as it has room.
+    func run(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
+        if context.isControlReadable {
+            findReadableControl()
+            try readChannel(context: &context)
+        }
+        deliver(into: &output)
+        if reserve > 0 {
+            fullSince = room(in: output) > 0 ? nil : fullSince ?? context.now
+            isStalled = fullSince.map { context.now - $0 >= NodeDriver.stallLimit } ?? false
+        }
+        readMedia(into: &output, context: &context)
+        // After the media: a source's RTCP counts once the source is known.
+        if context.isControlReadable {
+            readControl(into: &output, context: &context)
+            // A heartbeat may have made NACKs due for packets that wait in the socket.
+            if batch > .zero { readMedia(into: &output, context: &context) }
+        }
+        try node.advance(isDrained: !context.isReadable, context: &context)
+        deliver(into: &output)
+        if node.hasEnded, !node.hasPacket || isStalled, node.tree?.node.isSource != true {
+            context.finishSource()
+        }
+    }
+
+    /// The stream has ended, or the user asks to stop: a tree's member serves its children to the end or hands them over.
+    /// True when the node is done.
+    func finish(into output: inout PacketBatch, context: inout StageContext) throws(StageError) -> Bool {
+        guard node.tree != nil else {
+            deliver(into: &output)
+            return !node.hasPacket
+        }
+        try run(into: &output, context: &context)
+        if node.tree?.isComplete == false, node.tree?.isLeaving == false, node.tree?.node.isSource == false {
+            node.tree?.leave(context: &context)
+        }
+        guard !node.hasPacket || isStalled else { return false }
+        guard node.tree?.isDone(now: context.now) == true || node.tree?.hasLeft == true else { return false }
+        sockets.channel?.close()
+        return true
+    }
+
+    @inline(__always)
+    private func deliver(into output: inout PacketBatch) {
+        while output.freeCount > reserve, let packet = node.nextPacket() { output.append(packet) }
+    }
+
+    /// How many more packets the pipeline takes now.
+    @inline(__always)
+    private func room(in output: borrowing PacketBatch) -> Int {
+        node.configuration.delivers ? output.freeCount - reserve : .max
+    }
+
+    private func readMedia(into output: inout PacketBatch, context: inout StageContext) {
+        let now = context.now
+        // What has come must be read before the node acts on a deadline, even beyond the pipeline's room.
+        let isDue = batch > .zero && node.nextDeadline.map { $0 <= now } ?? false
+        if isDue { context.isReadable = true }
+        if batch > .zero, now >= readDeadline {
+            context.isReadable = true
+            readDeadline = now + readInterval(context)
+        }
+        guard context.isReadable else { return }
+        if let count = try? mediaPoller?.wait(until: .zero) {
+            for index in 0..<count { media[Int(mediaPoller?[index].tag ?? 0)].isReadable = true }
+        }
+        context.isReadable = false
+        for index in media.indices {
+            media.with(index) { socket in
+                if mediaPoller == nil { socket.isReadable = true }
+                read(
+                    socket, within: isStalled ? .unlimited : isDue ? .nodeQueue : .pipeline, into: &output,
+                    context: &context)
+                if !socket.isDrained { context.isReadable = true }
+            }
+        }
+        if context.isReadable { readDeadline = min(readDeadline, now + batch) }
+    }
+
+    /// The time between two reads of the media. Without repair, packets that the pipeline is in no hurry for may wait in
+    /// the socket, for as long as a gigabit link takes to fill half of it.
+    private func readInterval(_ context: borrowing StageContext) -> Nanoseconds {
+        guard media.count == 1, node.tree == nil, !node.direct.isRepairing else { return batch }
+        let filling = Nanoseconds(Int64(media[0].listening.bufferByteCount / 2) * 8)
+        return max(batch, min(filling, context.gatherInterval))
+    }
+
+    /// Whose room limits a read.
+    private enum Room { case pipeline, nodeQueue, unlimited }
+
+    /// Reads `socket` into the node.
+    @inline(__always)
+    private func read(
+        _ socket: NodeSocket, within bound: Room, into output: inout PacketBatch, context: inout StageContext
+    ) {
+        var callsLeft = NodeDriver.callLimit
+        while true {
+            let limit = bound == .pipeline ? room(in: output) : bound == .nodeQueue ? node.freeCount : .max
+            guard limit > 0, let packet = socket.next(limit: limit, callsLeft: &callsLeft, context: &context)
+            else { return }
+            node.receive(packet, on: socket.port, from: socket.takeSender(), context: &context)
+            deliver(into: &output)
+        }
+    }
+
+    private func findReadableControl() {
+        for index in 0..<((try? controlPoller.wait(until: .zero)) ?? 0) {
+            switch controlPoller[index].tag {
+            case NodeDriver.channelTag: break
+            case NodeDriver.monitorTag:
+                guard monitor.drain() else { continue }
+                sockets.confirm()
+                sockets.tellAddresses(to: &node)
+            case let tag: sockets.all[Int(tag)].isReadable = true
+            }
+        }
+    }
+
+    private func readControl(into output: inout PacketBatch, context: inout StageContext) {
+        context.isControlReadable = false
+        for socket in sockets.all where !socket.port.carriesMedia {
+            read(socket, within: .unlimited, into: &output, context: &context)
+            if !socket.isDrained { context.isControlReadable = true }
+        }
+    }
+
+    private func readChannel(context: inout StageContext) throws(StageError) {
+        guard let channel = sockets.channel else { return }
+        while let event = channel.next() {
+            switch event {
+            case .connected:
+                route?.read()
+                node.receive(.connected(routers: route?.routers.map(\.host) ?? []), context: &context)
+            case .disconnected: node.receive(.disconnected, context: &context)
+            case .refused(let reason): node.receive(.refused(reason), context: &context)
+            case .message(let text):
+                do throws(JSONError) {
+                    node.receive(.message(try ControlMessage(parsing: text.span.bytes)), context: &context)
+                } catch { throw .failure("the coordinator sent a message that cannot be read: \(error)") }
+            }
+        }
+        if let notice = channel.takeNotice(), node.tree?.node.finalSequence == nil {
+            context.report(.notice(notice))
+        }
+    }
+}

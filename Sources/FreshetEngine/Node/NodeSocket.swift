@@ -1,0 +1,124 @@
+internal import FreshetCore
+internal import FreshetNet
+internal import FreshetOverlay
+internal import FreshetWire
+
+/// One UDP socket of a node, read in batches straight into the pool. A class, because an array holds no move-only values.
+final class NodeSocket {
+    /// What the node calls it.
+    let port: NodePort
+    // Unchecked exclusivity here and below: a socket belongs to one stage on one thread.
+    @exclusivity(unchecked) private(set) var listening: ListeningSocket
+    @exclusivity(unchecked) private var reader: DatagramReader
+    /// The kernel may have something to read.
+    @exclusivity(unchecked) var isReadable = false
+    /// The interface of link-local IPv6 peers, which a `PeerAddress` does not hold.
+    @exclusivity(unchecked) private(set) var scope: UInt32
+    /// Where it listens.
+    let address: SocketAddress
+
+    /// `listening`, which is bound to `address`, as the node's `port`.
+    init(_ port: NodePort, _ listening: consuming ListeningSocket, at address: SocketAddress) {
+        self.port = port
+        self.address = address
+        self.listening = listening
+        scope = address.scope
+        reader = DatagramReader(capacity: port.carriesMedia ? 32 : 8)
+        expectDestination()
+    }
+
+    /// The descriptor to watch.
+    var number: Int32 { listening.socket.number }
+
+    /// Everything that has come was taken.
+    var isDrained: Bool { !isReadable && reader.isDrained }
+
+    /// The next datagram with its arrival time; `nil` when there is none, `callsLeft` system calls are used up, or the
+    /// pool is empty. One system call receives `limit` datagrams at most.
+    @inline(__always)
+    func next(limit: Int, callsLeft: inout Int, context: inout StageContext) -> Packet? {
+        while true {
+            if reader.isDrained {
+                callsLeft -= 1
+                guard callsLeft >= 0, isReadable, receive(limit: limit, context: &context) else { return nil }
+            }
+            guard let packet = reader.next(pool: context.pool) else {
+                context.counters.add(.poolExhausted)
+                return nil
+            }
+            context.counters.add(.kernelDrops, reader.takeOverflowCount())
+            packet.info.arrival = reader.arrival
+            if !reader.isForOthers, !reader.isOversized { return packet }
+            context.drop(packet, reader.isForOthers ? .foreign : .oversized)
+        }
+    }
+
+    /// Who sent the last datagram.
+    @inline(__always)
+    func takeSender() -> PeerAddress {
+        let sender = reader.sender
+        if sender.family == .ipv6, sender.scope != 0 { scope = sender.scope }
+        return sender.peerAddress
+    }
+
+    private func receive(limit: Int, context: inout StageContext) -> Bool {
+        let wanted = min(limit, reader.capacity)
+        switch reader.receive(listening.socket, limit: wanted, pool: context.pool) {
+        case .success(let count):
+            // With the pool used up, fewer were asked for: the socket may hold more.
+            if count < wanted, context.pool.freeCount > 0 { isReadable = false }
+            if count == 0, isReadable { context.counters.add(.poolExhausted) }
+            return count > 0
+        // The error of an earlier datagram, or a signal: what waits is still there.
+        case .failure(.connectionRefused), .failure(.networkUnreachable), .failure(.interrupted): break
+        case .failure(let errno):
+            isReadable = false
+            if errno != .wouldBlock { context.report(.notice("receiving failed: \(errno)")) }
+        }
+        return false
+    }
+
+    /// Sends one datagram; false when the kernel has no room for it.
+    func send(_ bytes: RawSpan, to address: SocketAddress) -> Bool {
+        var failure = listening.socket.send(bytes, to: address)
+        // A refusal is that of an earlier datagram; this one was not tried.
+        if failure == .connectionRefused { failure = listening.socket.send(bytes, to: address) }
+        return failure != .wouldBlock && failure != .noBuffers
+    }
+
+    /// Leaves its group and joins it again: a switch may have forgotten the membership.
+    func rejoin() {
+        _ = listening.rejoin()
+        expectDestination()
+    }
+
+    /// Interfaces have changed: joins again only if the membership has gone, since packets are missed meanwhile.
+    func confirm() {
+        _ = listening.confirm()
+        expectDestination()
+    }
+
+    private func expectDestination() {
+        if listening.mustCheckDestination { reader.expect(address, interfaceIndex: listening.interfaceIndex) }
+    }
+}
+
+extension NodePort {
+    /// True for the ports that carry the stream itself.
+    var carriesMedia: Bool {
+        if case .media = self { true } else { self == .tree }
+    }
+}
+
+extension SocketAddress {
+    /// The address as pure modules know it.
+    var peerAddress: PeerAddress {
+        let words = mapped
+        return PeerAddress(high: words.high, low: words.low, port: port)
+    }
+
+    /// `address` for a socket. The kernel looks at `scope` only where the address is link-local.
+    init(_ address: PeerAddress, scope: UInt32 = 0) {
+        self.init(mapped: address.high, address.low, port: address.port, scope: scope)
+    }
+}

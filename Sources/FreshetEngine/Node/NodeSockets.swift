@@ -1,0 +1,188 @@
+internal import FreshetCore
+internal import FreshetNet
+internal import FreshetOverlay
+internal import FreshetWire
+
+/// The sockets, group memberships and coordinator connection of one node: opens them, and sends what the node sends.
+final class NodeSockets: NodeOutput {
+    /// Routers that a group member's datagrams may pass, unless the URL says otherwise.
+    private static let hopLimit = 16
+    /// Bytes of receive and send buffer for a tree's socket.
+    private static let treeBufferByteCount = 4 << 20
+
+    // Unchecked exclusivity here and below: the sockets belong to one stage on one thread.
+    /// All of them, in the order of opening.
+    @exclusivity(unchecked) private(set) var all: [NodeSocket] = []
+    /// The one for the neighbours in a tree.
+    @exclusivity(unchecked) private(set) var tree: NodeSocket?
+    /// The connection to the tree's coordinator.
+    @exclusivity(unchecked) private(set) var channel: MemberChannel?
+    /// What waits for the children, by stripe.
+    @exclusivity(unchecked) private var queues: [ChildFanOut] = []
+    /// The direct paths that are members of a group, and the interface that each has named.
+    private var groups: [(path: Int, control: SocketAddress, interface: String?)] = []
+
+    // MARK: Opening
+
+    /// Opens the sockets of direct path `path` at `url`. Only the media port must be free: without another one the stream
+    /// goes on, with a notice.
+    func open(
+        _ url: StreamURL, path: Int, _ options: ReceiveOptions, context: inout StageContext
+    ) throws(SystemCallError) -> DirectPath.Configuration {
+        let byteCount = try listen(.media(path), at: url.address, of: url, options).listening.bufferByteCount
+        if byteCount < options.bufferByteCount {
+            context.report(
+                .notice(
+                    "the receive buffer is \(byteCount) bytes, not \(options.bufferByteCount); "
+                        + "raise net.core.rmem_max if packets are lost"))
+        }
+        var configuration = DirectPath.Configuration(address: url.address.peerAddress)
+        configuration.isRIST = url.scheme == .rist
+        configuration.hasControl = false
+        if url.hasControl ?? options.hasControl, let control = url.controlAddress {
+            do {
+                try listen(.control(path), at: control, of: url, options)
+                configuration.hasControl = true
+                configuration.group = joinRepair(of: url, path: path, control, options, context: &context)
+            } catch { context.report(.notice("RTCP is not received: \(error.message)")) }
+        }
+        guard options.listensForFEC(beside: url) else { return configuration }
+        for offset in [FECSender.columnPortOffset, FECSender.rowPortOffset]
+        where url.address.port <= .max - offset {
+            do {
+                try listen(
+                    .fec(path), at: url.address.with(port: url.address.port + offset), of: url, options)
+            } catch { context.report(.notice("FEC is not received: \(error.message)")) }
+        }
+        return configuration
+    }
+
+    @discardableResult
+    private func listen(
+        _ port: NodePort, at address: SocketAddress, of url: StreamURL, _ options: ReceiveOptions
+    ) throws(SystemCallError) -> NodeSocket {
+        // The RTCP port may also be that of a group which a relay sends to.
+        let sharesPort = if case .control = port { true } else { false }
+        let listening = try ListeningSocket(
+            address, interface: url.interface ?? options.interface, source: url.source ?? options.source,
+            bufferByteCount: options.bufferByteCount, sharesPort: sharesPort)
+        let socket = NodeSocket(port, listening, at: address)
+        all.append(socket)
+        return socket
+    }
+
+    /// Opens the two sockets of a group member; `nil` where `url` is no group that repairs together.
+    private func joinRepair(
+        of url: StreamURL, path: Int, _ control: SocketAddress, _ options: ReceiveOptions,
+        context: inout StageContext
+    ) -> GroupPath.Configuration? {
+        guard url.scheme == .rtp, url.address.isMulticast, options.repair != .off else { return nil }
+        let interface = url.interface ?? options.interface
+        do {
+            for (port, hopLimit) in [
+                (NodePort.member(path), url.ttl ?? NodeSockets.hopLimit), (.segment(path), 1),
+            ] {
+                let socket = try UDPSocket(url.address.family)
+                try socket.setHopLimit(hopLimit)
+                all.append(
+                    NodeSocket(port, try ListeningSocket(speaking: socket, interface: interface), at: control)
+                )
+            }
+        } catch {
+            context.report(.notice("no NACKs are sent: \(error.message)"))
+            return nil
+        }
+        groups.append((path, control, interface.flatMap { try? NetworkInterface.named($0).name }))
+        var configuration = GroupPath.Configuration(control: control.peerAddress)
+        configuration.isSourceSpecific = url.source != nil || options.source != nil
+        return configuration
+    }
+
+    /// Opens the socket for a tree at `address`, and gives its port.
+    func openTree(at address: SocketAddress, channel: MemberChannel) throws(SystemCallError) -> UInt16 {
+        let listening = try ListeningSocket(
+            address, interface: nil, source: nil, bufferByteCount: NodeSockets.treeBufferByteCount)
+        _ = listening.socket.setSendBuffer(NodeSockets.treeBufferByteCount)
+        let bound = listening.socket.localAddress ?? address
+        let socket = NodeSocket(.tree, listening, at: bound)
+        all.append(socket)
+        tree = socket
+        self.channel = channel
+        return bound.port
+    }
+
+    // MARK: The host
+
+    /// Tells `node` this host's present addresses on the interfaces of its groups.
+    func tellAddresses(to node: inout StreamNode) {
+        for group in groups {
+            let named = group.interface.flatMap { try? NetworkInterface.named($0) }
+            // An interface that is gone may come back as it was.
+            if group.interface != nil, named == nil { continue }
+            let own = ((try? NetworkInterface.list()) ?? [])
+                .filter { !$0.isLoopback && (named == nil || $0.name == group.interface) }.flatMap(
+                    \.addresses)
+            let host = NetworkInterface.host(on: named, towards: group.control)
+            node.setHost(host, own: own.map(\.peerAddress), path: group.path)
+        }
+    }
+
+    /// Interfaces or addresses have changed.
+    func confirm() {
+        for socket in all { socket.confirm() }
+        for queue in queues { queue.followHost() }
+    }
+
+    /// When the packets that the kernel had no room for are tried again.
+    var retryDeadline: Instant? { queues.reduce(nil) { earliest($0, $1.retryDeadline) } }
+
+    // MARK: NodeOutput
+
+    func send(_ bytes: RawSpan, from port: NodePort, to address: PeerAddress) -> Bool {
+        // A group member's own sockets send to peers that were heard on the group's RTCP port.
+        let heardOn: NodePort =
+            switch port {
+            case .member(let path), .segment(let path): .control(path)
+            default: port
+            }
+        let scope = all.first { $0.port == heardOn }?.scope ?? 0
+        return all.first { $0.port == port }?.send(bytes, to: SocketAddress(address, scope: scope)) ?? true
+    }
+
+    func setChildren(_ children: [PeerAddress], stripe: Int, now: Instant) {
+        guard let tree else { return }
+        while queues.count <= stripe { queues.append(ChildFanOut(through: tree.number)) }
+        queues[stripe].setChildren(children.map { SocketAddress($0, scope: tree.scope) }, now: now)
+    }
+
+    func forward(_ packet: borrowing Packet, stripe: Int, now: Instant) {
+        if stripe < queues.count { queues[stripe].append(packet, now: now) }
+    }
+
+    func flush(now: Instant) {
+        for queue in queues { queue.flush(now: now) }
+    }
+
+    func takeDropped(_ body: (PeerAddress, Int) -> Void) {
+        for queue in queues { queue.takeDropped { body($0.peerAddress, $1) } }
+    }
+
+    func tell(_ message: ControlMessage) { channel?.send(message.text) }
+
+    func reconnect() -> Bool { channel?.reopen() ?? false }
+
+    func rejoin(path: Int) {
+        for socket in all where [.media(path), .control(path), .fec(path)].contains(socket.port) {
+            socket.rejoin()
+        }
+    }
+
+    func describe(_ address: PeerAddress) -> String { SocketAddress(address).description }
+}
+
+extension NetworkInterface {
+    /// This host's address on `interface`, or else on the one that the kernel routes `group` by.
+    static func host(on interface: NetworkInterface?, towards group: SocketAddress) -> PeerAddress? {
+        (interface ?? sending(to: group))?.address(of: group.family)?.peerAddress
+    }
+}

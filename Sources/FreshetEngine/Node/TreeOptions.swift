@@ -1,0 +1,104 @@
+internal import FreshetCore
+internal import FreshetNet
+internal import FreshetOverlay
+internal import FreshetWire
+
+/// The parameters that both stages of a tree have, read.
+struct TreeOptions {
+    /// The member's parameters. Port 0 in its addresses stands for that of its socket.
+    var member = TreePath.Configuration()
+    /// Where the UDP socket is opened.
+    var address = SocketAddress.any(.ipv4, port: 0)
+    /// The coordinator, if the member is to learn its NAT-mapped address and its routers from there.
+    var coordinator: SocketAddress?
+
+    static let parameters = [
+        StageParameter(
+            "children", .integer(0...4000), default: "",
+            "the most members to forward to; default: the coordinator decides"),
+        StageParameter(
+            "history", .duration, default: "4s",
+            "how long packets are kept for new children and for retransmission; at most 4096 packets"),
+        StageParameter(
+            "repair-budget", .integer(0...1000), default: "100",
+            "the most retransmitted bytes for one child, in percent of the stream"),
+        StageParameter(
+            "address", .text, default: "",
+            "ADDRESS:PORT of the UDP socket for parents and children, which they are told; default: any"),
+    ]
+
+    /// A member's options by `arguments`; the socket's family is that of `coordinator`.
+    static func options(
+        _ arguments: StageArguments, stream: String, token: String, coordinator: SocketAddress
+    ) throws(StageError) -> TreeOptions {
+        var options = TreeOptions()
+        options.member.node.join.stream = stream
+        options.member.node.join.token = token
+        if let children = arguments.integer("children") {
+            options.member.node.join.childLimit = UInt32(children)
+            if children == 0 { options.member.node.join.forwards = false }
+        }
+        options.member.repair.latency = arguments.latency("latency") ?? options.member.repair.latency
+        let history = HistoryOptions(arguments, latency: options.member.repair.latency)
+        options.member.repair.historyDuration = history.duration
+        options.member.repair.budgetPercent = history.budgetPercent
+        options.address = .any(coordinator.family, port: 0)
+        let text = arguments.text("address")
+        if !text.isEmpty { options.address = try address(text, "address", of: arguments.descriptor.name) }
+        options.member.node.join.addresses = [advertised(options.address, coordinator)]
+        return options
+    }
+
+    /// The member's parameters once its socket has `port`.
+    func configuration(port: UInt16) -> TreePath.Configuration {
+        var member = member
+        for index in member.node.join.addresses.indices where member.node.join.addresses[index].port == 0 {
+            member.node.join.addresses[index].port = port
+        }
+        member.node.coordinator = coordinator?.peerAddress
+        return member
+    }
+
+    static func address(_ text: String, _ parameter: String, of stage: String) throws(StageError)
+        -> SocketAddress
+    {
+        let wrong = StageError.usage("\(stage): \(parameter) must be ADDRESS:PORT, not '\(text)'")
+        guard let (host, port) = SocketAddress.split(text) else { throw wrong }
+        if host.isEmpty { return .any(.ipv4, port: port) }
+        guard let address = SocketAddress(host, port: port) else { throw wrong }
+        return address
+    }
+
+    /// The address that others are told: the socket's own, or of those of this host one by which others reach it. The
+    /// coordinator knows better unless it is on this host too.
+    private static func advertised(_ address: SocketAddress, _ coordinator: SocketAddress) -> PeerAddress {
+        if !address.isAny { return address.peerAddress }
+        if coordinator.isLoopback { return coordinator.with(port: address.port).peerAddress }
+        if !coordinator.isAny, NetworkInterface.isLocal(coordinator) {
+            return coordinator.with(port: address.port).peerAddress
+        }
+        // Without any network there is still this host.
+        let inside = coordinator.isAny ? SocketAddress.loopback(coordinator.family, port: 0) : coordinator
+        let outside = NetworkInterface.outside(coordinator.family)
+        return (outside ?? inside).with(port: address.port).peerAddress
+    }
+}
+
+extension NetworkInterface {
+    /// True for an address of this host.
+    static func isLocal(_ address: SocketAddress) -> Bool {
+        guard let all = try? list() else { return false }
+        return all.contains { $0.addresses.contains { $0.isSameHost(as: address) } }
+    }
+
+    /// The first address of this host by which others can reach it.
+    static func outside(_ family: SocketAddress.Family) -> SocketAddress? {
+        guard let all = try? list() else { return nil }
+        for interface in all where interface.isUp && !interface.isLoopback {
+            if let found = interface.addresses.first(where: { $0.family == family && $0.scope == 0 }) {
+                return found
+            }
+        }
+        return nil
+    }
+}

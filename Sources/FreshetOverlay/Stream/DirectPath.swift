@@ -1,0 +1,79 @@
+internal import FreshetCore
+package import FreshetWire
+
+/// One address at which the source's packets arrive without a tree: a unicast port or a multicast group.
+package struct DirectPath: ~Copyable {
+    /// What is known about the address.
+    package struct Configuration {
+        /// Where the media arrives.
+        package var address: PeerAddress
+        /// The source speaks RIST, and is sent NACKs whether or not it offers retransmissions.
+        package var isRIST = false
+        /// RTCP is received and sent.
+        package var hasControl = true
+        /// Set for a member of a group that repairs together.
+        package var group: GroupPath.Configuration?
+
+        /// RTP at `address`, with RTCP.
+        package init(address: PeerAddress) { self.address = address }
+
+        /// NACKs go to the source alone; the members of a plain RTP group ask each other.
+        var asksSource: Bool { hasControl && (isRIST || !address.isMulticast) }
+    }
+
+    let configuration: Configuration
+    /// Its part in the repair of its group.
+    package var group: GroupPath?
+    var selector = SourceSelector()
+    /// Where the source's reports come from, and NACKs go to.
+    var sourceControl: PeerAddress?
+    /// The last report before a source was chosen: it may be the only one.
+    var early: Packet?
+    var earlySender: PeerAddress?
+    /// When a media packet last came by this path.
+    var lastArrival = Instant.zero
+    /// When its source sent BYE.
+    var goodbyeAt: Instant?
+    /// When to join the group again, while the stream comes by other paths only.
+    var rejoinDeadline: Instant?
+
+    init(_ configuration: Configuration, _ node: StreamNode.Configuration, random: inout PRNG) {
+        self.configuration = configuration
+        guard let member = configuration.group, node.repair != .off else { return }
+        group = GroupPath(member, media: configuration.address, node, random: &random)
+    }
+
+    /// It takes part in the repair of a group whose source retransmits.
+    var isRepairing: Bool { group.peek { $0.isActive } ?? false }
+
+    /// True while packets come by this path whose source has not sent BYE since.
+    func goesOn(_ now: Instant) -> Bool {
+        let isOver = goodbyeAt.map { lastArrival < $0 + StreamEnding.grace / 2 } ?? false
+        return !isOver && now - lastArrival < .seconds(1)
+    }
+
+    /// See ``StreamNode/passRun(_:byteCount:from:lastArrival:)``.
+    mutating func pass(
+        _ run: ClosedRange<Int64>, byteCount: Int, from shelf: PacketShelf, lastArrival: Instant
+    ) {
+        self.lastArrival = lastArrival
+        if let sender = selector.sender { _ = selector.isChosen(sender, selector.ssrc, lastArrival) }
+        group?.link.node.noteRun(run, byteCount: byteCount, from: shelf)
+    }
+}
+
+extension Optional where Wrapped: ~Copyable {
+    /// What `body` says of the value, if there is one. Optional chaining would consume a borrowed move-only value.
+    @inline(__always)
+    package func peek<Result>(_ body: (borrowing Wrapped) -> Result) -> Result? {
+        switch self {
+        case .some(let value): body(value)
+        case .none: nil
+        }
+    }
+}
+
+extension PeerAddress {
+    /// A group: 224.0.0.0/4 or ff00::/8.
+    var isMulticast: Bool { v4.map { $0 >> 28 == 0xE } ?? (high >> 56 == 0xFF) }
+}

@@ -1,0 +1,419 @@
+package import FreshetCore
+internal import FreshetStages
+internal import FreshetWire
+
+/// The paths of a node that come straight from the source: chooses one source among the senders, reads its RTCP, runs
+/// repair, and notices silence and the end.
+package struct DirectPaths: ~Copyable {
+    /// Silence after which a person is told.
+    private static let silenceNotice = Nanoseconds.seconds(1)
+    /// Between two attempts to join again while nothing comes: a switch may have forgotten the membership.
+    private static let rejoinInterval = Nanoseconds.seconds(3)
+    /// Between the arrival times that two sockets give to datagrams of one moment.
+    private static let stampTolerance = Nanoseconds.milliseconds(1)
+    /// How soon silence and the end are looked at again while datagrams wait to be read.
+    private static let backlogDelay = Nanoseconds.milliseconds(5)
+    /// How often it is checked whether the stream goes on after a BYE.
+    private static let goodbyeDelay = Nanoseconds.milliseconds(50)
+
+    /// The paths, in the order of their configurations.
+    package var paths: FixedRing<DirectPath>
+    var fec: FECReceiver?
+    /// Repair by NACKs to the source, for all paths that are no member of a group.
+    private var unicast: UnicastPath?
+    private let configuration: StreamNode.Configuration
+    private let output: any NodeOutput
+    /// The stream comes by more than one path, the tree counted.
+    private let isMerged: Bool
+    private var mark = RetransmissionMark()
+    private var realigner = TSRealigner()
+    private var misfit = MisfitNotice()
+    private var ending = StreamEnding()
+    private var hasReportedSilence = false
+    private var rejoinDeadline: Instant
+    /// Neither silence nor the end is decided before this.
+    private var postponed = Instant.zero
+
+    init(_ configuration: StreamNode.Configuration, output: any NodeOutput, context: inout StageContext) {
+        self.configuration = configuration
+        self.output = output
+        isMerged = configuration.paths.count > 1 || configuration.tree != nil
+        rejoinDeadline = context.now + DirectPaths.rejoinInterval
+        paths = FixedRing(capacity: max(1, configuration.paths.count))
+        for path in configuration.paths {
+            paths.append(DirectPath(path, configuration, random: &context.random))
+        }
+        guard configuration.isRTP, !paths.isEmpty else { return }
+        if configuration.decodesFEC { fec = FECReceiver() }
+        if configuration.repair != .off, configuration.paths.contains(where: \.asksSource) {
+            unicast = UnicastPath(configuration, random: &context.random)
+        }
+    }
+
+    private var indices: Range<Int> { 0..<paths.count }
+
+    /// True when NACKs are sent or answered on some path.
+    package var isRepairing: Bool {
+        (unicast.peek { $0.isActive } ?? false) || indices.contains { paths[$0].isRepairing }
+    }
+
+    var takesRuns: Bool { paths.count == 1 && fec == nil && paths[0].isRepairing }
+
+    /// How long the stages downstream are to wait for a missing packet.
+    var latencyMilliseconds: UInt16 { UInt16(clamping: (latency.count + 999_999) / 1_000_000) }
+
+    private var latency: Nanoseconds { unicast.peek { $0.latency } ?? configuration.latency }
+
+    // MARK: Admitting the source
+
+    /// The flags of an RTP packet that belongs to the stream; `nil` for any other, which is counted here.
+    @inline(__always)
+    mutating func admit(
+        _ packet: borrowing Packet, _ header: RTPHeader, _ path: Int, _ sender: PeerAddress,
+        _ intake: inout Intake, context: inout StageContext
+    ) -> PacketFlags? {
+        let (ssrc, arrival) = (header.sourceSSRC, packet.info.arrival)
+        let isSource = sender == paths[path].selector.sender
+        if isSource, RLCRepairHeader.isCarried(by: header) {
+            readFECAnswer(packet.bytes, context: &context)
+            return nil
+        }
+        var flags: PacketFlags = []
+        if header.isRetransmission, !isSource, paths[path].isRepairing, intake.hasSource,
+            ssrc == intake.ssrc
+        {
+            guard paths[path].group?.fillsGap(header.sequenceNumber, now: context.now) == true else {
+                context.counters.add(.duplicates)
+                return nil
+            }
+            flags.insert(.isFromNeighbour)
+        } else if !paths[path].selector.isChosen(sender, ssrc, arrival) {
+            let isValid =
+                (header.payloadType == RTPHeader.transportStreamPayloadType || header.payloadType >= 96)
+                && DirectPaths.isTransportStream(
+                    packet.bytes, header.headerByteCount, header.payloadByteCount)
+                && mayFollow(ssrc, path, arrival, intake)
+            let verdict = paths[path].selector.judge(
+                sender, ssrc, arrival, isValid: isValid, isRepair: header.isRetransmission)
+            guard isNewSource(verdict, packet, path, sender, context: &context) else { return nil }
+            flags = begin(sender, ssrc, arrival, &intake, context: &context)
+        }
+        if mark.read(header.ssrc) { flags.insert(.isRetransmission) }
+        guard let highest = intake.highest, intake.peek(header.sequenceNumber) <= highest else {
+            return flags
+        }
+        if isMerged { return flags.union(.isFromSecondPath) }
+        // An old number after a silence: the source has restarted, or more packets went by than 16 bits can tell.
+        if arrival - intake.lastArrival >= SourceSelector.silenceCeiling, !flags.contains(.isRetransmission) {
+            flags.formUnion(begin(sender, ssrc, arrival, &intake, context: &context))
+        }
+        return flags
+    }
+
+    /// The flags of a retransmission on a group's RTCP port; `nil` unless it fills a gap.
+    mutating func admitRetransmission(
+        _ header: RTPHeader, _ path: Int, _ sender: PeerAddress, _ intake: borrowing Intake,
+        context: inout StageContext
+    ) -> PacketFlags? {
+        guard paths[path].isRepairing, intake.hasSource, header.sourceSSRC == intake.ssrc else {
+            return nil
+        }
+        guard paths[path].group?.fillsGap(header.sequenceNumber, port: .control, now: context.now) == true
+        else {
+            context.counters.add(.duplicates)
+            return nil
+        }
+        return sender == paths[path].selector.sender
+            ? .isRetransmission : [.isRetransmission, .isFromNeighbour]
+    }
+
+    /// The whole transport packets that a raw datagram of the source completes; `nil` for another sender's.
+    mutating func admitRaw(
+        _ packet: consuming Packet, _ sender: PeerAddress, _ intake: inout Intake, context: inout StageContext
+    ) -> Packet? {
+        let arrival = packet.info.arrival
+        if !paths[0].selector.isChosen(sender, 0, arrival) {
+            let isValid =
+                DirectPaths.isTransportStream(packet.bytes, 0, packet.byteCount)
+                || TSRealigner.isCut(packet.bytes)
+            let verdict = paths[0].selector.judge(sender, 0, arrival, isValid: isValid)
+            guard isNewSource(verdict, packet, 0, sender, context: &context) else { return nil }
+            packet.info.flags = begin(sender, 0, arrival, &intake, context: &context)
+            realigner.restart()
+        }
+        packet.info.epoch = intake.epoch
+        intake.count(payloadByteCount: packet.byteCount, arrival: arrival, counters: &context.counters)
+        resume(context: &context)
+        return realigner.realign(packet, context: &context)
+    }
+
+    /// True for transport packets from end to end: what a sender must show to be chosen.
+    private static func isTransportStream(_ bytes: RawSpan, _ start: Int, _ byteCount: Int) -> Bool {
+        guard byteCount > 0, byteCount % TSPacket.byteCount == 0 else { return false }
+        for offset in stride(from: start, to: start + byteCount, by: TSPacket.byteCount)
+        where bytes.uint8(at: offset) != TSPacket.syncByte {
+            return false
+        }
+        return true
+    }
+
+    /// Another source is followed only when the current one is silent on all other paths.
+    private func mayFollow(_ ssrc: UInt32, _ path: Int, _ arrival: Instant, _ intake: borrowing Intake)
+        -> Bool
+    {
+        if ssrc == intake.ssrc || !intake.hasSource { return true }
+        return !indices.contains {
+            $0 != path && paths[$0].selector.sender != nil
+                && arrival - paths[$0].lastArrival <= SourceSelector.silenceCeiling
+        }
+    }
+
+    /// True when `verdict` chooses the sender; otherwise counts and reports its packet.
+    private mutating func isNewSource(
+        _ verdict: SourceSelector.Verdict, _ packet: borrowing Packet, _ path: Int, _ sender: PeerAddress,
+        context: inout StageContext
+    ) -> Bool {
+        guard case .foreign(let isNews) = verdict else { return true }
+        if isNews { context.report(.secondSource(description: output.describe(sender))) }
+        if paths[path].selector.sender == nil {
+            dropMalformed(packet, path, sender, context: &context)
+        } else {
+            context.counters.add(.foreign)
+        }
+        return false
+    }
+
+    /// Counts a packet that fits no stream, and says what it is while nothing else has come.
+    @inline(never)
+    mutating func dropMalformed(
+        _ packet: borrowing Packet, _ path: Int, _ sender: PeerAddress, context: inout StageContext
+    ) {
+        context.counters.add(.malformed)
+        guard paths[path].selector.sender == nil, packet.byteCount > 0,
+            let text = misfit.explain(packet, wantsRTP: configuration.isRTP)
+        else { return }
+        context.report(.notice("\(output.describe(sender)) sends \(text)"))
+    }
+
+    /// A path has chosen a source; gives the flags of its first packet.
+    private mutating func begin(
+        _ sender: PeerAddress, _ ssrc: UInt32, _ arrival: Instant, _ intake: inout Intake,
+        context: inout StageContext
+    ) -> PacketFlags {
+        let isReplacement = intake.hasSource
+        // The current stream comes by one more path.
+        if isMerged, isReplacement, ssrc == intake.ssrc { return [] }
+        countLostTail(intake, counters: &context.counters)
+        intake.begin(ssrc, near: nil, at: arrival, name: output.describe(sender), context: &context)
+        restart(ssrc: ssrc)
+        return isReplacement ? .isDiscontinuity : []
+    }
+
+    /// A new epoch begins.
+    mutating func restart(ssrc: UInt32) {
+        mark = RetransmissionMark()
+        ending.reset()
+        unicast?.restart()
+        for index in indices { paths[index].group?.restart(ssrc: ssrc) }
+    }
+
+    // MARK: Repair
+
+    /// Shows a packet of the stream to repair. A duplicate concerns only `path`, which brought it.
+    @inline(__always)
+    mutating func note(
+        _ packet: borrowing Packet, isNew: Bool, from path: Int?, _ port: RetransmissionPort,
+        context: inout StageContext
+    ) {
+        if paths.isEmpty { return }
+        resume(context: &context)
+        if isNew { fec?.note(packet) }
+        var isUnicast = false
+        if let path {
+            paths[path].lastArrival = max(paths[path].lastArrival, packet.info.arrival)
+            isUnicast = paths[path].group == nil
+        }
+        if isNew || isUnicast { unicast?.note(packet.info, byteCount: packet.byteCount) }
+        for index in indices where isNew || index == path {
+            paths[index].group?.note(packet, port: port, now: context.now)
+        }
+    }
+
+    /// A datagram came on an FEC port.
+    mutating func readFEC(_ bytes: RawSpan, _ path: Int, _ sender: PeerAddress, context: inout StageContext) {
+        if paths[path].selector.isChosenHost(sender) { fec?.take(bytes, context: &context) }
+    }
+
+    /// FEC that the source sent on the media port, in answer to a NACK.
+    @inline(never)
+    private mutating func readFECAnswer(_ bytes: RawSpan, context: inout StageContext) {
+        guard fec != nil, unicast?.isActive == true else { return context.counters.add(.foreign) }
+        fec?.take(bytes, context: &context)
+    }
+
+    /// Sends the NACKs, reports and retransmissions that are due.
+    mutating func transmit(context: inout StageContext) {
+        if let due = unicast?.deadline, due <= context.now {
+            // By the path that brought the last packet, of those where the source has reported.
+            var best: (path: Int, address: PeerAddress)?
+            for index in indices {
+                guard let address = paths[index].sourceControl else { continue }
+                if let best, paths[best.path].lastArrival >= paths[index].lastArrival { continue }
+                best = (index, address)
+            }
+            unicast?.transmit(to: best, by: output, context: &context)
+        }
+        for index in indices { paths[index].group?.transmit(path: index, by: output, context: &context) }
+    }
+
+    /// When ``transmit(context:)`` is due.
+    var repairDeadline: Instant? {
+        var deadline = unicast.peek { $0.deadline } ?? nil
+        for index in indices { deadline = earliest(deadline, paths[index].group.peek { $0.deadline } ?? nil) }
+        return deadline
+    }
+
+    // MARK: RTCP
+
+    /// A datagram came on a control port.
+    mutating func readControl(
+        _ packet: borrowing Packet, _ path: Int, _ sender: PeerAddress, _ intake: inout Intake,
+        context: inout StageContext
+    ) {
+        if paths[path].selector.sender != nil {
+            readEarlyControl(&intake, context: &context)
+            return read(packet, path, sender, &intake, context: &context)
+        }
+        guard var parts = CompoundPacket(parsing: packet.bytes) else { return }
+        var hasSenderReport = false
+        while let part = parts.next() { hasSenderReport = hasSenderReport || SenderReport(part) != nil }
+        // A RIST source may begin with receiver reports; in a group those are the other members'.
+        let isUnicast = !paths[path].configuration.address.isMulticast
+        guard hasSenderReport || isUnicast else { return }
+        if hasSenderReport, isUnicast, paths[path].configuration.isRIST {
+            unicast?.greet(sender, path: path, atMost: packet.byteCount, by: output)
+        }
+        paths[path].early = packet.share()
+        paths[path].earlySender = sender
+    }
+
+    /// Reads the reports that came before their path had chosen a source, once it has.
+    mutating func readEarlyControl(_ intake: inout Intake, context: inout StageContext) {
+        for index in indices where paths[index].earlySender != nil && paths[index].selector.sender != nil {
+            guard let sender = paths[index].earlySender.take(), let packet = paths[index].early.take() else {
+                continue
+            }
+            read(packet, index, sender, &intake, context: &context)
+        }
+    }
+
+    private mutating func read(
+        _ packet: borrowing Packet, _ path: Int, _ sender: PeerAddress, _ intake: inout Intake,
+        context: inout StageContext
+    ) {
+        let (bytes, arrival) = (packet.bytes, packet.info.arrival)
+        let isSource = paths[path].selector.isChosenHost(sender)
+        paths[path].group?.read(bytes, from: sender, isSource: isSource, now: context.now)
+        guard isSource else { return }
+        // Other programs on the source's host may send RTCP too: NACKs go to the one that reports under its SSRC.
+        if var parts = CompoundPacket(parsing: bytes), let reporter = parts.next()?.ssrc,
+            RTPHeader.originalSSRC(reporter) == intake.ssrc
+        {
+            paths[path].sourceControl = sender
+        }
+        // What was said before the epoch began tells only where to ask.
+        guard arrival >= intake.epochStart - DirectPaths.stampTolerance else { return }
+        let isRepaired = unicast?.isActive == true || paths[path].isRepairing
+        if paths.count > 1, paths[path].goodbyeAt == nil { ending.reopen() }
+        let former = ending.announcedSequence
+        let isGoodbye = ending.read(
+            bytes, ssrc: configuration.isRTP ? intake.ssrc : nil, repairLatency: isRepaired ? latency : .zero,
+            now: context.now)
+        if isGoodbye, paths[path].goodbyeAt == nil { paths[path].goodbyeAt = context.now }
+        if let sent = ending.announcedSequence {
+            fec?.noteSent(sent)
+            if sent != former, ending.announcedCount > 0, configuration.tree == nil {
+                intake.noteHeartbeat(sent)
+            }
+        }
+        unicast?.read(bytes, ssrc: intake.ssrc, arrival: arrival, now: max(arrival, context.now))
+    }
+
+    // MARK: Silence and the end
+
+    @inline(__always)
+    private mutating func resume(context: inout StageContext) {
+        if hasReportedSilence { context.report(.resumed) }
+        hasReportedSilence = false
+    }
+
+    /// Reports silence and joins groups again; true when the source has ended the stream.
+    mutating func judge(_ intake: inout Intake, isDrained: Bool, context: inout StageContext) -> Bool {
+        let now = context.now
+        if !isDrained { postponed = now + DirectPaths.backlogDelay }
+        guard isDrained, !paths.isEmpty else { return false }
+        let silence = now - intake.lastArrival
+        if silence >= DirectPaths.silenceNotice, !hasReportedSilence {
+            hasReportedSilence = true
+            context.report(.silent(silence))
+        }
+        if isMerged, intake.hasSource { for index in indices { watch(index, intake, context: &context) } }
+        if silence >= DirectPaths.rejoinInterval, now >= rejoinDeadline {
+            rejoinDeadline = now + DirectPaths.rejoinInterval
+            for index in indices { output.rejoin(path: index) }
+        }
+        if !configuration.isRTP { ending.disbelieve(after: intake.lastArrival) }
+        guard goodbyeDeadline != nil else { return false }
+        for index in indices
+        where paths[index].selector.mayGoOn(now, hasSSRC: configuration.isRTP)
+            || isMerged && paths[index].goesOn(now)
+        {
+            postponed = now + DirectPaths.goodbyeDelay
+            return false
+        }
+        // A designated receiver that has everything stays for those who miss the last packets: they ask nobody else.
+        let isNeeded = configuration.repair == .designated && indices.contains { paths[$0].group != nil }
+        return ending.isOver(
+            received: intake.receivedCount, highest: intake.highest,
+            isInOrder: intake.isInOrder && !isMerged && !isNeeded,
+            isWhole: !isNeeded && unicast?.isWhole == true, now: now)
+    }
+
+    /// Reports a path that is silent while the stream comes by another, and joins its group again.
+    private mutating func watch(_ path: Int, _ intake: borrowing Intake, context: inout StageContext) {
+        guard paths[path].goodbyeAt == nil else { return }
+        let silence = intake.lastArrival - max(paths[path].lastArrival, intake.epochStart)
+        let isSilent = silence >= DirectPaths.silenceNotice
+        if isSilent != (paths[path].rejoinDeadline != nil) {
+            let name = output.describe(paths[path].configuration.address)
+            let lapse = "nothing has come by \(name) for \(silence.count / 1_000_000) ms"
+            context.report(
+                .notice(
+                    isSilent ? "\(lapse); the stream goes on without it" : "packets come by \(name) again"))
+            paths[path].rejoinDeadline = isSilent ? context.now : nil
+        }
+        guard let due = paths[path].rejoinDeadline, due <= context.now else { return }
+        paths[path].rejoinDeadline = context.now + DirectPaths.rejoinInterval
+        output.rejoin(path: path)
+    }
+
+    /// When the stream ends after a BYE. A tree tells the end itself.
+    private var goodbyeDeadline: Instant? { configuration.tree == nil ? ending.deadline : nil }
+
+    /// When ``judge(_:isDrained:context:)`` is due, or `timeout` if that comes first.
+    func judgingDeadline(_ intake: borrowing Intake, or timeout: Instant?) -> Instant? {
+        var deadline = timeout
+        if !paths.isEmpty {
+            let last = intake.lastArrival
+            if !hasReportedSilence { deadline = earliest(deadline, last + DirectPaths.silenceNotice) }
+            deadline = earliest(deadline, max(rejoinDeadline, last + DirectPaths.rejoinInterval))
+            deadline = earliest(deadline, goodbyeDeadline)
+        }
+        return deadline.map { max($0, postponed) }
+    }
+
+    /// Counts the packets that the source announced and that never came, behind the last one that did.
+    func countLostTail(_ intake: borrowing Intake, counters: inout Counters) {
+        if let highest = intake.highest { counters.add(.lost, ending.lostTail(after: highest)) }
+    }
+}

@@ -1,0 +1,144 @@
+package import FreshetCore
+package import FreshetWire
+
+/// Connects a ``GroupRepair`` to addresses: which peer number stands for which sender, and where each datagram goes.
+package struct GroupLink: ~Copyable {
+    /// What a datagram is, and so by which socket it leaves.
+    package enum Kind {
+        /// RTCP for the whole group, or for one peer.
+        case control
+        /// RTCP for this segment only.
+        case segmentControl
+        /// A retransmission for the whole group.
+        case repair
+        /// A retransmission for this segment only.
+        case segmentRepair
+    }
+
+    /// The most peers known at once; beyond, each new one takes the number of an old one.
+    static let peerLimit = 4096
+
+    /// What a source takes the latency of its members to be: they do not tell.
+    package static let assumedLatency = Nanoseconds.milliseconds(200)
+
+    /// The rules of repair.
+    package var node: GroupRepair
+    /// This host's address on the group's interface. Senders near it are on the same segment.
+    package var host: PeerAddress?
+    /// The group's RTCP address.
+    let control: PeerAddress
+    private let media: PeerAddress
+    private var numbers: [PeerAddress: UInt32] = [:]
+    private var addresses: [PeerAddress] = []
+    /// Whose number goes next when all are taken.
+    private var oldest = 0
+    private var buffer = DatagramBuffer()
+    private var hasUsedMediaPort = false
+    /// How many refusals are in the counters already.
+    private var countedRefusals: UInt64 = 0
+
+    /// A node of the group with these addresses.
+    package init(
+        _ configuration: GroupConfiguration, media: PeerAddress, control: PeerAddress, random: inout PRNG
+    ) {
+        node = GroupRepair(configuration, random: random.split(by: 3))
+        self.media = media
+        self.control = control
+    }
+
+    /// True for a sender on the same segment as far as addresses tell: the same /24 of IPv4, or /64 of IPv6.
+    package func isNear(_ sender: PeerAddress) -> Bool {
+        guard let host else { return true }
+        guard host.isIPv4 == sender.isIPv4 else { return false }
+        return host.isIPv4 ? host.subnet == sender.subnet : host.high == sender.high
+    }
+
+    /// When the node wants to be run next.
+    package var deadline: Instant? { node.hasWork ? .zero : node.nextDeadline }
+
+    /// RTCP came from `sender`; `isFromSource` when that is where the media comes from.
+    package mutating func read(_ bytes: RawSpan, from sender: PeerAddress, isFromSource: Bool, now: Instant) {
+        let (peer, isLocal) = (peer(sender), isNear(sender))
+        node.read(bytes, from: peer, isLocal: isLocal, isFromSource: isFromSource, now: now)
+    }
+
+    /// The number by which the node knows `address`.
+    package mutating func peer(_ address: PeerAddress) -> Peer {
+        if let number = numbers[address] { return Peer(number) }
+        var index = addresses.count
+        if index < GroupLink.peerLimit {
+            addresses.append(address)
+        } else {
+            // A flood of addresses must not displace those that the node sends to.
+            while node.speaks(to: Peer(UInt32(oldest))) { oldest = (oldest + 1) % GroupLink.peerLimit }
+            index = oldest
+            oldest = (oldest + 1) % GroupLink.peerLimit
+            numbers[addresses[index]] = nil
+            addresses[index] = address
+        }
+        numbers[address] = UInt32(index)
+        return Peer(UInt32(index))
+    }
+
+    /// Sends what is due by `send`. `describe` names an address in a notice.
+    package mutating func run(
+        describing describe: (PeerAddress) -> String = { $0.description }, context: inout StageContext,
+        send: (Kind, RawSpan, PeerAddress) -> Void
+    ) {
+        let (now, hadUsedMediaPort) = (context.now, hasUsedMediaPort)
+        node.advance(to: now)
+        while let transmit = buffer.write({ node.nextTransmit(into: &$0, now: now) }) {
+            guard let address = address(of: transmit.destination) else { continue }
+            buffer.read(transmit.byteCount) {
+                context.counters.add(.requestsOut, ifRequest: $0)
+                send(transmit.destination == .segment ? .segmentControl : .control, $0, address)
+            }
+        }
+        while let repair = node.nextRepair(pool: context.pool, now: now) {
+            // Members listen at the group's address only: what is for one goes to its segment.
+            let (kind, port): (Kind, _) = (
+                repair.destination == .group ? .repair : .segmentRepair, repair.port
+            )
+            retransmit(repair.takePacket(), kind, port, counters: &context.counters, send)
+        }
+        let refusals = node.counts.refused &+ node.counts.overLimit &+ node.counts.ignored
+        context.counters.add(.requestsRefused, Int(refusals &- countedRefusals))
+        countedRefusals = refusals
+        guard hasUsedMediaPort, !hadUsedMediaPort else { return }
+        context.report(
+            .notice(
+                "a receiver of \(describe(media)) takes retransmissions only on the media port, where they can "
+                    + "disturb other players; update it, or run it with --repair off"))
+    }
+
+    /// A function of its own: in the loop the compiler puts each packet on the heap.
+    private mutating func retransmit(
+        _ packet: borrowing Packet, _ kind: Kind, _ port: RetransmissionPort, counters: inout Counters,
+        _ send: (Kind, RawSpan, PeerAddress) -> Void
+    ) {
+        counters.add(.repairsOut)
+        counters.add(.repairBytesOut, packet.byteCount)
+        let ssrc = node.configuration.ssrc
+        if port == .control,
+            let count = buffer.write({ GroupRetransmission.write(packet.bytes, from: ssrc, into: &$0) })
+        {
+            return buffer.read(count) { send(kind, $0, control) }
+        }
+        hasUsedMediaPort = true
+        send(kind, packet.bytes, media)
+    }
+
+    private func address(of destination: Destination) -> PeerAddress? {
+        guard case .peer(let peer) = destination else { return control }
+        return peer.number < addresses.count ? addresses[Int(peer.number)] : nil
+    }
+}
+
+extension GroupConfiguration {
+    /// Assumes a hundred members, near enough for repair within `latency`, until the first reports come a second or two
+    /// after the start. A hundred times too few costs some tens of NACKs, once; too many, a start without repair.
+    package mutating func assumeSmallGroup(latency: Nanoseconds) {
+        groupSizeEstimate = 100
+        groupRoundTrip = min(groupRoundTrip, max(.milliseconds(5), latency / 10))
+    }
+}

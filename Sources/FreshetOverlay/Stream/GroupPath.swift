@@ -1,0 +1,97 @@
+internal import FreshetCore
+package import FreshetWire
+
+/// A receiver's part in the repair of its multicast group: sends NACKs for what it misses, and answers its neighbours.
+///
+/// It sends from two sockets of its own, one with a hop limit of 1. The group's RTCP port may be shared by several
+/// programs of this host, so a datagram for this member alone cannot be sent there.
+package struct GroupPath: ~Copyable {
+    /// What is known about the group beyond its media address.
+    package struct Configuration {
+        /// The group's RTCP address.
+        package var control: PeerAddress
+        /// Only the source is heard in the group, so NACKs go to it by unicast.
+        package var isSourceSpecific = false
+        /// The parameters of repair; `nil`: derived from the node's.
+        package var repair: GroupConfiguration?
+
+        /// An any-source group.
+        package init(control: PeerAddress) { self.control = control }
+    }
+
+    /// The repair node and its peers.
+    package var link: GroupLink
+    private var localSource = LocalSource(ownAddresses: [])
+    private var consent: RepairConsent
+
+    init(
+        _ configuration: Configuration, media: PeerAddress, _ node: StreamNode.Configuration,
+        random: inout PRNG
+    ) {
+        var repair = GroupConfiguration(
+            ssrc: UInt32(truncatingIfNeeded: random.next()) & ~1, mediaSSRC: 0, latency: node.latency)
+        repair.name = CanonicalName(String(random.next(), radix: 36))
+        repair.assumeSmallGroup(latency: node.latency)
+        if configuration.isSourceSpecific { repair.feedback = .unicast }
+        if node.repair == .digest { repair.feedback = .digest }
+        if node.repair == .designated {
+            repair.role = .designatedReceiver
+        } else if !node.hasAutomaticLatency {
+            repair.holdUntilPlayout()
+        }
+        consent = RepairConsent(node.repair)
+        link = GroupLink(
+            configuration.repair ?? repair, media: media, control: configuration.control, random: &random)
+    }
+
+    /// The source retransmits, as far as is known.
+    var isActive: Bool { consent.isGiven }
+
+    /// When ``transmit(path:by:context:)`` is due.
+    var deadline: Instant? { isActive ? link.deadline : nil }
+
+    mutating func setHost(_ address: PeerAddress?, own: [PeerAddress]) {
+        link.host = address
+        localSource.ownAddresses = own
+    }
+
+    /// A new epoch begins.
+    mutating func restart(ssrc: UInt32) {
+        consent.reset()
+        link.node.restart(mediaSSRC: ssrc)
+        localSource.reset()
+    }
+
+    /// A packet of the stream came; `port` tells where, if it is a retransmission.
+    @inline(__always)
+    mutating func note(_ packet: borrowing Packet, port: RetransmissionPort = .media, now: Instant) {
+        guard consent.follows() else { return }
+        link.node.note(packet, isLocal: packet.info.flags.contains(.isFromNeighbour), port: port, now: now)
+    }
+
+    /// A packet is retransmitted to the group; true when it fills a gap here.
+    mutating func fillsGap(_ number: UInt16, port: RetransmissionPort = .media, now: Instant) -> Bool {
+        link.node.noteNeighboursRepair(number, port: port, now: now)
+    }
+
+    /// RTCP came from anybody; `isSource` when it came from the source's host.
+    mutating func read(_ bytes: RawSpan, from sender: PeerAddress, isSource: Bool, now: Instant) {
+        if isSource {
+            let ssrc = link.node.mediaSSRC
+            if consent.read(bytes, ssrc: ssrc) { link.node.restart(mediaSSRC: ssrc) }
+            localSource.read(bytes, from: sender, ssrc: ssrc)
+        }
+        if isActive { link.read(bytes, from: sender, isFromSource: isSource, now: now) }
+    }
+
+    /// Sends what is due.
+    mutating func transmit(path: Int, by output: any NodeOutput, context: inout StageContext) {
+        guard let deadline, deadline <= context.now else { return }
+        let (source, group) = (localSource.address, link.control)
+        link.run(describing: output.describe, context: &context) { kind, bytes, address in
+            let isLocal = kind == .segmentControl || kind == .segmentRepair
+            output.send(bytes, from: isLocal ? .segment(path) : .member(path), to: address)
+            if let source, address == group { output.send(bytes, from: .member(path), to: source) }
+        }
+    }
+}

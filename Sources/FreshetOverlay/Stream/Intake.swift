@@ -1,0 +1,145 @@
+internal import FreshetCore
+internal import FreshetWire
+
+/// Gives the packets of all paths one identity: knows the current source, extends sequence numbers to 64 bits, and
+/// recognises duplicates.
+///
+/// `extendedSequence` never jumps within an epoch, because the stages downstream order by it. A tree tells the source's
+/// number before the first packet, so there the two are equal. Elsewhere the count starts at the first packet, the source's
+/// next heartbeat tells by how many wraps it differs, and from then on each packet has its `sourceSequence`.
+struct Intake: ~Copyable {
+    /// A packet this far ahead of all others is believed only when a second one confirms it.
+    static let jumpLimit: Int64 = 128
+    /// Packets remembered to recognise duplicates.
+    private static let windowCount = 8192
+
+    /// The current source's SSRC, retransmission bit clear.
+    private(set) var ssrc: UInt32 = 0
+    private(set) var hasSource = false
+    /// Counts the sources; the first is 0.
+    private(set) var epoch: UInt32 = 0
+    private(set) var epochStart = Instant.zero
+    /// When the last packet came; before the first, when the node was made.
+    private(set) var lastArrival: Instant
+    /// Packets of this epoch, duplicates included.
+    private(set) var receivedCount = 0
+    /// In this epoch no packet came twice or behind a later one.
+    private(set) var isInOrder = true
+    private var sequence = SequenceExtender()
+    /// How often the source's numbers had wrapped where this count began; `nil` while unknown.
+    private var sourceWraps: Int32?
+    private var window = ReceivedWindow(packetCount: Intake.windowCount)
+    private var lastNew = Instant.zero
+    /// A number far ahead that waits for confirmation.
+    private var suspect: Int64?
+
+    init(now: Instant) { lastArrival = now }
+
+    /// The highest extended sequence number so far.
+    var highest: Int64? { sequence.highest }
+
+    /// The extended number that `number` would get.
+    func peek(_ number: UInt16) -> Int64 { sequence.peek(number) }
+
+    /// Starts the epoch of source `ssrc`. `known` is a recent 64-bit number of that source, if one is known.
+    mutating func begin(
+        _ ssrc: UInt32, near known: Int64?, at arrival: Instant, name: String, context: inout StageContext
+    ) {
+        if hasSource { epoch &+= 1 }
+        hasSource = true
+        self.ssrc = ssrc
+        epochStart = arrival
+        receivedCount = 0
+        isInOrder = true
+        suspect = nil
+        window.removeAll()
+        sequence.reset()
+        sourceWraps = nil
+        if let known { realign(near: known) }
+        context.counters.add(.sourceChanges)
+        context.report(.sourceChanged(description: name))
+    }
+
+    /// Numbers the next packets as the source does, which has sent `known` lately.
+    mutating func realign(near known: Int64) {
+        sequence.reset(near: known)
+        sourceWraps = 0
+    }
+
+    /// The source's heartbeat says that its highest number is `sent`.
+    mutating func noteHeartbeat(_ sent: Int64) {
+        sourceWraps = Int32(exactly: (sent &- peek(UInt16(truncatingIfNeeded: sent))) >> 16)
+    }
+
+    /// Counts a packet of the source.
+    @inline(__always)
+    mutating func count(payloadByteCount: Int, arrival: Instant, counters: inout Counters) {
+        receivedCount &+= 1
+        lastArrival = max(lastArrival, arrival)
+        counters.add(.received)
+        counters.add(.bytesIn, payloadByteCount)
+    }
+
+    /// Fills in the info of an RTP packet of the source.
+    @inline(__always)
+    mutating func number(_ packet: inout Packet, _ header: RTPHeader, flags: PacketFlags) {
+        // Whoever gets the packet from here gets it as the source first sent it.
+        if header.isRetransmission { packet.modify { RTPHeader.markRetransmission(false, in: &$0) } }
+        packet.info.flags = flags.union(header.marker ? [.hasSequence, .hasMarker] : .hasSequence)
+        packet.info.ssrc = header.sourceSSRC
+        packet.info.rtpTimestamp = header.timestamp
+        packet.info.headerByteCount = UInt16(truncatingIfNeeded: header.headerByteCount)
+        identify(packet, header.sequenceNumber)
+    }
+
+    /// Fills in the info of a packet that FEC has recovered.
+    mutating func number(recovered packet: borrowing Packet, now: Instant) {
+        packet.info.arrival = now
+        identify(packet, UInt16(truncatingIfNeeded: packet.info.extendedSequence))
+        isInOrder = false
+    }
+
+    @inline(__always)
+    private mutating func identify(_ packet: borrowing Packet, _ number: UInt16) {
+        let former = sequence.highest ?? .min
+        packet.info.extendedSequence = sequence.extend(number)
+        if packet.info.extendedSequence <= former { isInOrder = false }
+        packet.info.epoch = epoch
+        if let sourceWraps { packet.info.sourceWraps = sourceWraps }
+    }
+
+    /// False for the first packet that is far ahead of `highest`: it may be damaged or forged.
+    @inline(__always)
+    mutating func isConfirmed(_ number: Int64, after highest: Int64?) -> Bool {
+        if let highest, number &- highest > Intake.jumpLimit {
+            guard let other = suspect, abs(number &- other) <= Intake.jumpLimit else {
+                suspect = number
+                return false
+            }
+        }
+        suspect = nil
+        return true
+    }
+
+    /// Remembers packet `number`; false when it has surely come before. An unconfirmed jump and a very old number pass
+    /// as new: the reorder buffer decides about those.
+    @inline(__always)
+    mutating func insert(_ number: Int64, arrival: Instant) -> Bool {
+        // After so long without progress the source may have restarted with numbers that it has used.
+        if arrival - lastNew >= SourceSelector.silenceCeiling { window.removeAll() }
+        guard isConfirmed(number, after: window.highest) else { return true }
+        if let highest = window.highest, highest &- number >= Int64(Intake.windowCount) { return true }
+        guard window.insert(number) else { return false }
+        lastNew = arrival
+        return true
+    }
+
+    /// The packets `run` came in order, right behind the highest.
+    mutating func pass(_ run: ClosedRange<Int64>, lastArrival: Instant) {
+        _ = sequence.extend(UInt16(truncatingIfNeeded: run.upperBound))
+        window.insertRun(run)
+        receivedCount &+= run.count
+        self.lastArrival = max(self.lastArrival, lastArrival)
+        lastNew = lastArrival
+    }
+}

@@ -1,0 +1,307 @@
+package import FreshetCore
+package import FreshetWire
+
+/// One stream at one host, without a socket or a clock.
+///
+/// Every media packet passes one intake: it is parsed, its source is admitted, it is numbered, and a duplicate is dropped.
+/// Each new packet is then shown to every path, whichever brought it, and delivered. A node has direct paths (unicast and
+/// multicast group), a tree path, or both. With a tree, the coordinator names the source and the tree tells the end.
+///
+/// The caller passes in datagrams and coordinator events, calls ``advance(isDrained:context:)`` after each batch of them
+/// and at ``nextDeadline``, and takes the stream from ``nextPacket()``. The context brings the time, random numbers and
+/// packet buffers, and collects counters and reports. What the node sends goes to its ``NodeOutput``.
+package struct StreamNode: ~Copyable {
+    /// What a node is made of.
+    package struct Configuration {
+        /// Addresses that the source sends to. Several carry the same stream (SMPTE ST 2022-7).
+        package var paths: [DirectPath.Configuration] = []
+        /// The relay tree, if the node is a member of one.
+        package var tree: TreePath.Configuration?
+        /// False for raw transport stream, which has one direct path and no repair.
+        package var isRTP = true
+        /// Whether the direct paths send NACKs.
+        package var repair = RepairMode.auto
+        /// How long a packet that a direct path lost is of use.
+        package var latency = Nanoseconds.milliseconds(200)
+        /// The latency adapts to how long retransmissions take, and each packet tells it to the stages downstream.
+        package var hasAutomaticLatency = false
+        /// FEC that comes by the direct paths is decoded.
+        package var decodesFEC = true
+        /// The stream ends after so long without a packet; zero: never.
+        package var timeout = Nanoseconds.zero
+        /// False for a node that only forwards: ``StreamNode/nextPacket()`` gives nothing.
+        package var delivers = true
+        /// Packets that wait for ``StreamNode/nextPacket()`` at most; more are dropped and counted.
+        package var queueLimit = 1024
+        /// The sockets are read at intervals, so a pause between two reads is no pause of the stream.
+        package var isReadAtIntervals = false
+
+        /// A node without paths.
+        package init() {}
+    }
+
+    /// The unicast and group paths.
+    package var direct: DirectPaths
+    /// The tree path.
+    package var tree: TreePath?
+    /// No more packets will come: the stream is complete, or has timed out.
+    package private(set) var hasEnded = false
+    /// The parameters, as given.
+    package let configuration: Configuration
+    private var intake: Intake
+    private var queue: PacketBatch
+
+    /// A node that has received nothing.
+    package init(_ configuration: Configuration, output: any NodeOutput, context: inout StageContext) {
+        self.configuration = configuration
+        intake = Intake(now: context.now)
+        queue = PacketBatch(capacity: configuration.queueLimit)
+        direct = DirectPaths(configuration, output: output, context: &context)
+        if let path = configuration.tree { tree = TreePath(path, output: output, context: &context) }
+    }
+
+    // MARK: In
+
+    /// A datagram came from `sender`. Its info says when.
+    package mutating func receive(
+        _ packet: consuming Packet, on port: NodePort, from sender: PeerAddress, context: inout StageContext
+    ) {
+        switch port {
+        case .tree: receiveFromTree(packet, sender, context: &context)
+        case .media(let path) where configuration.isRTP: receiveRTP(packet, path, sender, context: &context)
+        case .media: receiveRaw(packet, sender, context: &context)
+        case .control(let path): receiveControl(packet, path, sender, context: &context)
+        case .fec(let path): direct.readFEC(packet.bytes, path, sender, context: &context)
+        case .member(let path), .segment(let path):
+            direct.paths[path].group?.read(packet.bytes, from: sender, isSource: false, now: context.now)
+        }
+    }
+
+    /// Something happened on the connection to the coordinator.
+    package mutating func receive(_ event: CoordinatorEvent, context: inout StageContext) {
+        tree?.receive(event, context: &context)
+    }
+
+    /// A tree's source sends `packet`.
+    package mutating func originate(_ packet: borrowing Packet, context: inout StageContext) {
+        tree?.originate(packet, context: &context)
+    }
+
+    /// This host has `address` on the interface of direct path `path`, and the addresses `own` in all.
+    package mutating func setHost(_ address: PeerAddress?, own: [PeerAddress], path: Int) {
+        direct.paths[path].group?.setHost(address, own: own)
+    }
+
+    private mutating func receiveRTP(
+        _ packet: consuming Packet, _ path: Int, _ sender: PeerAddress, context: inout StageContext
+    ) {
+        guard let header = RTPHeader(parsing: packet.bytes), header.payloadByteCount > 0 else {
+            return direct.dropMalformed(packet, path, sender, context: &context)
+        }
+        guard tree == nil || followsTree(header, context: &context) else {
+            return context.drop(packet, .foreign)
+        }
+        guard let flags = direct.admit(packet, header, path, sender, &intake, context: &context) else {
+            return
+        }
+        take(packet, header, flags, from: .direct(path, .media), context: &context)
+    }
+
+    private mutating func receiveRaw(
+        _ packet: consuming Packet, _ sender: PeerAddress, context: inout StageContext
+    ) {
+        guard let whole = direct.admitRaw(packet, sender, &intake, context: &context) else { return }
+        // A datagram may complete no transport packet.
+        if whole.byteCount > 0 { deliver(whole, context: &context) }
+    }
+
+    /// RTCP, which in a group may wrap a retransmission.
+    private mutating func receiveControl(
+        _ packet: borrowing Packet, _ path: Int, _ sender: PeerAddress, context: inout StageContext
+    ) {
+        guard let bytes = GroupRetransmission.packet(in: packet.bytes) else {
+            return direct.readControl(packet, path, sender, &intake, context: &context)
+        }
+        // Without a free packet the gap stays open, and is requested again.
+        guard let header = RTPHeader(parsing: bytes), header.payloadByteCount > 0,
+            let flags = direct.admitRetransmission(header, path, sender, intake, context: &context),
+            var unwrapped = context.allocate()
+        else { return }
+        unwrapped.append(bytes)
+        unwrapped.info.arrival = packet.info.arrival
+        take(unwrapped, header, flags, from: .direct(path, .control), context: &context)
+    }
+
+    private mutating func receiveFromTree(
+        _ packet: consuming Packet, _ sender: PeerAddress, context: inout StageContext
+    ) {
+        // One byte opens a NAT mapping and means nothing.
+        if packet.byteCount < 2 { return }
+        guard TreePath.isRTP(packet.bytes) else {
+            tree?.read(packet, from: sender, context: &context)
+            if let known = tree?.sequenceAfterOutage(intake, now: context.now) { intake.realign(near: known) }
+            return
+        }
+        guard let header = RTPHeader(parsing: packet.bytes), header.payloadByteCount > 0 else {
+            return context.drop(packet, .malformed)
+        }
+        guard let link = tree?.upstreamLink(to: sender), followsTree(header, context: &context) else {
+            return context.drop(packet, .foreign)
+        }
+        if RLCRepairHeader.isCarried(by: header), tree?.node.hasParityStripe == true {
+            tree?.takeParity(packet, from: link, context: &context)
+        } else {
+            let flags: PacketFlags = header.isRetransmission ? .isRetransmission : []
+            take(packet, header, flags, from: .tree(link), context: &context)
+        }
+        takeRecoveredByTree(context: &context)
+    }
+
+    /// True when `header` is of the source that the coordinator names, and that source's numbers are known.
+    @inline(__always)
+    private mutating func followsTree(_ header: RTPHeader, context: inout StageContext) -> Bool {
+        guard let ssrc = tree?.node.epoch, ssrc != 0, header.sourceSSRC == ssrc else { return false }
+        if intake.hasSource, intake.ssrc == ssrc { return true }
+        guard let known = tree?.node.knownSequence else { return false }
+        if intake.hasSource { tree?.forgetStream() }
+        let name = "SSRC \(String(ssrc, radix: 16))"
+        intake.begin(ssrc, near: known, at: context.now, name: name, context: &context)
+        direct.restart(ssrc: ssrc)
+        return true
+    }
+
+    // MARK: The intake
+
+    /// Which path brought a packet.
+    private enum Origin {
+        case direct(Int, RetransmissionPort)
+        /// By this link.
+        case tree(Int)
+        case fec
+    }
+
+    /// Numbers an RTP packet of the admitted source.
+    @inline(__always)
+    private mutating func take(
+        _ packet: consuming Packet, _ header: RTPHeader, _ flags: PacketFlags, from origin: Origin,
+        context: inout StageContext
+    ) {
+        // A tree would forward a forged jump to everybody below.
+        if let highest = tree?.node.highestSequence,
+            !intake.isConfirmed(intake.peek(header.sequenceNumber), after: highest)
+        {
+            return context.drop(packet, .foreign)
+        }
+        intake.number(&packet, header, flags: flags)
+        intake.count(
+            payloadByteCount: header.payloadByteCount, arrival: packet.info.arrival,
+            counters: &context.counters)
+        accept(packet, from: origin, context: &context)
+    }
+
+    /// Shows a numbered packet to the paths, and delivers it unless it is a duplicate.
+    private mutating func accept(_ packet: consuming Packet, from origin: Origin, context: inout StageContext)
+    {
+        var (link, path, port): (Int?, Int?, RetransmissionPort) = (nil, nil, .media)
+        if case .tree(let number) = origin { link = number }
+        if case .direct(let number, let arrivedOn) = origin { (path, port) = (number, arrivedOn) }
+        if configuration.hasAutomaticLatency { packet.info.latencyMilliseconds = direct.latencyMilliseconds }
+        // A tree keeps the record of what has come itself, since duplicates too show that a parent is alive.
+        let info = packet.info
+        let isNew =
+            tree?.note(packet, from: link, now: context.now)
+            ?? intake.insert(info.extendedSequence, arrival: info.arrival)
+        direct.note(packet, isNew: isNew, from: path, port, context: &context)
+        if isNew { deliver(packet, context: &context) } else { context.drop(packet, .duplicate) }
+    }
+
+    @inline(__always)
+    private mutating func deliver(_ packet: consuming Packet, context: inout StageContext) {
+        guard configuration.delivers else { return }
+        if queue.isFull { context.drop(packet, .queueFull) } else { queue.append(packet) }
+    }
+
+    private mutating func takeRecoveredByTree(context: inout StageContext) {
+        while let packet = tree?.parity?.next(pool: context.pool) {
+            context.counters.add(.recoveredByFEC)
+            acceptRecovered(packet, context: &context)
+        }
+    }
+
+    private mutating func takeRecoveredByDirectPaths(context: inout StageContext) {
+        while !queue.isFull, let packet = direct.fec?.next(context: &context) {
+            acceptRecovered(packet, context: &context)
+        }
+    }
+
+    private mutating func acceptRecovered(_ packet: consuming Packet, context: inout StageContext) {
+        intake.number(recovered: packet, now: context.now)
+        accept(packet, from: .fec, context: &context)
+    }
+
+    // MARK: Out
+
+    /// The next packet for the pipeline, in the order of arrival.
+    @inline(__always)
+    package mutating func nextPacket() -> Packet? { queue.popFirst() }
+
+    /// True while ``nextPacket()`` has something to give.
+    package var hasPacket: Bool { !queue.isEmpty }
+
+    /// How many more packets can wait for ``nextPacket()``.
+    package var freeCount: Int { queue.freeCount }
+
+    /// Does and sends what is due. Pass `isDrained` false while datagrams wait to be read: the node then decides neither
+    /// that the stream is silent nor that it has ended.
+    package mutating func advance(isDrained: Bool = true, context: inout StageContext) throws(StageError) {
+        direct.readEarlyControl(&intake, context: &context)
+        takeRecoveredByDirectPaths(context: &context)
+        direct.transmit(context: &context)
+        try tree?.advance(context: &context)
+        if hasEnded { return }
+        let isOver = direct.judge(&intake, isDrained: isDrained, context: &context)
+        if isOver || tree?.isComplete == true {
+            end(.endOfStream, context: &context)
+        } else if isDrained, let deadline = timeoutDeadline, deadline <= context.now {
+            let milliseconds = configuration.timeout.count / 1_000_000
+            guard intake.hasSource else {
+                throw .failure(
+                    "no stream came within \(milliseconds) ms; does its source send to this address?")
+            }
+            end(.notice("nothing has come for \(milliseconds) ms: this is the end"), context: &context)
+        }
+    }
+
+    private mutating func end(_ event: StageEvent, context: inout StageContext) {
+        hasEnded = true
+        direct.countLostTail(intake, counters: &context.counters)
+        if tree?.node.isSource != true { context.report(event) }
+    }
+
+    private var timeoutDeadline: Instant? {
+        configuration.timeout > .zero ? intake.lastArrival + configuration.timeout : nil
+    }
+
+    /// When ``advance(isDrained:context:)`` is due if nothing comes.
+    package var nextDeadline: Instant? {
+        let isReadAtIntervals = configuration.isReadAtIntervals
+        let ofTree = tree.peek { $0.nextDeadline(isReadAtIntervals: isReadAtIntervals) } ?? nil
+        let deadline = earliest(direct.repairDeadline, ofTree)
+        return hasEnded ? deadline : earliest(deadline, direct.judgingDeadline(intake, or: timeoutDeadline))
+    }
+
+    // MARK: Runs
+
+    /// True while ``passRun(_:byteCount:from:lastArrival:)`` may replace receiving each packet: the node has one group
+    /// path, and no tree and no FEC.
+    package var takesRuns: Bool { tree == nil && intake.hasSource && direct.takesRuns }
+
+    /// The packets `run`, which are on `shelf` under these extended numbers, came in order behind the highest. They are
+    /// not delivered. A simulator skips the packets of idle receivers this way.
+    package mutating func passRun(
+        _ run: ClosedRange<Int64>, byteCount: Int, from shelf: PacketShelf, lastArrival: Instant
+    ) {
+        intake.pass(run, lastArrival: lastArrival)
+        direct.paths[0].pass(run, byteCount: byteCount, from: shelf, lastArrival: lastArrival)
+    }
+}

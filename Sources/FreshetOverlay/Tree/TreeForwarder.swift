@@ -1,0 +1,88 @@
+internal import FreshetCore
+internal import FreshetWire
+
+/// Sends a member's packets to its children: live to those that are up to date, from the history to those that catch up.
+struct TreeForwarder {
+    /// A child that joins so soon after the first packet gets the stream from its beginning.
+    private static let openingSpan = Nanoseconds.seconds(2)
+
+    private(set) var replay = HistoryReplay()
+    private(set) var start = StreamStart()
+    /// When the first packet of this epoch came.
+    private(set) var firstPacketAt: Instant?
+    /// When the last new packet came.
+    private(set) var lastPacketAt = Instant.zero
+    /// A child came, left, moved or caught up since ``updateChildren(_:_:now:)``.
+    var haveChildrenChanged = false
+
+    /// Forwards a new packet.
+    @inline(__always)
+    mutating func forward(
+        _ packet: borrowing Packet, stripe: Int, _ node: borrowing TreeNode, _ output: any NodeOutput,
+        now: Instant
+    ) {
+        let sequence = packet.info.extendedSequence
+        lastPacketAt = now
+        if firstPacketAt == nil { firstPacketAt = now }
+        start.note(packet.bytes, from: Int(packet.info.headerByteCount), sequence: sequence)
+        replay.noteHighest(sequence, now: now)
+        output.forward(packet, stripe: stripe, now: now)
+        if replay.isEmpty { return }
+        replay.missing(sequence, stripe) { _ = node.send(packet.bytes, on: Int($0), by: output) }
+    }
+
+    /// Starts a child at packet `first`, or else at the last keyframe. `oldest` is the oldest packet in the history.
+    mutating func serve(_ link: Int, _ stripes: StripeSet, from first: Int64?, oldest: Int64?, now: Instant) {
+        // Viewers that the source waited for get everything, however long their handshakes take.
+        let isOpening = firstPacketAt.map { now - $0 < TreeForwarder.openingSpan } ?? false
+        let keyframe = isOpening ? .min : start.sequence ?? oldest ?? .min
+        replay.begin(UInt16(link), stripes, from: first ?? keyframe, now: now)
+        haveChildrenChanged = true
+    }
+
+    /// `link` is closed.
+    mutating func forget(_ link: Int) {
+        replay.forget(UInt16(link))
+        haveChildrenChanged = true
+    }
+
+    /// A new epoch begins.
+    mutating func restart() {
+        start.reset()
+        firstPacketAt = nil
+    }
+
+    /// Tells `output` who gets each stripe live, if that has changed.
+    mutating func updateChildren(_ node: borrowing TreeNode, _ output: any NodeOutput, now: Instant) {
+        guard haveChildrenChanged else { return }
+        haveChildrenChanged = false
+        for job in replay.jobs { replay.stop(job.link, keeping: node.stripesSent(to: Int(job.link))) }
+        for stripe in 0..<node.totalStripes {
+            let live = node.forwardLinks(of: stripe).filter { !replay.isCatchingUp($0, stripe) }
+            output.setChildren(live.compactMap { node.address(of: Int($0)) }, stripe: stripe, now: now)
+        }
+    }
+
+    /// Sends the children that catch up what is due from `history`.
+    mutating func catchUp(
+        from history: borrowing RepairSender, _ node: borrowing TreeNode, _ output: any NodeOutput,
+        now: Instant
+    ) {
+        guard let due = replay.deadline, due <= now else { return }
+        // What waits for the other children is in the history too. It goes first, so that nobody gets it twice.
+        output.flush(now: now)
+        let hasCaughtUp = replay.run(history, stripeCount: node.stripeCount, now: now) {
+            node.send($0.bytes, on: Int($1), by: output)
+        }
+        if hasCaughtUp { haveChildrenChanged = true }
+    }
+}
+
+extension TreeNode {
+    /// Sends `bytes` to the neighbour on `link`, if that is still open; false when there is no room now.
+    @discardableResult
+    func send(_ bytes: RawSpan, on link: Int, by output: any NodeOutput) -> Bool {
+        guard let address = address(of: link) else { return true }
+        return output.send(bytes, from: .tree, to: address)
+    }
+}

@@ -1,0 +1,332 @@
+package import FreshetCore
+internal import FreshetWire
+
+/// A node's membership in a relay tree: joins ``TreeNode`` (who sends to whom), ``HopRepair`` (history and NACKs) and
+/// forwarding. The history, the children and the pipeline share each packet; none is copied.
+package struct TreePath: ~Copyable {
+    /// The parameters of its parts.
+    package struct Configuration {
+        /// The member's, with what it says of itself.
+        package var node = TreeNodeConfiguration()
+        /// Repair and history.
+        package var repair = HopRepair.Configuration()
+
+        /// The defaults.
+        package init() {}
+    }
+
+    /// How long missing packets are waited for at the end, beyond the latency.
+    private static let endGrace = Nanoseconds.milliseconds(250)
+    /// At the end a member stays for its children so long after their last NACK.
+    private static let lingerSilence = Nanoseconds.milliseconds(500)
+    /// And so long at most.
+    private static let lingerLimit = Nanoseconds.seconds(5)
+    /// A parent's number so far ahead of the last packet tells of an outage: a quarter of the 16-bit range.
+    private static let outageJump: Int64 = 1 << 14
+    /// No parent changes the numbering unless new packets have stayed away so long.
+    private static let outageSpan = Nanoseconds.seconds(1)
+
+    /// Parents, backups and children.
+    package private(set) var node: TreeNode
+    /// The history, and repair hop by hop.
+    package private(set) var repair: HopRepair
+    /// The stream has ended, and no more of it will come.
+    package private(set) var isComplete = false
+    /// ``leave(context:)`` was called.
+    package private(set) var isLeaving = false
+    /// The children have been handed over.
+    package private(set) var hasLeft = false
+    private(set) var forwarder = TreeForwarder()
+    private(set) var parity: ParityStripe?
+    private var session = CoordinatorSession()
+    private var meter: TreeMeter
+    /// The stream's last number, and when it became known.
+    private var last: (sequence: Int64, at: Instant)?
+    /// At the source: the epoch of the packets that it is given.
+    private var inputEpoch: UInt32 = 0
+    private var buffer = DatagramBuffer()
+    private let latency: Nanoseconds
+    private let output: any NodeOutput
+
+    init(_ configuration: Configuration, output: any NodeOutput, context: inout StageContext) {
+        self.output = output
+        latency = configuration.repair.latency
+        meter = TreeMeter(now: context.now)
+        let isSource = configuration.node.join.role == .source
+        node = TreeNode(
+            configuration: configuration.node, random: context.random.split(by: 17), now: context.now)
+        repair = HopRepair(configuration.repair, isSource: isSource, random: &context.random)
+        node.delivery.latencyMilliseconds = UInt32(clamping: latency.count / 1_000_000)
+    }
+
+    /// The coordinator has admitted this member at some time.
+    package var isAdmitted: Bool { node.member != .none }
+
+    // MARK: Media
+
+    /// True for RTP. Payload types 64 to 95 are RTCP's (RFC 5761 §4).
+    static func isRTP(_ datagram: RawSpan) -> Bool {
+        let head = datagram.uint16(at: 0)
+        return head >> 14 == 2 && !(64...95).contains(head & 0x7F)
+    }
+
+    /// The link to `sender` if media is accepted from there: a parent, a candidate or a backup.
+    func upstreamLink(to sender: PeerAddress) -> Int? {
+        guard let link = node.link(to: sender), node.isAbove(link) else { return nil }
+        return link
+    }
+
+    /// Keeps and forwards a packet that came by `link`, or from outside the tree; false for a duplicate.
+    @inline(__always)
+    mutating func note(_ packet: borrowing Packet, from link: Int?, now: Instant) -> Bool {
+        let noted = node.note(packet.info.extendedSequence, from: link, now: now)
+        guard noted.isNew else { return false }
+        repair.note(packet, stripe: noted.stripe, now: now)
+        meter.byteCount &+= packet.byteCount
+        forwarder.forward(packet, stripe: noted.stripe, node, output, now: now)
+        if parity == nil, node.hasParityStripe {
+            parity = ParityStripe(stripeCount: node.stripeCount, isSource: node.isSource)
+        }
+        parity?.note(packet)
+        return true
+    }
+
+    /// A packet of the FEC stripe came by `link`.
+    mutating func takeParity(_ packet: borrowing Packet, from link: Int, context: inout StageContext) {
+        guard let parity, let highest = node.highestSequence,
+            let first = parity.first(in: packet, ssrc: node.epoch, near: highest)
+        else { return context.counters.add(.foreign) }
+        guard forwardParity(packet, first, from: link, now: context.now) else {
+            return context.counters.add(.duplicates)
+        }
+        context.counters.add(.parityIn)
+        let former = parity.malformedCount
+        parity.take(packet)
+        context.counters.add(.malformed, parity.malformedCount - former)
+    }
+
+    private mutating func forwardParity(
+        _ packet: borrowing Packet, _ first: Int64, from link: Int?, now: Instant
+    ) -> Bool {
+        let noted = node.note(first, isParity: true, from: link, now: now)
+        if noted.isNew { output.forward(packet, stripe: noted.stripe, now: now) }
+        return noted.isNew
+    }
+
+    /// Where a parent says the stream is, after an outage so long that 16 bits would place the next packet in the past.
+    func sequenceAfterOutage(_ intake: borrowing Intake, now: Instant) -> Int64? {
+        guard now - forwarder.lastPacketAt >= TreePath.outageSpan, intake.ssrc == node.epoch,
+            let told = node.parentSequence, let highest = intake.highest,
+            told &- highest > TreePath.outageJump
+        else { return nil }
+        return told
+    }
+
+    /// A new epoch begins: nothing of the one before is kept.
+    mutating func forgetStream() {
+        repair.restart()
+        forwarder.restart()
+        parity = nil
+    }
+
+    // MARK: The source
+
+    /// The source's first packet will be `first`. Members must know its number before it comes.
+    package mutating func begin(with first: PacketInfo) {
+        inputEpoch = first.epoch
+        node.begin(at: first.extendedSequence)
+    }
+
+    mutating func originate(_ packet: borrowing Packet, context: inout StageContext) {
+        let info = packet.info
+        if info.epoch != inputEpoch {
+            // Late packets of the epoch before are dropped.
+            guard Int32(bitPattern: info.epoch &- inputEpoch) > 0 else { return }
+            restart(with: info, context: &context)
+        }
+        guard note(packet, from: nil, now: context.now),
+            let sum = parity?.sum(behind: packet, pool: context.pool)
+        else { return }
+        _ = forwardParity(sum, sum.info.extendedSequence, from: nil, now: context.now)
+    }
+
+    /// The input has a new epoch from `first` on. To the tree that is a restart of its source.
+    private mutating func restart(with first: PacketInfo, context: inout StageContext) {
+        inputEpoch = first.epoch
+        guard first.ssrc != node.configuration.join.epoch else {
+            let reason = "the source has restarted with the same SSRC, and viewers cannot tell"
+            return context.report(.notice("\(reason): put depacketize ! packetize before tree-send"))
+        }
+        forgetStream()
+        node.begin(first.ssrc, at: first.extendedSequence)
+    }
+
+    /// The source has sent everything.
+    package mutating func end() {
+        if let highest = node.highestSequence { node.end(at: highest) }
+    }
+
+    // MARK: Control
+
+    /// A link message or RTCP came from `sender`.
+    mutating func read(_ packet: borrowing Packet, from sender: PeerAddress, context: inout StageContext) {
+        let now = context.now
+        switch node.read(packet.bytes, from: sender, now: now) {
+        case .consumed: break
+        case .rejected: if last == nil { context.counters.add(.malformed) }
+        case .neighbour(let link):
+            repair.read(packet.bytes, from: link, node: node, arrival: packet.info.arrival, now: now)
+        }
+        handleEvents(context: &context)
+    }
+
+    mutating func receive(_ event: CoordinatorEvent, context: inout StageContext) {
+        // The coordinator hangs up on a member that leaves, which must not join again.
+        if case .connected = event, isLeaving { return }
+        let former = (node.stripeCount, node.hasParityStripe)
+        session.receive(event, &node, context: &context)
+        // Another coordinator may use other stripes.
+        guard former != (node.stripeCount, node.hasParityStripe) else { return }
+        repair.split(into: node.stripeCount)
+        parity = nil
+    }
+
+    private mutating func handleEvents(context: inout StageContext) {
+        while let event = node.nextEvent() { handle(event, context: &context) }
+        forwarder.updateChildren(node, output, now: context.now)
+    }
+
+    private mutating func handle(_ event: TreeEvent, context: inout StageContext) {
+        repair.follow(event, of: node, now: context.now)
+        switch event {
+        case .linkOpened, .parentChanged: break
+        case .linkMoved, .childrenChanged: forwarder.haveChildrenChanged = true
+        case .linkClosed(let link): forwarder.forget(link)
+        case .serve(let link, let stripes, let first):
+            let oldest = repair.sender.keptNumbers?.lowerBound
+            forwarder.serve(link, stripes, from: first, oldest: oldest, now: context.now)
+        case .parentReplaced(_, let noticed, let replaced):
+            let times = (noticed.count / 1_000_000, replaced.count / 1_000_000)
+            context.report(
+                .notice("a parent fell silent: noticed after \(times.0) ms, replaced after \(times.1) ms"))
+        case .ended(let sequence): last = (sequence, context.now)
+        case .punch(let peer):
+            buffer.write { $0.write(0 as UInt8, at: 0) }
+            send(1, to: peer)
+        case .train(let peer, let nonce, let count):
+            for index in 0..<count {
+                let (message, ssrc) = (LinkMessage.train(nonce: nonce, index: UInt8(index)), node.epoch)
+                send(buffer.write { message.write(into: &$0, ssrc: ssrc) }, to: peer)
+            }
+        case .left: hasLeft = true
+        case .refused(let reason):
+            // For a member that was admitted, the connection's own refusal decides.
+            if node.isEnding || isAdmitted { return }
+            session.failure = "the coordinator refuses: \(reason.isEmpty ? "no reason given" : reason)"
+        }
+    }
+
+    // MARK: Time
+
+    /// Does and sends what is due; fails when the coordinator has refused a member that it never admitted.
+    mutating func advance(context: inout StageContext) throws(StageError) {
+        session.advance(output, context: &context)
+        run(context: &context)
+        if let failure = session.failure { throw .failure(failure) }
+    }
+
+    private mutating func run(context: inout StageContext) {
+        let now = context.now
+        // A child hears of a change before the packets that follow from it, here and below.
+        transmit()
+        output.flush(now: now)
+        if let deadline = node.nextDeadline, deadline <= now { node.advance(to: now) }
+        handleEvents(context: &context)
+        transmit()
+        forwarder.catchUp(from: repair.sender, node, output, now: now)
+        runRepair(context: &context)
+        handleEvents(context: &context)
+        if !node.isSource, let connectedAt = session.connectedAt {
+            meter.timeStart(forwarder, connectedAt: connectedAt, context: &context)
+        }
+        if meter.isDue(now) { meter.report(to: &node, &repair, forwarder.replay, output, now: now) }
+        if let last, !isComplete {
+            let hasAll = repair.isWhole && (node.highestSequence ?? .min) >= last.sequence
+            isComplete = hasAll || node.isSource || now >= last.at + latency + TreePath.endGrace
+            if isComplete { node.releaseParents(now: now) }
+        }
+        transmit()
+    }
+
+    /// Sends the node's link messages and its messages to the coordinator.
+    private mutating func transmit() {
+        guard node.hasOutput else { return }
+        while let transmit = buffer.write({ node.nextTransmit(into: &$0) }) {
+            send(transmit.byteCount, to: transmit.address)
+        }
+        while let message = node.nextMessage() { output.tell(message) }
+    }
+
+    private func send(_ byteCount: Int, to address: PeerAddress) {
+        buffer.read(byteCount) { output.send($0, from: .tree, to: address) }
+    }
+
+    /// Sends the retransmissions, NACKs and reports that are due.
+    private mutating func runRepair(context: inout StageContext) {
+        let now = context.now
+        guard let due = repair.nextDeadline, due <= now else { return }
+        repair.advance(to: now)
+        if !node.isSource { context.counters[.roundTripNanoseconds] = Int(repair.roundTrip.count) }
+        while let answer = repair.nextRepair(pool: context.pool, now: now) {
+            let link = Int(answer.peer.number)
+            retransmit(answer.takePacket(), link: link, context: &context)
+        }
+        while let transmit = buffer.write({ repair.nextTransmit(into: &$0, node: node, now: now) }) {
+            // A child that catches up must not take the packets that are still to come for lost.
+            if !transmit.isRequest, forwarder.replay.isCatchingUp(UInt16(transmit.link)) { continue }
+            if transmit.isRequest { context.counters.add(.requestsOut) }
+            if let address = node.address(of: transmit.link) { send(transmit.byteCount, to: address) }
+        }
+    }
+
+    /// A function of its own: in the loop the compiler puts each packet on the heap.
+    private func retransmit(_ packet: borrowing Packet, link: Int, context: inout StageContext) {
+        context.counters.add(.repairsOut)
+        context.counters.add(.repairBytesOut, packet.byteCount)
+        node.send(packet.bytes, on: link, by: output)
+    }
+
+    func nextDeadline(isReadAtIntervals: Bool) -> Instant? {
+        var deadline = isReadAtIntervals ? repair.nextDeadlineInFlow : repair.nextDeadline
+        deadline = earliest(earliest(deadline, node.nextDeadline), forwarder.replay.deadline)
+        if let last, !isComplete { deadline = earliest(deadline, last.at + latency + TreePath.endGrace) }
+        return earliest(earliest(deadline, session.deadline), departure)
+    }
+
+    // MARK: The end
+
+    /// Leaves the tree after handing the children over; without children, at once.
+    package mutating func leave(context: inout StageContext) {
+        isLeaving = true
+        node.leave(now: context.now)
+        node.advance(to: context.now)
+        run(context: &context)
+    }
+
+    /// When nobody needs the member any more, unless a child sends a NACK before; `nil` until the stream is complete.
+    private var departure: Instant? {
+        guard isComplete, let last else { return nil }
+        var departure = last.at
+        if node.childCount > 0 || !node.hasSaidGoodbye {
+            departure = max(repair.lastAsked, departure) + TreePath.lingerSilence + latency
+        }
+        // Viewers that wait for a very short stream learn of its source only after the source has connected.
+        if node.isSource, let connectedAt = session.connectedAt {
+            departure = max(departure, connectedAt + TreePath.lingerSilence)
+        }
+        return min(departure, last.at + TreePath.lingerLimit)
+    }
+
+    /// True when the stream is complete and nobody needs the member any more.
+    package func isDone(now: Instant) -> Bool { departure.map { now >= $0 } ?? false }
+}
