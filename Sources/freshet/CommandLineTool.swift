@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetEngine
-import FreshetPipelines
+import FreshetNet
+import Glibc
 
 /// The program: finds the command and turns every error into one sentence and an exit status.
 enum CommandLineTool {
@@ -11,51 +12,51 @@ enum CommandLineTool {
         static let usage: Int32 = 2
     }
 
-    /// Runs the command that `arguments` name.
-    static func run(_ arguments: [String]) -> Int32 {
-        guard let name = arguments.first else {
-            Terminal.error(HelpText.overview)
-            return Status.usage
-        }
-        let rest = Array(arguments.dropFirst())
+    /// The program's version.
+    static let version = "0.1.0"
+    /// What the program is.
+    static let description =
+        "Freshet sends one live MPEG-TS stream to many viewers: by IP multicast, by RIST, or through a relay tree in "
+        + "which viewers forward to viewers. It repairs packet loss with NACK-based retransmission and FEC, and plays "
+        + "out through a jitter buffer."
+    /// The environment variables that it reads.
+    static let environment: [(term: String, text: String)] = [
+        ("COLUMNS", "the width of help, in place of the terminal's"),
+        (
+            "XDG_STATE_HOME",
+            "a coordinator keeps its key and certificate in freshet/ there (default ~/.local/state)"
+        ),
+    ]
+
+    /// Runs the command that the program's arguments name.
+    static func run() -> Int32 {
         do {
-            switch name {
-            case "help", "--help", "-h":
-                return try help(rest)
-            case "--version", "version":
-                Terminal.print("freshet \(HelpText.version)")
-                return Status.done
-            case "run": return try RunCommand.run(rest)
-            case "check": return try CheckCommand.run(rest)
-            case "coordinate": return try CoordinateCommand.run(rest)
-            case "emulate": return try EmulateCommand.run(rest)
-            case "simulate": return try SimulateCommand.run(rest)
-            case "stages": return try StagesCommand.run(rest)
-            case "top": return try TopCommand.run(rest)
-            default: return try named(name, rest)
+            let words = try words()
+            guard let first = words.first else {
+                Terminal.error(HelpCommands.overview(for: STDERR_FILENO))
+                return Status.usage
             }
+            let name = ["--help": "help", "-h": "help", "--version": "version"][first] ?? first
+            return try Command.named(name).run(Array(words.dropFirst()))
         } catch {
             Terminal.error("freshet: \(error)")
             return error.kind == .usage ? Status.usage : Status.failure
         }
     }
 
-    private static func named(_ name: String, _ arguments: [String]) throws(PipelineError) -> Int32 {
-        guard let text = EmbeddedPipelines.text(of: name) else {
-            let known =
-                EmbeddedPipelines.all.map(\.name) + [
-                    "run", "check", "stages", "coordinate", "top", "emulate", "simulate", "help",
-                ]
-            throw .usage("there is no command '\(name)'; there are \(known.joined(separator: ", "))")
+    /// The program's arguments. One that is not UTF-8 is refused: repaired, it would name another file.
+    private static func words() throws(PipelineError) -> [String] {
+        let words = CommandLine.arguments
+        for (index, word) in words.enumerated().dropFirst() {
+            if let bytes = CommandLine.unsafeArgv[index], String(validatingCString: bytes) == nil {
+                throw .usage("the argument '\(word)' is not UTF-8; rename the file, or use a link to it")
+            }
         }
-        return try PipelineCommand(name: name, text: text).run(arguments)
+        return Array(words.dropFirst())
     }
+}
 
-    private static func help(_ arguments: [String]) throws(PipelineError) -> Int32 {
-        guard let topic = arguments.first, !["help", "--help", "-h"].contains(topic) else {
-            Terminal.print(HelpText.overview)
-            return Status.done
-        }
-        return run([topic, "--help"])
-    }
+extension PipelineError {
+    /// An error of the control channel as one of the command line.
+    init(_ error: ControlError) { self.init(error.isUsage ? .usage : .failure, error.message) }
 }

@@ -18,7 +18,8 @@ struct Reporter {
         nextReport = start + .seconds(1)
         last = (start, 0)
         if let path = options.statsPath {
-            statistics = try StatisticsOutput(path: path, isQuiet: options.isQuiet)
+            statistics = try StatisticsOutput(
+                path: path, noOverwrite: options.noOverwrite, isQuiet: options.isQuiet)
         }
     }
 
@@ -78,11 +79,12 @@ struct Reporter {
         let elapsed = MonotonicClock.now - start
         let rate = Int(Int128(totals.byteCount) * 8_000_000_000 / Int128(max(1, elapsed.count)))
         statistics?.write(totals.json(elapsed: elapsed, bitRate: rate, isFinal: true))
-        if options.isQuiet { return }
         if options.isVerbose {
             for stage in stages { Terminal.error(Totals.line(stage)) }
         }
-        if Terminal.hasPerson { Terminal.error(totals.progress(elapsed: elapsed, bitRate: rate)) }
+        if Terminal.hasPerson && !options.isQuiet {
+            Terminal.error(totals.progress(elapsed: elapsed, bitRate: rate))
+        }
     }
 }
 

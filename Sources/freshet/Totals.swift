@@ -65,7 +65,7 @@ struct Totals {
         return "{" + fields.joined(separator: ",") + "}"
     }
 
-    /// The progress line: time, bit rate, loss, repaired, latency; of a sender what it sent again.
+    /// The progress line: time, bit rate, loss, repaired, latency; of a sender its retransmissions.
     func progress(elapsed: Nanoseconds, bitRate: Int) -> String {
         let seconds = elapsed.count / 1_000_000_000
         let clock = [seconds / 3600, seconds / 60 % 60, seconds % 60].map { $0 < 10 ? "0\($0)" : "\($0)" }
@@ -73,7 +73,7 @@ struct Totals {
         text += "  \(Totals.decimal(Int64(bitRate), divisor: 1_000_000, places: 2)) Mbit/s"
         text +=
             isSender
-            ? "  sent again \(sums[.repairsOut])" : "  lost \(sums[.lost])  recovered \(sums[.recovered])"
+            ? "  retransmitted \(sums[.repairsOut])" : "  lost \(sums[.lost])  recovered \(sums[.recovered])"
         if gauges[.latencyNanoseconds] != 0 {
             text +=
                 "  latency \(Totals.decimal(Int64(gauges[.latencyNanoseconds]), divisor: 1_000_000, places: 1)) ms"

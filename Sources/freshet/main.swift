@@ -3,4 +3,4 @@ import Glibc
 // A pipe that nobody reads any more is an end to look into, not a signal to die of.
 signal(SIGPIPE, SIG_IGN)
 StandardStreams.complete()
-exit(CommandLineTool.run(Array(CommandLine.arguments.dropFirst())))
+exit(CommandLineTool.run())

@@ -80,7 +80,9 @@ enum ParameterFileReader {
         details.example = try value["example"]?.text("example")
         if case .boolean(true)? = value["positional"]?.content { details.isPositional = true }
         details.isLocation = value["kind"]?.scalarText == "location"
-        details.allowsEmpty = try value["allowEmpty"]?.flag("allowEmpty") ?? true
+        // An empty token would count as left out, and open the stream to everybody.
+        let isToken = ["token", "source-token", "token-file"].contains(parameter.name)
+        details.allowsEmpty = try value["allowEmpty"]?.flag("allowEmpty") ?? !isToken
         details.needs = try value["needs"].map(conditions.condition)
         details.excludes = try value["excludes"].map(conditions.condition)
         if let neutral = value["neutral"] {

@@ -13,8 +13,17 @@ public struct Pipeline: Sendable {
         _ description: PipelineDescription, given: [(name: String, text: String)] = [],
         registry: StageRegistry = StageRegistry()
     ) throws(PipelineError) {
+        try self.init(description, given: given, settingFlags: [], registry: registry)
+    }
+
+    /// Checks `description`, with the flags named by `flags` set on every stage that has them.
+    package init(
+        _ description: PipelineDescription, given: [(name: String, text: String)],
+        settingFlags flags: [String],
+        registry: StageRegistry = StageRegistry()
+    ) throws(PipelineError) {
         let parameters = try PipelineParameters(of: description, given: given)
-        let planner = PipelinePlanner(registry: registry)
+        let planner = PipelinePlanner(registry: registry, flags: flags)
         let nodes = try parameters.resolvedStages()
         if nodes.isEmpty { throw .usage("\(description.name) has no stages with these parameters") }
         name = description.name
@@ -49,6 +58,8 @@ public struct PlannedStage: Sendable {
 /// Checks stages against a registry, and plugs against each other.
 struct PipelinePlanner {
     let registry: StageRegistry
+    /// Flags that are set on every stage that has them.
+    let flags: [String]
 
     /// Checks one line; `fed` is what flows into its first stage, `nil` when that must be a source.
     func line(_ nodes: [StageNode], fed: PortKinds?) throws(PipelineError) -> [PlannedStage] {
@@ -86,7 +97,11 @@ struct PipelinePlanner {
             throw .usage("there is no stage '\(node.name)'\(hint)", at: node.location)
         }
         let input = try flow(into: kind.descriptor, at: node, from: previous, fed: fed)
-        let texts = PipelinePlanner.texts(node, kind.descriptor)
+        var texts = PipelinePlanner.texts(node, kind.descriptor)
+        for flag in flags where kind.descriptor.parameter(flag)?.kind == .flag {
+            texts.removeAll { $0.name == flag }
+            texts.append(StageArgumentText(name: flag, text: "true", location: node.location))
+        }
         let arguments = try arguments(texts, node, kind.descriptor)
         let output = kind.output(input, arguments)
         var branches: [[PlannedStage]] = []

@@ -51,9 +51,9 @@ package struct ParameterDetails: Sendable {
     /// It stands without a name on the command line.
     var isPositional = false
     /// The value is a path or a URL, whose scheme may have any letter case.
-    var isLocation = false
+    package var isLocation = false
     /// An empty value is accepted.
-    var allowsEmpty = true
+    package var allowsEmpty = true
     /// It may be given only when this holds.
     var needs: PipelineCondition?
     /// It may not be given when this holds.

@@ -3,25 +3,45 @@ import FreshetEngine
 
 /// `freshet check FILE [name=value …]`: checks a pipeline and draws it.
 enum CheckCommand {
-    /// Runs the command.
-    static func run(_ arguments: [String]) throws(PipelineError) -> Int32 {
-        guard let target = arguments.first, target != "--help" else {
-            Terminal.print(
-                """
-                Check a pipeline file, or a pipeline written as text, and draw it.
+    /// The command.
+    static var command: Command { Command("check", syntax: { syntax }, withPipeline: run) }
 
-                usage: freshet check FILE [name=value …]
-                       freshet check 'STAGE name=value … ! STAGE …'
-                """
-            )
-            return arguments.isEmpty ? CommandLineTool.Status.usage : CommandLineTool.Status.done
+    private static var syntax: CommandSyntax {
+        CommandSyntax(
+            name: "check", summary: "Check a pipeline and draw it, without running it",
+            forms: ["FILE [name=value ...]", "'STAGE name=value ! STAGE ...'"],
+            operands: [RunCommand.operand],
+            examples: ["freshet check Pipelines/watch.json5 rtp://239.77.1.1:5004 out=show.ts"])
+    }
+
+    private static func run(
+        _ command: PipelineCommand, _ words: [String], _ invocation: String
+    ) throws(PipelineError) -> Int32 {
+        // It checks a command line of `run`, so it takes the same options.
+        let arguments = try Arguments(words, command.syntax)
+        if arguments.wantsHelp { return command.showHelp(command.parameterSyntax, invocation: invocation) }
+        let description = command.description
+        let options = try RunOptions(arguments, beside: Set(description.parameters.map(\.name)))
+        func check(_ given: [(name: String, text: String)]) throws(PipelineError) -> Pipeline {
+            try Pipeline(description, given: given, settingFlags: options.noOverwrite ? ["no-overwrite"] : [])
         }
-        let description = try PipelineSource.load(target)
-        var arguments = try CommandArguments(
-            Array(arguments.dropFirst()), for: description, takesAssignments: true)
-        arguments.fillMissing(of: description)
-        let pipeline = try Pipeline(description, given: arguments.given)
-        Terminal.print(PipelineDiagram.draw(pipeline))
+        // What is missing gets its example, or its own name, so that a file can be checked without values.
+        func example(_ name: String) -> (name: String, text: String) {
+            (name, description.details[name]?.example ?? name)
+        }
+        let missing = description.parameters.filter { arguments.text($0.name) == nil }
+        let given =
+            command.given(in: arguments) + missing.filter { $0.defaultText == nil }.map { example($0.name) }
+        let pipeline: Pipeline
+        do { pipeline = try check(given) } catch {
+            // A destination may be optional, and yet needed with these values.
+            guard let name = description.oneOf.first ?? (missing.contains { $0.name == "to" } ? "to" : nil),
+                arguments.text(name) == nil
+            else { throw error }
+            pipeline = try check(given + [example(name)])
+        }
+        if options.showsPipeline { Terminal.write(command.text, to: 1) }
+        if !options.isQuiet { Terminal.print(PipelineDiagram.draw(pipeline)) }
         return CommandLineTool.Status.done
     }
 }

@@ -3,67 +3,97 @@ import FreshetEngine
 import FreshetNet
 import FreshetOverlay
 
-/// `freshet coordinate`: directs the relay trees of one or many streams.
+/// `freshet coordinate`: coordinates the relay trees of one or many streams.
 struct CoordinateCommand {
-    private static let help = """
-        Direct relay trees: say who forwards to whom, for one stream or many. No media passes through here.
+    /// The command.
+    static var command: Command { Command("coordinate", syntax: { syntax }, body: run) }
 
-        usage: freshet coordinate [--listen ADDRESS:PORT] [--token T] [options]
+    private static var syntax: CommandSyntax {
+        CommandSyntax(
+            name: "coordinate", summary: "Run a coordinator, which assigns parents in relay trees",
+            options: accessOptions + treeOptions
+                + [
+                    Option(
+                        "members", .integer(1...10_000_000), default: "250000", "most members of one stream"),
+                    Option(
+                        "connections", .integer(1...1_000_000), default: "16384", "most connections at once"),
+                    Option(
+                        "per-address", .integer(1...1_000_000), default: "256",
+                        "most connections from one address"),
+                ].grouped("Limits")
+                + [
+                    Option("seed", .text, value: "N", "seed for all random numbers"),
+                    Option("quiet", .flag, "do not print the URLs"),
+                ].grouped("General"),
+            sections: [
+                HelpSection(paragraphs: [
+                    "It prints two URLs for each stream. The first is for viewers. The second, with source=…, is for "
+                        + "the sender alone.",
+                    "No media passes through a coordinator. If it stops, members keep forwarding and reconnect when it "
+                        + "is back. https://HOST:PORT/streams and /streams/NAME (with ?token=…) show what 'freshet top' "
+                        + "shows, as JSON.",
+                ])
+            ],
+            examples: [
+                "freshet coordinate --listen :7400 --token 'open sesame'",
+                "freshet send clip.mp4 --to 'freshet://origin:7400/show?pin=…&source=…'",
+                "freshet watch 'freshet://origin:7400/show?pin=…'",
+            ])
+    }
 
-          --listen ADDRESS:PORT     TCP, for sources, viewers and `freshet top` (default :7400, any address of IPv4)
-          --host NAME               the host that join URLs name (default: an address of this host)
-          --stream NAME             only this stream may be opened; may be given several times (default: any name)
-          --token T                 what sources, viewers and onlookers must show (default: open to all)
-          --source-token T          what the source of a stream must show beside (default: one that follows from the key
-                                    and the stream's name; without --stream, one for all names)
-          --certificate FILE        the certificate as PEM, with --key FILE (default: one made here and kept in
-          --key FILE                $XDG_STATE_HOME/freshet or ~/.local/state/freshet); the join URL pins its key
-          --depth N                 members between the source and the farthest viewer, at most (default 10)
-          --children N              children of a member that says nothing of its uplink (default 4)
-          --stripes N               stripes that a stream is split into, 1 to 15 (default 1)
-          --parity                  one more stripe with parity behind them
-          --backups N               warm backup parents per stripe, 0 to 2 (default 2)
-          --wait N                  give nobody a parent before N members are there, or 30 s have passed
-          --members N               members of one stream, at most (default 250000)
-          --connections N           connections at once (default 16384)
-          --per-address N           of these from one address (default 256)
-          --seed N                  seed of every random choice (default: the system's randomness)
-          --quiet                   print no URL
+    private static var accessOptions: [Option] {
+        [
+            Option(
+                "listen", .text, value: "ADDRESS:PORT", default: ":7400",
+                "TCP address for senders, viewers and 'freshet top'"),
+            Option(
+                "host", .text, value: "NAME",
+                "host name in the printed URLs (default: an address of this host)"),
+            Option("stream", .text, value: "NAME", "accept only streams of this name; without it, any name")
+                .with(\.parameter.isList, true),
+            Option(
+                "token", .text, value: "TOKEN",
+                "access token for senders, viewers and 'freshet top' (default: none)"
+            )
+            .with(\.allowsEmpty, false),
+            Option(
+                "source-token", .text, value: "TOKEN",
+                "second token, for a stream's sender (default: derived from the key, and from the name with --stream)"
+            ).with(\.allowsEmpty, false),
+            Option(
+                "certificate", .text, value: "FILE",
+                "TLS certificate in PEM; the URLs carry its key's fingerprint (default: a self-signed one, kept in "
+                    + "$XDG_STATE_HOME/freshet or ~/.local/state/freshet)"),
+            Option("key", .text, value: "FILE", "private key of --certificate, in PEM"),
+        ].grouped("Access")
+    }
 
-        Printed are two URLs for each stream: the first is for viewers; the second, with source=…, is for the source alone.
+    private static var treeOptions: [Option] {
+        [
+            Option("depth", .integer(1...15), default: "10", "most hops from the source to a viewer"),
+            Option(
+                "children", .integer(0...1_000), default: "4",
+                "child limit of a member whose uplink is unknown"),
+            Option(
+                "stripes", .integer(1...15), default: "1", "split each stream into this many stripes, 1 to 15"
+            ),
+            Option(
+                "parity", .flag,
+                "add an FEC stripe, so viewers can rebuild one lost stripe without retransmission"),
+            Option("backups", .integer(0...2), default: "2", "backup parents for each stripe, 0 to 2"),
+            Option(
+                "wait", .integer(0...1_000_000),
+                "assign no parents until this many members have joined, or for 30 s"),
+        ].grouped("Relay trees")
+    }
 
-        The pages https://HOST:PORT/streams and /streams/NAME (with ?token=…) show the same as `freshet top`, as JSON.
-
-        examples:
-          freshet coordinate --listen :7400 --token "open sesame"
-          freshet send clip.mp4 --to 'freshet://origin:7400/show?pin=…&source=…'
-          freshet watch 'freshet://origin:7400/show?pin=…'
-
-        Members go on without a coordinator, and come back to it when it is there again. Exit status: 0 ended by SIGINT or
-        SIGTERM, 1 could not go on, 2 wrong usage.
-        """
-    private static let valued = [
-        "listen", "host", "stream", "token", "source-token", "certificate", "key", "depth", "children",
-        "stripes", "backups",
-        "wait", "members", "connections", "per-address", "seed",
-    ]
-
-    /// Runs the command.
-    static func run(_ words: [String]) throws(PipelineError) -> Int32 {
-        if OptionWords.wantsHelp(words) {
-            Terminal.print(help)
-            return CommandLineTool.Status.done
-        }
-        let given = try OptionWords(words, of: "coordinate", valued: valued, flags: ["parity", "quiet"])
-        if let word = given.rest.first {
-            throw .usage("coordinate does not know what to do with '\(word)'; see freshet coordinate --help")
-        }
+    private static func run(_ given: Arguments) throws(PipelineError) -> Int32 {
         let options = try options(given)
         // Before any thread is made: the signals are this thread's.
         let signals = try Signals()
         let service: CoordinatorService
         do { service = try CoordinatorService.start(options) } catch { throw PipelineError(error) }
-        if !given.flags.contains("quiet") {
+        if !given.flag("quiet") {
             let names = options.streamNames.isEmpty ? ["NAME"] : options.streamNames
             do {
                 for name in names {
@@ -78,7 +108,7 @@ struct CoordinateCommand {
         return CommandLineTool.Status.done
     }
 
-    private static func options(_ given: OptionWords) throws(PipelineError) -> CoordinatorOptions {
+    private static func options(_ given: Arguments) throws(PipelineError) -> CoordinatorOptions {
         var options = CoordinatorOptions()
         options.listen = given.text("listen") ?? options.listen
         options.publicHost = given.text("host") ?? ""
@@ -90,19 +120,19 @@ struct CoordinateCommand {
         options.sourceToken = given.text("source-token") ?? ""
         options.certificatePath = given.text("certificate")
         options.keyPath = given.text("key")
-        options.tree.depthLimit = try given.number("depth", in: 1...15) ?? options.tree.depthLimit
+        options.tree.depthLimit = given.integer("depth") ?? options.tree.depthLimit
         options.tree.defaultChildren =
-            try given.number("children", in: 0...1_000) ?? options.tree.defaultChildren
-        options.tree.stripeCount = try given.number("stripes", in: 1...15) ?? options.tree.stripeCount
-        options.tree.hasParity = given.flags.contains("parity")
-        options.tree.backupCount = try given.number("backups", in: 0...2) ?? options.tree.backupCount
-        options.tree.waitForMembers = try given.number("wait", in: 0...1_000_000) ?? 0
-        options.tree.memberLimit = try given.number("members", in: 1...10_000_000) ?? options.tree.memberLimit
+            given.integer("children") ?? options.tree.defaultChildren
+        options.tree.stripeCount = given.integer("stripes") ?? options.tree.stripeCount
+        options.tree.hasParity = given.flag("parity")
+        options.tree.backupCount = given.integer("backups") ?? options.tree.backupCount
+        options.tree.waitForMembers = given.integer("wait") ?? 0
+        options.tree.memberLimit = given.integer("members") ?? options.tree.memberLimit
         options.limits.connectionCount =
-            try given.number("connections", in: 1...1_000_000) ?? options.limits.connectionCount
+            given.integer("connections") ?? options.limits.connectionCount
         options.limits.connectionsPerAddress =
-            try given.number("per-address", in: 1...1_000_000) ?? options.limits.connectionsPerAddress
-        options.seed = UInt64(try given.number("seed", in: 0...Int.max) ?? Int(SystemRandom.next() >> 1))
+            given.integer("per-address") ?? options.limits.connectionsPerAddress
+        options.seed = try given.seed() ?? SystemRandom.next()
         return options
     }
 }

@@ -6,103 +6,83 @@ import Glibc
 
 /// `freshet emulate FILE` and `freshet emulate --listen … --to …`: a bad network between real programs.
 struct EmulateCommand {
-    private let file: String?
-    private let options: OptionWords
+    private let options: Arguments
 
-    private static let optionNames = [
-        "listen", "to", "ports", "interface", "both", "forward", "back", "seed", "for", "stats",
-    ]
-
-    private static var help: String {
-        let links = LinkModel.Configuration.parameters.map { parameter in
-            "  \(HelpText.padded(parameter.name, 16))\(HelpText.describe(parameter))"
+    /// The command.
+    static var command: Command {
+        Command("emulate", syntax: { syntax }, needsWords: true) { arguments throws(PipelineError) in
+            try EmulateCommand(options: arguments).run()
         }
-        return """
-            Imitate a bad network between programs: a proxy for datagrams, or switches between TAP devices.
-
-            usage: freshet emulate FILE [options]
-                   freshet emulate --listen ADDRESS:PORT --to ADDRESS:PORT [--both LINK] [options]
-
-              --listen ADDRESS:PORT   where datagrams are taken
-              --to ADDRESS:PORT       where they go; answers go back to who sent them
-              --ports N               how many ports in a row (default 2: RTP and RTCP)
-              --interface NAME        by which interface datagrams to a group leave
-              --both LINK             the link in both directions, such as 'loss=5% delay=25ms'
-              --forward LINK          on top of that, the link from listener to target
-              --back LINK             and the link back
-              --seed N                the same seed gives the same faults (default: the file's, or 1)
-              --for TIME              end by itself after so many seconds
-              --stats FILE            figures as JSON at the end, and at each SIGUSR1 ("-": standard error)
-
-            a link's words:
-            \(links.joined(separator: "\n"))
-
-            examples:
-              freshet emulate --listen 127.0.0.1:7000 --to 127.0.0.1:5004 --both 'loss=5% delay=25ms'
-              freshet emulate --listen 127.0.0.1:7000 --to 239.77.1.1:5004 --interface lo --forward 'loss=2% burst=5'
-              freshet emulate network.json5 --seed 7 --stats figures.json
-            """
     }
 
-    /// Runs the command.
-    static func run(_ arguments: [String]) throws(PipelineError) -> Int32 {
-        if arguments.isEmpty || arguments.contains("--help") || arguments.contains("-h") {
-            Terminal.print(help)
-            return arguments.isEmpty ? CommandLineTool.Status.usage : CommandLineTool.Status.done
-        }
-        return try EmulateCommand(arguments).run()
+    private static var proxyOptions: [Option] {
+        [
+            Option("listen", .text, value: "ADDRESS:PORT", "where the proxy receives datagrams"),
+            Option(
+                "to", .text, value: "ADDRESS:PORT", "where it forwards them; replies go back to the sender"),
+            Option(
+                "ports", .integer(1...64), default: "2", "number of consecutive ports, as for RTP and RTCP"),
+            Option("interface", .text, value: "NAME", "network interface for datagrams to a multicast group"),
+            Option("both", .text, value: "LINK", "the link in both directions, such as 'loss=5% delay=25ms'"),
+            Option(
+                "forward", .text, value: "LINK", "further settings for the direction from --listen to --to"),
+            Option("back", .text, value: "LINK", "further settings for the return direction"),
+        ].grouped("UDP proxy")
     }
 
-    private init(_ words: [String]) throws(PipelineError) {
-        options = try OptionWords(words, of: "emulate", valued: EmulateCommand.optionNames, flags: [])
-        file = options.rest.first
-        if options.rest.count > 1 {
-            throw .usage("emulate does not know what to do with '\(options.rest[1])'")
-        }
+    private static var syntax: CommandSyntax {
+        CommandSyntax(
+            name: "emulate", summary: "Emulate loss, delay and jitter between real programs",
+            forms: ["FILE [options]", "--listen ADDRESS:PORT --to ADDRESS:PORT [--both LINK] [options]"],
+            operands: [
+                Option("file", .text, "a JSON5 file of UDP proxies, and of switches between TAP devices")
+            ],
+            options: proxyOptions
+                + [
+                    Option(
+                        "seed", .text, value: "N",
+                        "the same seed gives the same faults (default: the file's, or 1)"),
+                    Option("for", .seconds, "end after this long"),
+                    Option(
+                        "stats", .text, value: "FILE",
+                        "write statistics as JSON at the end and on SIGUSR1 ('-': standard error; default: standard output)"
+                    ).with(\.allowsEmpty, false),
+                    RunOptions.noOverwrite,
+                ].grouped("General"),
+            sections: [
+                HelpSection(
+                    heading: "Settings in a LINK",
+                    rows: LinkModel.Configuration.parameters.map { ($0.name + "=", $0.helpWithDefault) })
+            ],
+            examples: [
+                "freshet emulate --listen 127.0.0.1:7000 --to 127.0.0.1:5004 --both 'loss=5% delay=25ms'",
+                "freshet emulate --listen 127.0.0.1:7000 --to 239.77.1.1:5004 --interface lo --forward 'loss=2% burst=5'",
+                "freshet emulate network.json5 --seed 7 --stats stats.json",
+            ])
     }
 
     private func plan() throws(PipelineError) -> EmulationPlan {
         var plan = EmulationPlan()
-        if let file {
-            guard let text = Terminal.readFile(file) else {
-                throw PipelineError(.failure, "\(file) cannot be read (\(Terminal.lastError))")
-            }
-            plan = try EmulationFile.read(text, file: file)
-        }
-        if options.text("listen") != nil || options.text("to") != nil || file == nil {
-            guard let listen = options.text("listen"), let target = options.text("to") else {
-                throw .usage("emulate needs a file, or both --listen and --to")
-            }
+        let file = options.text("file")
+        if let file { plan = try EmulationFile.read(try TextFile.read(file), file: file) }
+        if let listen = options.text("listen"), let target = options.text("to") {
             let both = options.text("both").map { $0 + " " } ?? ""
-            guard let portCount = Int(options.text("ports") ?? "2"), (1...64).contains(portCount) else {
-                throw .usage("--ports must be a whole number from 1 to 64")
-            }
             try plan.addProxy(
-                listen: listen, target: target, portCount: portCount, interface: options.text("interface"),
-                forward: both + (options.text("forward") ?? ""), back: both + (options.text("back") ?? ""))
+                listen: listen, target: target, portCount: options.integer("ports") ?? 2,
+                interface: options.text("interface"), forward: both + (options.text("forward") ?? ""),
+                back: both + (options.text("back") ?? ""))
+        } else if file == nil {
+            throw .usage("emulate needs a file, or both --listen and --to")
+        } else if let option = EmulateCommand.proxyOptions.first(where: { options.text($0.name) != nil }) {
+            throw .usage("emulate: --\(option.name) is for a proxy, which needs both --listen and --to")
         }
-        if let text = options.text("seed") {
-            guard let seed = UInt64(text) else {
-                throw .usage("--seed must be a whole number, not '\(text)'")
-            }
-            plan.seed = seed
-        }
+        plan.seed = try options.seed() ?? plan.seed
         return plan
-    }
-
-    private func span() throws(PipelineError) -> Nanoseconds? {
-        guard let text = options.text("for") else { return nil }
-        do {
-            let value = try ParameterReader.read(
-                text, as: StageParameter("--for", .seconds, default: nil, ""), of: "emulate")
-            guard case .duration(let span) = value else { return nil }
-            return span
-        } catch { throw PipelineError(error, at: nil) }
     }
 
     private func run() throws(PipelineError) -> Int32 {
         let plan = try plan()
-        let span = try span()
+        let span = options.duration("for")
         let signals = try EmulateCommand.signals()
         var statistics = try statistics()
         let emulator = try LinkEmulator(plan)
@@ -127,6 +107,6 @@ struct EmulateCommand {
 
     private func statistics() throws(PipelineError) -> StatisticsOutput {
         guard let path = options.text("stats") else { return StatisticsOutput(descriptor: STDOUT_FILENO) }
-        return try StatisticsOutput(path: path)
+        return try StatisticsOutput(path: path, noOverwrite: options.flag("no-overwrite"))
     }
 }

@@ -1,31 +1,111 @@
+import FreshetCore
 import FreshetEngine
 
-/// A command that is a pipeline file: `send`, `watch`, `record`, `relay`. Its options are the file's
-/// parameters.
+/// A pipeline as a command: its parameters are the options. `send`, `watch`, `record` and `relay` are such commands, and
+/// `run` and `check` make one of a file.
 struct PipelineCommand {
-    /// The command's name.
-    let name: String
-    /// The file's text.
+    /// The pipeline.
+    let description: PipelineDescription
+    /// The text it was read from.
     let text: String
+    /// It is one of the program's own commands.
+    var isBuiltIn = false
 
-    /// Runs the command.
-    func run(_ words: [String]) throws(PipelineError) -> Int32 {
-        let description = try PipelineFile.read(text, name: name, file: "\(name).json5")
-        let arguments = try CommandArguments(words, for: description, takesAssignments: false)
-        if arguments.wantsHelp {
-            Terminal.print(HelpText.page(description, isFile: false))
-            return CommandLineTool.Status.done
+    /// The command of a pipeline file that is built into the program.
+    static func builtIn(_ name: String, text: String) -> Command {
+        @Sendable func load() throws(PipelineError) -> PipelineCommand {
+            let description = try PipelineFile.read(text, name: name, file: "\(name).json5")
+            return PipelineCommand(description: description, text: text, isBuiltIn: true)
         }
-        if arguments.wantsPipeline {
+        return Command(
+            name: name, syntax: { (try? load().syntax) ?? CommandSyntax(name: name, summary: "") },
+            run: { words throws(PipelineError) in
+                let command = try load()
+                // A place in the program's own file means nothing to the user.
+                do throws(PipelineError) { return try command.run(words) } catch {
+                    throw PipelineError(error.kind, error.message)
+                }
+            })
+    }
+
+    /// The pipeline in the file `target`, or the one that `target` itself is.
+    static func load(_ target: String) throws(PipelineError) -> PipelineCommand {
+        if target.contains(" ! ") || target.contains("="), !TextFile.exists(target) {
+            let stages = try PipelineText.stages(
+                target, at: SourceLocation(file: "pipeline", line: 1, column: 1))
+            return PipelineCommand(
+                description: PipelineDescription(name: "pipeline", stages: stages), text: target + "\n")
+        }
+        let text = try TextFile.read(
+            target, limit: PipelineLimits.byteCount, hint: "; give a pipeline file, or stages joined by '!'")
+        let file = target.split(separator: "/").last.map { String($0) } ?? target
+        let name = file.hasSuffix(".json5") ? String(file.dropLast(6)) : file
+        return PipelineCommand(description: try PipelineFile.read(text, name: name, file: target), text: text)
+    }
+
+    private var parameterNames: Set<String> { Set(description.parameters.map(\.name)) }
+
+    /// The syntax of its parameters alone.
+    var parameterSyntax: CommandSyntax {
+        var syntax = CommandSyntax(
+            name: description.name, summary: description.summary, examples: description.examples,
+            takesAssignments: !isBuiltIn)
+        let positionalNames = Set(description.positionalNames)
+        for parameter in description.parameters {
+            let details = description.details[parameter.name]
+            var option = Option(parameter, value: details?.valueName, group: details?.group)
+            // In a user's file, text that is given twice is a list joined by commas.
+            option.joinsValues = !isBuiltIn && parameter.kind == .text
+            option.allowsEmpty = details?.allowsEmpty ?? true
+            if positionalNames.contains(parameter.name) {
+                syntax.operands.append(option)
+            } else {
+                syntax.options.append(option)
+            }
+        }
+        if description.details.values.contains(where: \.isLocation) {
+            syntax.sections = [.streamURLs, .treeURLs]
+        }
+        return syntax
+    }
+
+    /// The syntax of its parameters and of the options that every run has.
+    var syntax: CommandSyntax {
+        var syntax = parameterSyntax
+        let names = parameterNames
+        syntax.options += RunOptions.all.filter { !names.contains($0.name) }
+        return syntax
+    }
+
+    /// The values of the pipeline's own parameters.
+    func given(in arguments: Arguments) -> [(name: String, text: String)] {
+        let names = parameterNames
+        return arguments.given.filter { names.contains($0.name) }
+    }
+
+    /// Prints the help; `invocation` is what follows "freshet" in the usage of a file.
+    func showHelp(_ syntax: CommandSyntax, invocation: String) -> Int32 {
+        var shown = syntax
+        shown.name = invocation
+        Terminal.print(HelpText().page(shown))
+        return CommandLineTool.Status.done
+    }
+
+    /// Runs the pipeline with the options in `words`.
+    func run(_ words: [String], invocation: String? = nil) throws(PipelineError) -> Int32 {
+        let arguments = try Arguments(words, syntax)
+        if arguments.wantsHelp {
+            return showHelp(arguments.syntax, invocation: invocation ?? description.name)
+        }
+        let options = try RunOptions(arguments, beside: parameterNames)
+        if options.showsPipeline {
             Terminal.write(text, to: 1)
             return CommandLineTool.Status.done
         }
-        do {
-            let pipeline = try Pipeline(description, given: arguments.given)
-            return try PipelineRun(pipeline, options: arguments.options).run()
-        } catch {
-            // The place in our own file says nothing to who gave a command.
-            throw PipelineError(error.kind, error.message)
-        }
+        if isBuiltIn { try Suggestions(arguments.syntax).checkSources(arguments) }
+        let pipeline = try Pipeline(
+            description, given: given(in: arguments),
+            settingFlags: options.noOverwrite ? ["no-overwrite"] : [])
+        return try PipelineRun(pipeline, options: options).run()
     }
 }

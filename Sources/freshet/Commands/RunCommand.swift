@@ -1,50 +1,56 @@
-import FreshetCore
 import FreshetEngine
 
 /// `freshet run FILE [name=value …]` and `freshet run 'demux … ! …'`.
 enum RunCommand {
-    /// Runs the command.
-    static func run(_ arguments: [String]) throws(PipelineError) -> Int32 {
-        guard let target = arguments.first, target != "--help" else {
-            Terminal.print(
-                """
-                Run a pipeline.
+    /// The command.
+    static var command: Command {
+        Command(
+            "run", syntax: { syntax },
+            withPipeline: { pipeline, words, invocation throws(PipelineError) in
+                try pipeline.run(words, invocation: invocation)
+            })
+    }
 
-                usage: freshet run FILE [name=value …] [options]
-                       freshet run 'STAGE name=value … ! STAGE …' [options]
+    /// The first argument of `run` and `check`.
+    static var operand: Option {
+        Option(required: "file", "a pipeline file, or a pipeline as text: stages joined by '!'")
+    }
 
-                A file's own page: freshet run FILE --help. The stages: freshet stages.
-                """)
-            return arguments.isEmpty ? CommandLineTool.Status.usage : CommandLineTool.Status.done
-        }
-        let description = try PipelineSource.load(target)
-        let parsed = try CommandArguments(
-            Array(arguments.dropFirst()), for: description, takesAssignments: true)
-        if parsed.wantsHelp {
-            Terminal.print(HelpText.page(description, isFile: true))
-            return CommandLineTool.Status.done
-        }
-        return try PipelineRun(try Pipeline(description, given: parsed.given), options: parsed.options).run()
+    private static var syntax: CommandSyntax {
+        CommandSyntax(
+            name: "run", summary: "Run a pipeline from a file, or written as text",
+            forms: ["FILE [name=value ...] [options]", "'STAGE name=value ! STAGE ...' [options]"],
+            operands: [operand],
+            options: RunOptions.all,
+            sections: [
+                HelpSection(paragraphs: [
+                    "'freshet run FILE --help' lists the file's own parameters, and 'freshet stages' the stages. A "
+                        + "pipeline has at most \(PipelineLimits.byteCount >> 20) MiB and \(PipelineLimits.stageCount) stages."
+                ])
+            ],
+            examples: [
+                "freshet run Pipelines/send.json5 clip.mp4 to=rtp://239.77.1.1:5004",
+                "freshet run 'demux input=clip.mp4 ! record output=clip.mkv'",
+            ])
     }
 }
 
-/// Where a pipeline's text comes from.
-enum PipelineSource {
-    /// The pipeline of a file, or the one that `target` itself is.
-    static func load(_ target: String) throws(PipelineError) -> PipelineDescription {
-        if target.contains(" ! ") || target.contains("=") {
-            let stages = try PipelineText.stages(
-                target, at: SourceLocation(file: "pipeline", line: 1, column: 1))
-            return PipelineDescription(name: "pipeline", stages: stages)
+extension Command {
+    /// A command whose first word is a pipeline, which decides how the other words are read.
+    init(
+        _ name: String, syntax: @escaping @Sendable () -> CommandSyntax,
+        withPipeline body:
+            @escaping @Sendable (PipelineCommand, [String], String) throws(PipelineError) -> Int32
+    ) {
+        let withoutPipeline = Command(name, syntax: syntax, needsWords: true) { _ throws(PipelineError) in
+            throw .usage("\(name) needs the pipeline first: \(syntax().usages[0])")
         }
-        guard let text = Terminal.readFile(target) else {
-            throw PipelineError(
-                .failure,
-                "\(target) cannot be read (\(Terminal.lastError)); give a pipeline file, or stages joined by '!'"
-            )
+        self.init(name: name, syntax: syntax) { words throws(PipelineError) in
+            guard let target = words.first, !target.hasPrefix("--"), target != "-h" else {
+                return try withoutPipeline.run(words)
+            }
+            let invocation = "\(name) \(TextFile.exists(target) ? target : "PIPELINE")"
+            return try body(try PipelineCommand.load(target), Array(words.dropFirst()), invocation)
         }
-        let file = target.split(separator: "/").last.map { String($0) } ?? target
-        let name = file.hasSuffix(".json5") ? String(file.dropLast(6)) : file
-        return try PipelineFile.read(text, name: name, file: target)
     }
 }

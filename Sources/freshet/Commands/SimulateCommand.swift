@@ -6,101 +6,66 @@ import Glibc
 
 /// `freshet simulate SCENARIO [--seed N] [--nodes N] [--json]`: the protocol code on a simulated network.
 struct SimulateCommand {
-    private var target: String?
-    private var seed: UInt64 = 1
-    private var nodeCount: Int?
-    private var seconds: Nanoseconds?
-    private var wantsJSON = false
+    private let target: String
+    private let seed: UInt64
+    private let nodeCount: Int?
+    private let seconds: Nanoseconds?
+    private let wantsJSON: Bool
 
-    private static var help: String {
-        let known = BuiltInScenarios.all.map { name, text in
-            "  \(HelpText.padded(name, 20))\(summary(of: text, name))"
-        }
-        return """
-            Run a scenario: the protocol code on a simulated network, in virtual time, the same for the same seed.
-
-            usage: freshet simulate SCENARIO [--seed N] [--nodes N] [--duration S] [--json]
-
-              SCENARIO       a JSON5 file, or one of those built in
-              --seed N       all chance comes from it (default 1)
-              --nodes N      so many receivers instead of the scenario's
-              --duration S   the source sends for so long instead of the scenario's time
-              --json         the result as one JSON object
-
-            built in:
-            \(known.joined(separator: "\n"))
-
-            Exit status 1 when something happened that must not: the invariant, the virtual time, the host, and the
-            command that does it again are told.
-
-            examples:
-              freshet simulate unicast-loss --seed 7
-              freshet simulate speed --nodes 1000 --json
-            """
-    }
-
-    private static func summary(of text: String, _ name: String) -> String {
-        if let tree = try? TreeScenario(text, name: name, file: name) { return tree.summary }
-        return (try? Scenario(text, name: name, file: name))?.summary ?? ""
-    }
-
-    /// Runs the command.
-    static func run(_ arguments: [String]) throws(PipelineError) -> Int32 {
-        if arguments.isEmpty || arguments.contains("--help") || arguments.contains("-h") {
-            Terminal.print(help)
-            return arguments.isEmpty ? CommandLineTool.Status.usage : CommandLineTool.Status.done
-        }
-        return try SimulateCommand(arguments).run()
-    }
-
-    private init(_ words: [String]) throws(PipelineError) {
-        var rest = words[...]
-        while let word = rest.popFirst() {
-            switch word {
-            case "--json": wantsJSON = true
-            case "--seed", "--nodes", "--duration":
-                guard let text = rest.popFirst() else {
-                    throw .usage("simulate: \(word) needs a value after it")
-                }
-                try set(word, text)
-            default:
-                guard !word.hasPrefix("--"), target == nil else {
-                    throw .usage(
-                        "simulate does not know what to do with '\(word)'; it has --seed, --nodes, --duration, --json"
-                    )
-                }
-                target = word
-            }
+    /// The command.
+    static var command: Command {
+        Command("simulate", syntax: { syntax }, needsWords: true) { arguments throws(PipelineError) in
+            try SimulateCommand(arguments).run()
         }
     }
 
-    private mutating func set(_ option: String, _ text: String) throws(PipelineError) {
-        switch option {
-        case "--seed":
-            guard let number = UInt64(text) else {
-                throw .usage("simulate: --seed must be a whole number, not '\(text)'")
-            }
-            seed = number
-        case "--nodes":
-            guard let number = Int(text), (1...1_000_000).contains(number) else {
-                throw .usage("simulate: --nodes must be a whole number from 1 to 1000000, not '\(text)'")
-            }
-            nodeCount = number
-        default:
-            let parameter = StageParameter("--duration", .seconds, default: nil, "")
-            do {
-                let value = try ParameterReader.read(text, as: parameter, of: "simulate")
-                if case .duration(let span) = value { seconds = span }
-            } catch { throw PipelineError(error, at: nil) }
-        }
+    private static var syntax: CommandSyntax {
+        CommandSyntax(
+            name: "simulate", summary: "Run the protocols on a simulated network, reproducibly",
+            operands: [
+                Option(required: "scenario", "a JSON5 file, or the name of a built-in scenario")
+                    .with(\.suggestions, BuiltInScenarios.all.map(\.name))
+            ],
+            options: [
+                Option("seed", .text, value: "N", default: "1", "the same seed gives the same run"),
+                Option("nodes", .integer(1...1_000_000), "number of receivers, in place of the scenario's"),
+                Option("duration", .seconds, "how long the source sends, in place of the scenario's time"),
+                Option("json", .flag, "print the result as one JSON object"),
+            ],
+            sections: [
+                HelpSection(
+                    heading: "Built-in scenarios",
+                    rows: BuiltInScenarios.all.map { ($0.name, summary(of: $0.text)) }),
+                HelpSection(paragraphs: [
+                    "If an invariant is violated, the exit status is 1. The message names the invariant, the virtual "
+                        + "time, the host, and the command that reproduces it."
+                ]),
+            ],
+            examples: [
+                "freshet simulate unicast-loss --seed 7", "freshet simulate speed --nodes 1000 --json",
+            ])
+    }
+
+    private static func summary(of text: String) -> String {
+        (try? JSON5Parser.parse(text, file: ""))?["summary"]?.scalarText ?? ""
+    }
+
+    private init(_ arguments: Arguments) throws(PipelineError) {
+        target = try arguments.required("scenario")
+        seed = try arguments.seed() ?? 1
+        nodeCount = arguments.integer("nodes")
+        seconds = arguments.duration("duration")
+        wantsJSON = arguments.flag("json")
     }
 
     private func text() throws(PipelineError) -> (name: String, text: String) {
-        guard let target else { throw .usage("simulate: which scenario? See freshet simulate --help") }
         if let known = BuiltInScenarios.text(of: target) { return (target, known) }
-        if let read = Terminal.readFile(target) { return (target, read) }
-        let names = BuiltInScenarios.all.map(\.name).joined(separator: ", ")
-        throw .usage("there is no scenario '\(target)', neither a file nor one of \(names)")
+        if TextFile.exists(target) { return (target, try TextFile.read(target)) }
+        let names = BuiltInScenarios.all.map(\.name)
+        let hint = Suggestions.nearest(to: target, among: names).map { "; did you mean \($0)?" } ?? ""
+        throw .usage(
+            "there is no scenario '\(target)', neither a file nor one of \(names.joined(separator: ", "))\(hint)"
+        )
     }
 
     private func run() throws(PipelineError) -> Int32 {
@@ -152,7 +117,7 @@ struct SimulateCommand {
 
     /// What does this run once more.
     private var command: String {
-        var words = ["freshet simulate", target ?? "", "--seed \(seed)"]
+        var words = ["freshet simulate", target, "--seed \(seed)"]
         if let nodeCount { words.append("--nodes \(nodeCount)") }
         if let seconds { words.append("--duration \(seconds.count / 1_000_000)ms") }
         return words.joined(separator: " ")

@@ -1,34 +1,30 @@
 import FreshetCore
 import FreshetEngine
 
-/// `freshet stages [NAME]`: every stage in one line, or one stage's page.
+/// `freshet stages [NAME]`: lists the stages, or shows one.
 enum StagesCommand {
-    /// Runs the command.
-    static func run(_ arguments: [String]) throws(PipelineError) -> Int32 {
+    /// The command.
+    static var command: Command { Command("stages", syntax: { syntax }, body: run) }
+
+    private static var syntax: CommandSyntax {
+        let name = Option("name", .text, value: "NAME", "the stage whose parameters and example are shown")
+        return CommandSyntax(
+            name: "stages", summary: "List the pipeline stages, or show one",
+            operands: [name.with(\.suggestions, StageRegistry().kinds.map(\.descriptor.name))],
+            examples: ["freshet stages pace"])
+    }
+
+    private static func run(_ arguments: Arguments) throws(PipelineError) -> Int32 {
         let registry = StageRegistry()
-        if arguments.first == "--help" {
-            Terminal.print(
-                """
-                List the stages: what each takes, gives and does; or show one's parameters and an example.
-
-                usage: freshet stages [NAME]
-
-                example:
-                  freshet stages pace
-                """)
-            return CommandLineTool.Status.done
-        }
-        guard let name = arguments.first else {
-            for kind in registry.kinds {
-                let descriptor = kind.descriptor
-                let ports = "\(descriptor.takes) → \(descriptor.gives)"
-                Terminal.print(
-                    HelpText.padded(descriptor.name, 20) + HelpText.padded(ports, 56) + descriptor.summary)
+        guard let name = arguments.text("name") else {
+            let rows = registry.kinds.map(\.descriptor).map {
+                ($0.name, "\($0.summary) (\($0.takes) → \($0.gives))")
             }
+            Terminal.print(HelpText().page("", [HelpSection(heading: "Stages (input → output)", rows: rows)]))
             return CommandLineTool.Status.done
         }
         guard let kind = registry[name] else {
-            let hint = registry.nearest(to: name).map { "; did you mean \($0)?" } ?? ""
+            let hint = registry.nearest(to: name).map { "; did you mean \($0)?" } ?? "; see 'freshet stages'"
             throw .usage("there is no stage '\(name)'\(hint)")
         }
         Terminal.print(page(kind.descriptor))
@@ -36,16 +32,22 @@ enum StagesCommand {
     }
 
     private static func page(_ descriptor: StageDescriptor) -> String {
-        var text = "\(descriptor.name): \(descriptor.summary)\n\n"
-        text += "takes  \(descriptor.takes)\ngives  \(descriptor.gives)\n"
-        if !descriptor.parameters.isEmpty {
-            text += "\nparameters:\n"
-            for parameter in descriptor.parameters {
-                text += "  \(HelpText.padded(parameter.name, 18))\(HelpText.describe(parameter))\n"
-                text += "  \(HelpText.padded("", 18))\(ParameterReader.expectation(parameter.kind))\n"
-            }
+        var sections = [
+            HelpSection(rows: [("input", "\(descriptor.takes)"), ("output", "\(descriptor.gives)")])
+        ]
+        let rows = descriptor.parameters.map { parameter in
+            let kind = parameter.kind == .text ? "" : " [\(ParameterReader.expectation(parameter.kind))]"
+            let value =
+                parameter.kind == .flag && parameter.defaultText?.isEmpty == false
+                ? parameter.defaultText : nil
+            return (
+                parameter.name, parameter.helpWithDefault + (value.map { " (default \($0))" } ?? "") + kind
+            )
         }
+        if !rows.isEmpty { sections.append(HelpSection(heading: "Parameters", rows: rows)) }
         let quote = descriptor.example.contains("'") ? "\"" : "'"
-        return text + "\nexample:\n  freshet run \(quote)\(descriptor.example)\(quote)"
+        // The example is one quoted word, which stays on one line to be copied.
+        return HelpText().page("\(descriptor.name): \(descriptor.summary)", sections)
+            + "\n\nExample:\n  freshet run \(quote)\(descriptor.example)\(quote)"
     }
 }

@@ -6,22 +6,39 @@ import Glibc
 
 /// `freshet top URL`: a stream's relay tree, live.
 struct TopCommand {
-    private static let help = """
-        Show a stream's relay tree: who forwards to whom, with rate, loss, repair, latency and depth of every member.
+    /// The command.
+    static var command: Command { Command("top", syntax: { syntax }, needsWords: true, body: run) }
 
-        usage: freshet top 'freshet://HOST:PORT/NAME?pin=…' [--once] [--json] [--every S]
-
-          --once        one look, then end
-          --json        the coordinator's page as it is, one JSON object a look
-          --every S     a look every S seconds (default 1)
-
-        Columns: the member's number, indented below its parent; what it is; depth (the source is 0); rate of what comes,
-        Mbit/s; packets in time of 1000; lost and repaired in all; latency, ms; children of its places;
-        uplink, Mbit/s, with ~ as it was measured;
-        reach (open; mapped: behind a NAT that lets in whom it expects; closed: behind one that does not, a leaf); address.
-
-        Exit status: 0 done (or ended by Ctrl-C), 1 no such stream or not let in, 2 wrong usage.
-        """
+    private static var syntax: CommandSyntax {
+        CommandSyntax(
+            name: "top", summary: "Show a stream's relay tree, live",
+            operands: [
+                Option(required: "url", "freshet://HOST:PORT/NAME?pin=…, as viewers use it").with(
+                    \.takesFile, false)
+            ],
+            options: [
+                Option("once", .flag, "print the tree once and exit"),
+                Option("json", .flag, "print the coordinator's report, one JSON object for each update"),
+                Option("every", .seconds, default: "1s", "time between updates, 100ms to 1h"),
+            ],
+            sections: [
+                HelpSection(
+                    heading: "Columns",
+                    rows: [
+                        ("MEMBER", "its number, indented below its parent"),
+                        ("DEPTH", "hops from the source"),
+                        ("MBIT/S", "bit rate received"), ("IN TIME", "packets of 1000 that arrived in time"),
+                        ("LOST, REPAIRED", "packets since it joined"),
+                        ("CHILDREN", "children, and its child limit"),
+                        ("UPLINK", "upload bandwidth in Mbit/s; with ~, measured"),
+                        (
+                            "REACH",
+                            "open; mapped: behind a NAT that can be traversed; closed: behind one that cannot"
+                        ),
+                    ]),
+                .treeURLs,
+            ], examples: ["freshet top 'freshet://192.0.2.7:7400/show?pin=…'"])
+    }
 
     private let client: ControlClient
     private let thread: ControlThread
@@ -35,23 +52,20 @@ struct TopCommand {
     /// Bytes of a page at most.
     private static let pageByteCountLimit = 256 << 20
 
-    /// Runs the command.
-    static func run(_ words: [String]) throws(PipelineError) -> Int32 {
-        if OptionWords.wantsHelp(words) || words.isEmpty {
-            Terminal.print(help)
-            return words.isEmpty ? CommandLineTool.Status.usage : CommandLineTool.Status.done
+    private static func run(_ given: Arguments) throws(PipelineError) -> Int32 {
+        let text = try given.required("url")
+        let interval = given.duration("every") ?? .seconds(1)
+        guard interval >= .milliseconds(100), interval <= .seconds(3_600) else {
+            throw .usage("top: --every must be from 100ms to 1h")
         }
-        let given = try OptionWords(words, of: "top", valued: ["every"], flags: ["once", "json"])
-        guard let text = given.rest.first, given.rest.count == 1 else {
-            throw .usage("top needs one URL; see freshet top --help")
+        if given.flag("once"), given.text("every") != nil {
+            throw .usage("top: --every cannot be used with --once")
         }
-        let seconds = try given.number("every", in: 1...3_600) ?? 1
         let signals = try Signals()
         var command: TopCommand
         do {
             command = try TopCommand(
-                ControlURL(text), isOnce: given.flags.contains("once"), isJSON: given.flags.contains("json"),
-                interval: .seconds(Int64(seconds)))
+                ControlURL(text), isOnce: given.flag("once"), isJSON: given.flag("json"), interval: interval)
         } catch { throw PipelineError(error) }
         return try command.run(signals)
     }
@@ -97,7 +111,7 @@ struct TopCommand {
         do {
             page = try JSONParser.parse(
                 text.span.bytes, byteCountLimit: TopCommand.pageByteCountLimit, valueCountLimit: .max)
-        } catch { throw PipelineError(.failure, "the coordinator's page is not JSON: \(error)") }
+        } catch { throw PipelineError(.failure, "the coordinator's report is not JSON: \(error)") }
         // A coordinator that refuses says so in a message first.
         if page["type"] == .string("leave") {
             guard case .string(let reason)? = page["reason"] else { return }

@@ -1,0 +1,55 @@
+import FreshetCore
+import FreshetEngine
+
+/// The options of every command that runs a pipeline.
+struct RunOptions {
+    /// Their syntax.
+    static var all: [Option] {
+        [
+            Option(
+                "stats", .text, value: "FILE",
+                "write statistics as JSON: one object each second, and totals at the end ('-': standard error)"
+            ).with(\.allowsEmpty, false),
+            noOverwrite,
+            Option("quiet", .flag, "print only errors"),
+            Option("verbose", .flag, "print every event, and every stage's counters at the end"),
+            Option(
+                "threads", .choice(ThreadingMode.allCases.map(\.rawValue)), value: "MODE", default: "split",
+                "split: stages that may block get their own threads; shared: all on one worker thread; inline: all on "
+                    + "the main thread"),
+            Option("seed", .text, value: "N", "seed for all random numbers"),
+            Option("show-pipeline", .flag, "print the command's pipeline file and exit"),
+        ].grouped("General")
+    }
+
+    /// `--no-overwrite`.
+    static var noOverwrite: Option {
+        Option("no-overwrite", .flag, "fail instead of replacing an existing file")
+    }
+
+    /// Where statistics go, one JSON object a second; "-" for standard error.
+    var statsPath: String?
+    /// How the engine runs.
+    var engine = EngineOptions()
+    /// No existing file is replaced.
+    var noOverwrite = false
+    /// No progress line and no notices, only errors.
+    var isQuiet = false
+    /// Every event, and every stage's counters at the end.
+    var isVerbose = false
+    /// Print the pipeline instead of running it.
+    var showsPipeline = false
+
+    /// The options in `arguments`, except those that the pipeline has as parameters of its own.
+    init(_ arguments: Arguments, beside parameters: Set<String>) throws(PipelineError) {
+        func flag(_ name: String) -> Bool { !parameters.contains(name) && arguments.flag(name) }
+        func text(_ name: String) -> String? { parameters.contains(name) ? nil : arguments.text(name) }
+        statsPath = text("stats")
+        engine.threads = text("threads").flatMap(ThreadingMode.init) ?? engine.threads
+        if text("seed") != nil { engine.seed = try arguments.seed() }
+        noOverwrite = flag("no-overwrite")
+        isQuiet = flag("quiet")
+        isVerbose = flag("verbose")
+        showsPipeline = flag("show-pipeline")
+    }
+}

@@ -1,0 +1,47 @@
+import FreshetCore
+import FreshetEngine
+import FreshetMedia
+import Glibc
+
+/// Reads the text files that commands are given: pipelines, scenarios, emulated networks.
+enum TextFile {
+    /// True when there is something at `path`.
+    static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
+
+    /// The text of the file, which has at most `limit` bytes: UTF-8, or UTF-16 with a byte order mark as Windows saves
+    /// it. `hint` ends the error for a file that cannot be read.
+    static func read(_ path: String, limit: Int = 16 << 20, hint: String = "") throws(PipelineError) -> String
+    {
+        func unreadable() -> PipelineError {
+            PipelineError(.failure, "\(path) cannot be read (\(Terminal.lastError))\(hint)")
+        }
+        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { throw unreadable() }
+        defer { close(descriptor) }
+        FileInUse.keep(path: path)
+        var bytes: [UInt8] = []
+        var chunk = [UInt8](repeating: 0, count: 65536)
+        while true {
+            let count = Glibc.read(descriptor, &chunk, chunk.count)
+            if count < 0 && errno == EINTR { continue }
+            if count < 0 { throw unreadable() }
+            if count == 0 { return text(bytes) }
+            bytes += chunk[..<count]
+            if bytes.count > limit {
+                throw .usage("\(path) is larger than \(limit >> 20) MiB, which is the limit")
+            }
+        }
+    }
+
+    private static func text(_ bytes: [UInt8]) -> String {
+        let isBigEndian = bytes.starts(with: [0xFE, 0xFF])
+        guard isBigEndian || bytes.starts(with: [0xFF, 0xFE]) else {
+            return String(decoding: bytes, as: UTF8.self)
+        }
+        let units = stride(from: 2, to: bytes.count - 1, by: 2).map { index in
+            let unit = UInt16(bytes[index]) | UInt16(bytes[index + 1]) << 8
+            return isBigEndian ? unit.byteSwapped : unit
+        }
+        return String(decoding: units, as: UTF16.self)
+    }
+}
