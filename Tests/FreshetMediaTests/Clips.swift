@@ -222,3 +222,12 @@ final class Bench {
         return notices
     }
 }
+
+extension Recorder.Options {
+    /// A recording to `path` that re-encodes nothing.
+    static func copying(to path: String) -> Recorder.Options {
+        var options = Recorder.Options(path: path)
+        options.transcoding = .off
+        return options
+    }
+}

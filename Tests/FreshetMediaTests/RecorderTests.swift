@@ -207,7 +207,7 @@ import Testing
         let out = clips.path("out.\(kind)")
         let bench = Bench()
         try bench.record(silent, .init(path: out))
-        #expect(bench.notices() == ["the aac audio has not begun: left out"])
+        #expect(bench.notices() == ["the aac audio has not begun: left out until it does"])
         #expect(try Contents.times(out, 0).count == 100)
     }
 
@@ -246,7 +246,7 @@ import Testing
         let (new, old) = (clips.path("new.mp3"), clips.path("old.mp3"))
         try Data([1, 2, 3]).write(to: URL(fileURLWithPath: old))
         for path in [new, old] {
-            let error = #expect(throws: StageError.self) { try Bench().record(stream, .init(path: path)) }
+            let error = #expect(throws: StageError.self) { try Bench().record(stream, .copying(to: path)) }
             #expect(error?.message.contains("cannot carry aac audio") == true)
         }
         #expect(!FileManager.default.fileExists(atPath: new))
@@ -384,7 +384,9 @@ import Testing
         let (out, rest) = (clips.path("out.mkv"), clips.path("out-2.mkv"))
         let bench = Bench()
         try bench.record(try Clips.read(first) + Clips.read(second), .init(path: out))
-        #expect(bench.notices() == ["the stream is coded anew: it goes on in \(rest)"])
+        let change =
+            "the video changes from h264 160x120 to \(coding.contains("265") ? "hevc 160x120" : "h264 320x240")"
+        #expect(bench.notices() == ["\(change); the recording continues in \(rest)"])
         #expect(try Contents(out) == Contents(first))
         #expect(try Contents(rest) == Contents(second))
     }

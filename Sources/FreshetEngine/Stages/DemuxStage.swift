@@ -11,14 +11,18 @@ public struct DemuxStage: Stage, ~Copyable {
             takes: .none,
             gives: [.samples, .transportStream],
             parameters: [
-                StageParameter("input", .text, default: nil, "a path, - for standard input, or a URL"),
+                StageParameter(
+                    list: "input", default: nil,
+                    "a path, - for standard input, a URL, or a playlist (.m3u, .pls, concat); several are played in turn"
+                ),
                 StageParameter(
                     "format", .text, default: "",
                     "the container or device, where it must not be guessed (lavfi, v4l2, alsa, mpegts)"
                 ),
                 StageParameter(
                     "streams", .text, default: "",
-                    "which streams: all, or specifiers such as v:0,a:1; left out: all"),
+                    "which streams: all, or specifiers such as v:0,a:1, or p:N for one program; left out: all, of an adaptive "
+                        + "stream the best rendition"),
                 StageParameter("loop", .text, default: "1", "how many times to play it, or forever"),
                 StageParameter("start", .duration, default: "0", "where in the medium to begin"),
                 StageParameter(
@@ -32,6 +36,11 @@ public struct DemuxStage: Stage, ~Copyable {
                     "mapped", .flag, default: "false",
                     "deprecated: the file is read the same way with or without it"),
                 StageParameter(
+                    "ca-file", .text, default: "",
+                    "verify TLS certificates against the authorities in this PEM file; left out: the system's"
+                ),
+                StageParameter("insecure", .flag, default: "false", "accept any TLS certificate"),
+                StageParameter(
                     "options", .text, default: "",
                     "FFmpeg's options for protocol and container: name=value,name=value"
                 ),
@@ -42,13 +51,20 @@ public struct DemuxStage: Stage, ~Copyable {
 
     private var medium: ReturningInput
     /// Keeps outputs off the files that will be read.
-    private let files: InputFiles
+    private let files: [InputFiles]
     private var isAtEnd = false
     private var isIdle = false
 
     /// A stage with the given parameters; opens nothing.
     public init(arguments: StageArguments) throws(StageError) {
         var options = MediaInput.Options(location: arguments.text("input"))
+        let locations = arguments.list("input")
+        options.furtherLocations = Array(locations.dropFirst())
+        options.caFile = arguments.text("ca-file")
+        options.verifiesTLS = !arguments.flag("insecure")
+        if !options.verifiesTLS, !options.caFile.isEmpty {
+            throw .usage("demux: insecure checks no certificate, so ca-file has no use; give one of them")
+        }
         options.formatName = arguments.text("format")
         options.streams = arguments.text("streams")
         options.rounds = try DemuxStage.rounds(arguments.text("loop"))
@@ -66,17 +82,17 @@ public struct DemuxStage: Stage, ~Copyable {
             options.settings.append((String(pair[..<equals]), String(pair[pair.index(after: equals)...])))
         }
         let returns = arguments.flag("reconnect")
-        if returns, options.location == "-" || MediaInput.isFile(options.location) {
+        if returns, locations.allSatisfy({ $0 == "-" || MediaInput.isMediaFile($0) }) {
             throw .usage(
                 "demux: reconnect is for live sources, not \(options.location); loop plays a file again")
         }
-        files = InputFiles(options.location)
+        files = (locations + [options.caFile]).map(InputFiles.init)
         medium = ReturningInput(options, returns: returns)
     }
 
     /// A local file keeps nobody waiting for long.
     public static func waiting(arguments: StageArguments) -> StageWaiting {
-        MediaInput.isFile(arguments.text("input")) ? .briefly : .long
+        arguments.list("input").allSatisfy(MediaInput.isMediaFile) ? .briefly : .long
     }
 
     private static func rounds(_ text: String) throws(StageError) -> Int? {

@@ -7,7 +7,7 @@ public struct RecordStage: Stage, ~Copyable {
     public static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "record",
-            summary: "records to .ts bit for bit, or to .mkv, .mp4 and others without re-encoding",
+            summary: "records to .ts bit for bit, or to .mkv, .mp4 and others; re-encodes only what it must",
             takes: [.transportStream, .samples, .bytes], gives: .none,
             parameters: [
                 StageParameter(
@@ -30,7 +30,7 @@ public struct RecordStage: Stage, ~Copyable {
                 StageParameter(
                     "streams", .text, default: "",
                     "which streams, as specifiers such as v:0,a:1; left out: all"),
-            ],
+            ] + TranscodeStage.parameters(mode: "transcode"),
             mayBlock: true, batchInterval: .milliseconds(200),
             example:
                 "multicast-receive url=rtp://239.77.1.1:5004 ! reorder ! depacketize ! record output=show.mkv"
@@ -49,6 +49,7 @@ public struct RecordStage: Stage, ~Copyable {
         options.indexPath = arguments.text("index")
         options.streams = arguments.text("streams")
         options.noOverwrite = arguments.flag("no-overwrite")
+        options.transcoding = try TranscodeStage.options(arguments, mode: "transcode")
         recorder = try Recorder(options)
     }
 

@@ -111,7 +111,7 @@ package struct InputFiles {
     }
 
     /// The first word of `text` by FFmpeg's quoting rules: single quotes and backslashes.
-    private static func unquoted(_ text: Substring) -> String {
+    static func unquoted(_ text: Substring) -> String {
         var (word, rest, isQuoted) = ("", text, false)
         while let character = rest.popFirst() {
             if character == "'" {
@@ -131,7 +131,7 @@ package struct InputFiles {
         return word
     }
 
-    private static func percentDecoded(_ text: Substring) -> String {
+    static func percentDecoded(_ text: Substring) -> String {
         var (bytes, rest) = ([UInt8](), Array(text.utf8)[...])
         while let first = rest.first {
             let escaped = FileNamePattern.escapedByte(rest)

@@ -27,15 +27,15 @@ final class FileBytes: MediaBytes {
     private let isRegularFile: Bool
     private let fileByteCount: Int64
     private let use: FileInUse?
-    private let patience: Patience
-    /// True while nothing has come since `patience` began.
+    private let timeout: SilenceTimeout
+    /// True while nothing has come since `timeout` was restarted.
     private var isWaiting = false
 
     /// Opens `path`; "-" is standard input. What is no regular file has broken off when nothing comes for `timeout`;
     /// zero is for ever.
     init(path: String, timeout: Nanoseconds = .zero) throws(StageError) {
         self.path = path == "-" ? "standard input" : path
-        patience = Patience(timeout)
+        self.timeout = SilenceTimeout(timeout)
         descriptor = path == "-" ? 0 : NamedPipe.openAtOnce(path, O_RDONLY)
         guard descriptor >= 0 else { throw .failure("cannot open \(path): \(FileBytes.errorText())") }
         var status = stat()
@@ -85,10 +85,10 @@ final class FileBytes: MediaBytes {
     /// Waits up to `milliseconds` (-1: no limit) for bytes or the end: above 0 when there is either, 0 when there is
     /// neither, below 0 when interrupted. A pipe that nobody has written to yet is not at its end.
     private func wait(_ milliseconds: Int32) throws(StageError) -> Int32 {
-        if !isWaiting { patience.begin() }
-        let outcome = cffmpeg_wait_readable(descriptor, patience.milliseconds(upTo: milliseconds))
+        if !isWaiting { timeout.restart() }
+        let outcome = cffmpeg_wait_readable(descriptor, timeout.milliseconds(upTo: milliseconds))
         isWaiting = outcome == 0
-        if isWaiting && patience.isOver { throw .failure("\(path) broke off: \(patience.silence)") }
+        if isWaiting && timeout.isOver { throw .failure("\(path) broke off: \(timeout.silence)") }
         return outcome
     }
 
@@ -104,60 +104,6 @@ final class FileBytes: MediaBytes {
 
     /// The system's words for the last error.
     static func errorText() -> String { String(cString: strerror(errno)) }
-}
-
-/// A server's bytes, over any protocol that FFmpeg's I/O layer speaks (http, srt, tcp, …).
-final class ProtocolBytes: MediaBytes {
-    private let ffmpeg: FFmpeg
-    private let url: String
-    private var io: UnsafeMutablePointer<AVIOContext>?
-    private let patience: Patience
-
-    /// Connects to `url`.
-    init(_ ffmpeg: FFmpeg, url: String, options: [(name: String, value: String)], timeout: Nanoseconds)
-        throws(StageError)
-    {
-        self.ffmpeg = ffmpeg
-        self.url = url
-        patience = Patience(timeout)
-        var callback = patience.callback
-        // A web server closes on who reads as slowly as a stream is shown: FFmpeg then asks for the rest. (It does so where
-        // the length is known; a stream without one would begin again.)
-        let lead = url.hasPrefix("http") ? [(name: "reconnect", value: "1")] : []
-        var dictionary = OptionDictionary(ffmpeg, lead + options)
-        ffmpeg.forgetLog()
-        patience.begin()
-        let code = ffmpeg.calls.avio_open2(&io, url, AVIO_FLAG_READ, &callback, &dictionary.pointer)
-        if code < 0 { throw .failure("cannot open \(url): \(patience.explain(code, ffmpeg))") }
-    }
-
-    deinit { _ = ffmpeg.calls.avio_closep(&io) }
-
-    override func read(into buffer: UnsafeMutableRawBufferPointer) throws(StageError) -> Int {
-        patience.begin()
-        let room = Int32(clamping: buffer.count)
-        let count = ffmpeg.calls.avio_read_partial(
-            io, buffer.baseAddress?.assumingMemoryBound(to: UInt8.self), room)
-        if count >= 0 { return Int(count) }
-        let code = Int32(CFFMPEG_EOF)
-        if count == code || MediaInterrupt.isRequested { return 0 }
-        // SRT has no word for the end: the other side's leaving is an input error, and so is a lost
-        // connection. FFmpeg calls it the same when an HTTP answer ends that did not say how long it is.
-        let endsSo = url.hasPrefix("srt:") || url.hasPrefix("http") && byteCount == nil
-        if count == Int32(CFFMPEG_IO_ERROR) && endsSo { return 0 }
-        throw .failure("\(url) broke off: \(patience.explain(count, ffmpeg))")
-    }
-
-    override func seek(to position: Int64) -> Bool {
-        patience.begin()
-        return ffmpeg.calls.avio_seek(io, position, SEEK_SET) == position
-    }
-
-    override var byteCount: Int64? {
-        let count = ffmpeg.calls.avio_size(io)
-        return count > 0 ? count : nil
-    }
-    override var canSeek: Bool { (io?.pointee.seekable ?? 0) & AVIO_SEEKABLE_NORMAL != 0 }
 }
 
 /// Bytes that were read to see what they are, in front of those still to be read.
@@ -197,52 +143,4 @@ final class ReplayedBytes: MediaBytes {
 
     override var byteCount: Int64? { rest.byteCount }
     override var canSeek: Bool { rest.canSeek }
-}
-
-/// How long one input's calls may wait for the other side; lives at a fixed address, because FFmpeg asks it.
-final class Patience {
-    private let state: UnsafeMutablePointer<cffmpeg_patience>
-    private let timeout: Nanoseconds
-
-    /// Patience for `timeout` a call; zero is for ever.
-    init(_ timeout: Nanoseconds) {
-        self.timeout = timeout
-        state = .allocate(capacity: 1)
-        state.initialize(to: cffmpeg_patience(deadline: 0))
-    }
-
-    deinit { state.deallocate() }
-
-    /// A call begins now.
-    func begin() {
-        if timeout.count > 0 { state.pointee.deadline = Patience.now() + timeout.count }
-    }
-
-    /// How many of `milliseconds` (-1: no limit) a call may wait before patience ends.
-    func milliseconds(upTo milliseconds: Int32) -> Int32 {
-        guard timeout.count > 0 else { return milliseconds }
-        let left = Int32(clamping: max(0, state.pointee.deadline - Patience.now() + 999_999) / 1_000_000)
-        return milliseconds < 0 ? left : min(left, milliseconds)
-    }
-
-    /// True when a call has waited for so long.
-    var isOver: Bool { milliseconds(upTo: 1) == 0 }
-
-    private static func now() -> Int64 {
-        var now = timespec()
-        clock_gettime(CLOCK_MONOTONIC, &now)
-        return Int64(now.tv_sec) * 1_000_000_000 + Int64(now.tv_nsec)
-    }
-
-    /// What FFmpeg asks while it waits.
-    var callback: AVIOInterruptCB { AVIOInterruptCB(callback: cffmpeg_interrupt_callback, opaque: state) }
-
-    /// What is wrong when patience has ended, in words.
-    var silence: String { "nothing came for \(timeout.count / 1_000_000) ms" }
-
-    /// Why a call failed, in words.
-    func explain(_ code: Int32, _ ffmpeg: FFmpeg) -> String {
-        if code == Int32(CFFMPEG_EXIT) && !MediaInterrupt.isRequested { return silence }
-        return ffmpeg.explain(code)
-    }
 }

@@ -27,10 +27,27 @@ struct FFmpeg: @unchecked Sendable {
     func explain(_ code: Int32) -> String {
         var buffer = [CChar](repeating: 0, count: 256)
         cffmpeg_take_log(&buffer, buffer.count)
-        let logged = FFmpeg.text(buffer)
+        let logged = FFmpeg.withoutAdvice(FFmpeg.text(buffer))
         _ = calls.av_strerror(code, &buffer, buffer.count)
         let words = FFmpeg.text(buffer)
         return logged.isEmpty || logged == words ? words : "\(words): \(logged)"
+    }
+
+    /// The sentences of a log line that state a cause. Those that name options of the ffmpeg program, or ask for a bug
+    /// report, are no help to a user of Freshet.
+    static func withoutAdvice(_ line: String) -> String {
+        let advice = [
+            " -", "'-", "(-", "option", "flag", "whitelist", "filter", "ffmpeg", "consider", "try ", "use ",
+            "please", "upload", "if you", "probesize", "analyzeduration", "_extensions",
+        ]
+        let sentences = line.replacing("; ", with: ". ").replacing("! ", with: ". ").split(separator: ". ")
+        let causes = sentences.filter { sentence in
+            let text = " " + sentence.lowercased()
+            return !advice.contains { text.contains($0.first?.isLetter == true ? " " + $0 : $0) }
+        }
+        var text = causes.joined(separator: "; ")
+        while text.last == "." || text.last == "!" || text.last == " " { text.removeLast() }
+        return text
     }
 
     /// Forgets what was logged before, so that ``explain(_:)`` tells only of calls made after.
@@ -67,10 +84,45 @@ struct FFmpeg: @unchecked Sendable {
         if packet.pointee.pts != unknownTimestamp { packet.pointee.pts &+= ticks }
     }
 
+    /// The entries of one of FFmpeg's dictionaries.
+    func entries(_ dictionary: OpaquePointer?) -> NamedValues {
+        var entries: NamedValues = []
+        var entry: UnsafeMutablePointer<AVDictionaryEntry>?
+        while true {
+            entry = calls.av_dict_get(dictionary, "", entry, AV_DICT_IGNORE_SUFFIX)
+            guard let found = entry else { return entries }
+            entries.append((String(cString: found.pointee.key), String(cString: found.pointee.value)))
+        }
+    }
+
+    /// Replaces the codec configuration (extradata) of `parameters`.
+    func setExtradata(
+        _ bytes: [UInt8], of parameters: UnsafeMutablePointer<AVCodecParameters>
+    ) throws(StageError) {
+        calls.av_free(parameters.pointee.extradata)
+        parameters.pointee.extradata = nil
+        parameters.pointee.extradata_size = 0
+        if bytes.isEmpty { return }
+        guard let data = calls.av_mallocz(bytes.count + Int(AV_INPUT_BUFFER_PADDING_SIZE)) else {
+            throw .failure("out of memory for a codec configuration")
+        }
+        data.copyMemory(from: bytes, byteCount: bytes.count)
+        parameters.pointee.extradata = data.assumingMemoryBound(to: UInt8.self)
+        parameters.pointee.extradata_size = Int32(bytes.count)
+    }
+
     /// A C string in a buffer as text.
     static func text(_ buffer: [CChar]) -> String {
         String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
+}
+
+/// Options or metadata, in order.
+typealias NamedValues = [(name: String, value: String)]
+
+extension NamedValues {
+    /// The last value called `name`.
+    func value(_ name: String) -> String? { last { $0.name == name }?.value }
 }
 
 /// A timestamp that is not known (FFmpeg's AV_NOPTS_VALUE).

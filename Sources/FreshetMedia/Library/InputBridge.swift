@@ -10,13 +10,15 @@ final class InputBridge {
     private(set) var failure: StageError?
     private let ffmpeg: FFmpeg
     private let bytes: MediaBytes
+    private let timeout: SilenceTimeout
     private var position: Int64 = 0
 
     /// True when the bytes can be sought in.
     var canSeek: Bool { bytes.canSeek }
 
-    /// A bridge to `bytes`.
-    init(_ ffmpeg: FFmpeg, _ bytes: MediaBytes) {
+    /// A bridge to `bytes`; each read restarts `timeout`.
+    init(_ ffmpeg: FFmpeg, _ bytes: MediaBytes, timeout: SilenceTimeout) {
+        self.timeout = timeout
         self.ffmpeg = ffmpeg
         self.bytes = bytes
         let byteCount = 32 * 1024
@@ -43,6 +45,7 @@ final class InputBridge {
         do throws(StageError) {
             let count = try bytes.read(into: UnsafeMutableRawBufferPointer(start: buffer, count: count))
             position += Int64(count)
+            timeout.restart()
             return count == 0 ? Int32(CFFMPEG_EOF) : Int32(count)
         } catch {
             failure = error

@@ -28,8 +28,8 @@ final class OutputBridge {
         self.bytes = bytes
         let byteCount = 64 * 1024
         let buffer = ffmpeg.calls.av_malloc(byteCount)?.assumingMemoryBound(to: UInt8.self)
-        context = ffmpeg.calls.avio_alloc_context(
-            buffer, Int32(byteCount), 1, Unmanaged.passUnretained(self).toOpaque(), nil,
+        context = cffmpeg_alloc_output(
+            buffer, Int32(byteCount), Unmanaged.passUnretained(self).toOpaque(),
             { opaque, buffer, count in OutputBridge.from(opaque).write(buffer, Int(count)) },
             { opaque, offset, origin in OutputBridge.from(opaque).seek(offset, origin) })
         context?.pointee.seekable = bytes.canSeek ? AVIO_SEEKABLE_NORMAL : 0
@@ -45,7 +45,7 @@ final class OutputBridge {
         return Unmanaged<OutputBridge>.fromOpaque(opaque).takeUnretainedValue()
     }
 
-    private func write(_ buffer: UnsafeMutablePointer<UInt8>?, _ count: Int) -> Int32 {
+    private func write(_ buffer: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
         let code = bytes.write(UnsafeRawBufferPointer(start: buffer, count: count))
         if code < 0 { return code }
         position += Int64(count)

@@ -14,7 +14,7 @@ open class LiveRemuxerEnds {
     open func write(_ bytes: UnsafeRawBufferPointer) -> Bool { false }
 }
 
-/// Turns a transport stream that goes on for ever into fragmented MP4, which browsers play, without coding anew.
+/// Turns a transport stream that goes on for ever into fragmented MP4, which browsers play, without re-encoding.
 ///
 /// A fragment begins at each keyframe and at least every quarter of a second; the first one at what comes
 /// first. Runs on the
@@ -23,8 +23,8 @@ public enum LiveRemuxer {
     /// How long a fragment is, in microseconds.
     private static let fragmentMicroseconds = 250_000
 
-    /// Runs until `ends` have no more to give or want no more, or until the picture or a sound is gone from the stream:
-    /// what has come in its place needs another run. Throws what FFmpeg cannot read or MP4 cannot carry.
+    /// Runs until `ends` have no more to give or want no more, or until the video or an audio track is gone or has
+    /// changed: what follows needs another run. Throws what FFmpeg cannot read or MP4 cannot carry.
     public static func run(_ ends: LiveRemuxerEnds) throws(StageError) {
         let ffmpeg = try FFmpeg.load()
         var reading = Demuxer.Options(url: "the stream")
@@ -33,17 +33,25 @@ public enum LiveRemuxer {
         reading.isLocal = true
         reading.analyzeMicroseconds = 2_000_000
         let input = EndsInput(ends)
-        var demuxer = try Demuxer(ffmpeg, reading, bytes: input)
+        let demuxer = try Demuxer(ffmpeg, reading, bytes: input)
         input.program.neededPIDs = demuxer.format.playedIdentifiers
         var writing = MediaMuxer.Options(container: .fragmentedMP4)
         writing.settings = [
             ("movflags", "+delay_moov+default_base_moof+frag_keyframe+skip_trailer"),
             ("frag_duration", "\(fragmentMicroseconds)"),
         ]
-        writing.zeroMicroseconds = demuxer.format.startMicroseconds
+        writing.zeroMicroseconds = demuxer.format.medium.startMicroseconds
         let output = EndsOutput(ends)
         let muxer = try MediaMuxer(ffmpeg, demuxer.format, into: output, writing)
-        while !output.isUnwanted, let sample = try demuxer.next() {
+        var timeline = Timeline()
+        while !output.isUnwanted, let event = try demuxer.next() {
+            if case .format(let format) = event {
+                timeline.begin(format)
+                // A browser waits for ever for a track that has stopped.
+                if try !muxer.follow(format) || format.entries.contains(where: \.isStopped) { break }
+            }
+            guard case .frame(let sample) = event else { continue }
+            timeline.place(sample)
             do throws(StageError) { try muxer.write(sample) } catch {
                 if output.isUnwanted { return }
                 throw error

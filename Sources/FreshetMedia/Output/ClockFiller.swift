@@ -19,7 +19,8 @@ struct ClockFiller {
     private let delay: Int64
     private var clockPID = TSPacket.nullPID
     private var counter: UInt8 = 0
-    private var last: Int64?
+    /// The last reference, its own or the muxer's.
+    private(set) var last: Int64?
 
     /// A filler for a muxer whose references run `delayMicroseconds` ahead of decoding.
     init(intervalMicroseconds: Int64, delayMicroseconds: Int64) {
@@ -27,12 +28,16 @@ struct ClockFiller {
         delay = delayMicroseconds * 27
     }
 
+    /// What follows has a new PMT: nothing is added until it has shown which PID has the clock.
+    mutating func beginProgram() { clockPID = TSPacket.nullPID }
+
     /// Copies whole packets from `bytes` to `output`, references put in; 0 or an error code of `output`.
     mutating func pass(_ bytes: UnsafeRawBufferPointer, to output: MuxedBytes) -> Int32 {
         var copied = 0
         var place = 0
         while let packet = TSPacket(parsing: bytes.bytes, at: place) {
-            if let last, let leaving = departure(of: packet, in: bytes, at: place),
+            if let last, clockPID != TSPacket.nullPID,
+                let leaving = departure(of: packet, in: bytes, at: place),
                 needsReference(from: last, to: leaving)
             {
                 var code = output.write(UnsafeRawBufferPointer(rebasing: bytes[copied..<place]))

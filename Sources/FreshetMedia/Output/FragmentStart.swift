@@ -10,7 +10,7 @@ struct FragmentStart {
     private static let patience: Int64 = 2_000_000
 
     /// The first frame of each stream that is described by one: for the next file of the same streams.
-    private(set) var examples: [FrameCopy?]
+    private(set) var examples: [Sample?]
     /// True until every track has had a frame, or the header was asked for.
     private var isOwed = true
     private let ffmpeg: FFmpeg
@@ -21,7 +21,7 @@ struct FragmentStart {
     private var latest = Int64.min
 
     /// For the muxer of `context`, whose streams are known; `examples` are of the file before, or empty.
-    init(_ ffmpeg: FFmpeg, _ context: UnsafeMutablePointer<AVFormatContext>, examples: [FrameCopy?]) {
+    init(_ ffmpeg: FFmpeg, _ context: UnsafeMutablePointer<AVFormatContext>, examples: [Sample?]) {
         self.ffmpeg = ffmpeg
         self.context = context
         let count = Int(context.pointee.nb_streams)
@@ -38,7 +38,7 @@ struct FragmentStart {
         latest = max(latest, time)
         guard isSilent[index] else { return }
         isSilent[index] = false
-        if needsExample(index), examples[index] == nil { examples[index] = FrameCopy(ffmpeg, of: packet) }
+        if needsExample(index), examples[index] == nil { examples[index] = Sample(ffmpeg, copying: packet) }
         if isOwed {
             isOwed = isSilent.contains(true)
         } else {
@@ -74,18 +74,4 @@ struct FragmentStart {
         let codec = context.pointee.streams[index]?.pointee.codecpar.pointee.codec_id
         return codec == AV_CODEC_ID_AC3 || codec == AV_CODEC_ID_EAC3
     }
-}
-
-/// A second reference to a frame, to keep.
-final class FrameCopy {
-    /// FFmpeg's packet; owned by this object.
-    let packet: UnsafeMutablePointer<AVPacket>
-
-    /// A reference to what `packet` holds; `nil` when there is no memory for it.
-    init?(_ ffmpeg: FFmpeg, of packet: UnsafeMutablePointer<AVPacket>) {
-        guard let copy = ffmpeg.calls.av_packet_clone(packet) else { return nil }
-        self.packet = copy
-    }
-
-    deinit { cffmpeg_release_packet(packet) }
 }

@@ -53,12 +53,6 @@ struct MediaContainer {
     /// The names that `format=` takes.
     static var names: [String] { table.map(\.container.name) }
 
-    /// The container called `name`; `nil` when there is none.
-    static func named(_ name: String) -> MediaContainer? {
-        let name = name == "fmp4" ? "fragmented-mp4" : name
-        return table.first { $0.container.name == name }?.container
-    }
-
     /// The container that a file's name asks for by its extension; `nil` when it does not.
     static func ofFile(_ path: String) -> MediaContainer? {
         guard let wanted = ending(of: path) else { return nil }
@@ -80,13 +74,45 @@ struct MediaContainer {
         "3gp", "asf", "avi", "flac", "flv", "m3u8", "mpd", "mxf", "ogv", "rm", "vob", "wav", "wma", "wmv",
     ]
 
-    /// True when the container can carry `codec`.
-    func carries(_ codec: AVCodecID, _ ffmpeg: FFmpeg) -> Bool {
-        if muxerName == "mpegts" { return MediaContainer.transportStreamCodecs.contains(codec.rawValue) }
-        if let own = MediaContainer.audioCodecs[muxerName] { return own.contains(codec.rawValue) }
-        let muxer = ffmpeg.calls.av_guess_format(muxerName, nil, nil)
-        return ffmpeg.calls.avformat_query_codec(muxer, codec, -1) == 1
+    /// True for MPEG-TS.
+    var isTransportStream: Bool { muxerName == "mpegts" }
+    /// True for MP4 and QuickTime.
+    var isMP4: Bool { muxerName == "mp4" || muxerName == "mov" }
+    /// True for a container that is one audio stream and nothing else.
+    var isElementary: Bool { ["mp3", "mp2", "adts", "ac3"].contains(muxerName) }
+    /// True for a container that is written without video.
+    var isAudioOnly: Bool { isElementary || muxerName == "ogg" }
+    /// True when a display matrix is written; Matroska's muxer does so since FFmpeg 6.1.
+    var keepsRotation: Bool {
+        isMP4 || (["matroska", "webm"].contains(muxerName) && CFFMPEG_MATROSKA_KEEPS_ROTATION != 0)
     }
+    /// True when AAC is written in ADTS frames.
+    var usesADTS: Bool { isTransportStream || muxerName == "adts" }
+
+    /// True when the container can carry `track` without re-encoding.
+    func carries(_ track: MediaTrack) -> Bool {
+        if track.isAttachedPicture { return false }
+        // LATM goes into other containers as plain AAC.
+        let codec = track.codec == AV_CODEC_ID_AAC_LATM && !isTransportStream ? AV_CODEC_ID_AAC : track.codec
+        if codec == AV_CODEC_ID_AAC, usesADTS, track.aacFraming != .adts {
+            return (track.inBandConfiguration ?? AudioSpecificConfig(track.extradata))?.fitsADTS == true
+        }
+        if isTransportStream { return MediaContainer.transportStreamCodecs.contains(codec.rawValue) }
+        if let own = MediaContainer.audioCodecs[muxerName] { return own.contains(codec.rawValue) }
+        if MediaContainer.refusedCodecs[muxerName]?.contains(codec.rawValue) == true { return false }
+        let muxer = track.ffmpeg.calls.av_guess_format(muxerName, nil, nil)
+        return track.ffmpeg.calls.avformat_query_codec(muxer, codec, -1) == 1
+    }
+
+    /// What `avformat_query_codec` accepts, and the muxer then refuses.
+    private static let refusedCodecs: [String: Set<UInt32>] = [
+        "mp4": [AV_CODEC_ID_TRUEHD.rawValue],
+        "mov": Set(
+            [
+                AV_CODEC_ID_VP8, AV_CODEC_ID_VP9, AV_CODEC_ID_AV1, AV_CODEC_ID_FLAC, AV_CODEC_ID_OPUS,
+                AV_CODEC_ID_VORBIS, AV_CODEC_ID_TRUEHD,
+            ].map(\.rawValue)),
+    ]
 
     /// What is known of muxers of which `avformat_query_codec` says nothing, or says it in codes of their own.
     private static let audioCodecs: [String: Set<UInt32>] = [
@@ -106,4 +132,16 @@ struct MediaContainer {
             AV_CODEC_ID_OPUS, AV_CODEC_ID_S302M, AV_CODEC_ID_DVB_SUBTITLE, AV_CODEC_ID_DVB_TELETEXT,
             AV_CODEC_ID_ARIB_CAPTION, AV_CODEC_ID_SMPTE_KLV, AV_CODEC_ID_TIMED_ID3,
         ].map(\.rawValue))
+}
+
+extension MediaContainer {
+    /// The container that `format=` calls `name`.
+    init(named name: String) throws(StageError) {
+        let wanted = name == "fmp4" ? "fragmented-mp4" : name
+        guard let found = MediaContainer.table.first(where: { $0.container.name == wanted }) else {
+            throw .usage(
+                "no container is called '\(name)'; there are " + MediaContainer.names.joined(separator: ", "))
+        }
+        self = found.container
+    }
 }

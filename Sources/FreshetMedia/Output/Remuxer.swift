@@ -3,7 +3,7 @@ public import FreshetCore
 import FreshetWire
 import Glibc
 
-/// Turns a line into the bytes of another container, without coding anew: a transport stream (or any bytes
+/// Turns a line into the bytes of another container, without re-encoding: a transport stream (or any bytes
 /// that FFmpeg can take apart) on a thread of its own, samples at once.
 public final class Remuxer {
     private enum Way {
@@ -122,36 +122,27 @@ public final class Remuxer {
 }
 
 /// The writer of a remuxer: frames to a container in a pipe.
-private final class PipeWriter: RemuxWorker.Writer {
-    private let options: SampleMuxer.Options
+private final class PipeWriter: FrameWriter {
     private let pipe: PipeOutput
     private let board: NoticeBoard
-    private var muxer: SampleMuxer?
+    private let muxer: SampleMuxer
 
-    init(_ options: SampleMuxer.Options, _ output: BytePipe, _ board: NoticeBoard) {
-        self.options = options
+    init(_ options: SampleMuxer.Options, _ output: BytePipe, _ board: NoticeBoard) throws(StageError) {
         self.board = board
         pipe = PipeOutput(output)
+        muxer = try SampleMuxer(options, sink: pipe)
     }
 
-    override func begin(_ format: MediaFormat) throws(StageError) {
-        if self.muxer == nil { self.muxer = try SampleMuxer(options, sink: pipe) }
-        guard let muxer = self.muxer else { return }
-        try muxer.begin(format)
-        board.post(muxer.notices)
+    override func take(_ event: FrameEvent) throws(StageError) -> Bool {
+        try muxer.take(event)
+        muxer.flush()
+        if !muxer.notices.isEmpty { board.post(muxer.notices) }
         muxer.notices.removeAll()
-    }
-
-    override func write(_ sample: consuming Sample) throws(StageError) -> Bool {
-        try muxer?.write(sample)
-        muxer?.flush()
         return !pipe.isAbandoned
     }
 
-    override func note(_ notice: String) { board.post([notice]) }
-
     override func finish() throws(StageError) {
-        try muxer?.finish()
+        try muxer.finish()
         pipe.close()
     }
 }

@@ -3,8 +3,8 @@ public import FreshetCore
 
 /// Turns a line of samples into the bytes of a container, in memory.
 ///
-/// The first packet it takes must be the line's format; a later format begins the container anew. Bytes are
-/// taken away with ``unread`` and ``removeFirst(_:)`` before more samples are given, or the buffer grows.
+/// The first packet it takes must be the line's format; where a later one changes the tracks, a transport
+/// stream gets a new PMT version and any other container starts again. Bytes are taken away with ``unread`` and ``removeFirst(_:)`` before more samples are given, or the buffer grows.
 public final class SampleMuxer {
     /// What to make.
     public struct Options: Sendable {
@@ -35,6 +35,8 @@ public final class SampleMuxer {
     private let sink: MuxedBytes
     private var selection: SampleSelection
     private var muxer: MediaMuxer?
+    private var timeline: Timeline
+    private var format: MediaFormat?
     private var firstTime: MediaTime?
     private var hasToldOfRate = false
     private var ffmpeg: FFmpeg?
@@ -46,6 +48,7 @@ public final class SampleMuxer {
     init(_ options: Options, sink: MuxedBytes?) throws(StageError) {
         self.options = options
         selection = SampleSelection(options.streams)
+        timeline = Timeline(closesGaps: options.muxRate > 0)
         // FFmpeg counts them in 32 bits.
         guard options.muxRate <= Int(Int32.max) else {
             throw .usage("mux-rate must be \(Int32.max) bits per second at most, not \(options.muxRate)")
@@ -54,12 +57,7 @@ public final class SampleMuxer {
         let gapByteCount = options.muxRate / 8 * Int(TimestampLine.jumpLimit / 1_000_000)
         buffer = MuxedBuffer(limit: (64 << 20) + gapByteCount)
         self.sink = sink ?? buffer
-        guard var container = MediaContainer.named(options.formatName) else {
-            throw .usage(
-                "no container is called '\(options.formatName)'; there are "
-                    + MediaContainer.names.joined(separator: ", ")
-            )
-        }
+        var container = try MediaContainer(named: options.formatName)
         // What goes down a line cannot be gone back to.
         if container.name == "mp4" || container.name == "mov" { container = .fragmentedMP4 }
         self.container = container
@@ -74,34 +72,65 @@ public final class SampleMuxer {
     /// Takes a format or a sample.
     public func take(_ packet: consuming Packet) throws(StageError) {
         var packet = packet
-        if let format = MediaFormat.attached(to: packet) {
-            try begin(selection.select(from: format, FFmpeg.load()))
-            return
-        }
-        guard let ffmpeg else { throw .failure("samples came before their format") }
-        let time = packet.info.mediaTime
-        guard let sample = Sample.take(from: &packet, ffmpeg) else { return }
-        if !selection.admits(sample) { return }
-        try write(sample)
-        checkRate(at: time)
+        let ffmpeg = try loaded()
+        guard let event = FrameEvent.take(from: &packet, ffmpeg),
+            let kept = try selection.apply(to: event, ffmpeg)
+        else { return }
+        try take(kept)
     }
 
-    /// Begins the container, anew if there was one.
-    func begin(_ format: MediaFormat) throws(StageError) {
-        let ffmpeg = try FFmpeg.load()
-        self.ffmpeg = ffmpeg
-        try muxer?.finish()
-        let muxer = try MediaMuxer(
-            ffmpeg, format, into: container.muxerName == "mpegts" ? transportSink() : sink, muxing(format))
+    /// Takes an event of the tracks that are wanted.
+    func take(_ event: FrameEvent) throws(StageError) {
+        switch event {
+        case .notice(let text): notices.append(text)
+        case .format(let next):
+            timeline.begin(next)
+            defer { format = next }
+            guard let muxer else {
+                // Other containers start at the first frame, which says where zero is.
+                if container.isTransportStream { try open(next, zero: 0) }
+                return
+            }
+            let goesOn = try muxer.follow(next)
+            collectNotices(of: muxer)
+            if goesOn { return }
+            try finish()
+            notices.append(
+                "\(format.map(next.changes(since:)) ?? ""); the \(container.name) output starts again")
+        case .frame(let sample):
+            guard let format else { throw .failure("frames came before their format") }
+            let placement = timeline.place(sample)
+            if muxer == nil { try open(format, zero: format.medium.startMicroseconds + placement.shift) }
+            guard let muxer else { return }
+            try muxer.write(sample)
+            collectNotices(of: muxer)
+            checkRate(at: MediaTime(ticks: placement.decode * 27))
+        }
+    }
+
+    private func loaded() throws(StageError) -> FFmpeg {
+        if let ffmpeg { return ffmpeg }
+        let loaded = try FFmpeg.load()
+        ffmpeg = loaded
+        return loaded
+    }
+
+    private func open(_ format: MediaFormat, zero: Int64) throws(StageError) {
+        var muxing = MediaMuxer.Options(container: container, zeroMicroseconds: zero, marksPriming: true)
+        if container.isTransportStream {
+            // What is sent has no choice of containers.
+            muxing.advice =
+                "use --transcode auto, or choose the other streams (--streams v is all video, a all audio)"
+            // One audio frame to a PES packet: no frame waits for the next ones.
+            muxing.settings = [("pes_payload_size", "0")]
+            muxing.transport = .init(
+                muxRate: options.muxRate, delayMicroseconds: options.delay.count / 1000,
+                clockIntervalMicroseconds: options.clockInterval.count / 1000,
+                serviceName: options.programName)
+        }
+        let muxer = try MediaMuxer(try loaded(), format, into: sink, muxing)
         collectNotices(of: muxer)
         self.muxer = muxer
-    }
-
-    /// Writes one sample.
-    func write(_ sample: consuming Sample) throws(StageError) {
-        guard let muxer else { return }
-        try muxer.write(sample)
-        collectNotices(of: muxer)
     }
 
     private func collectNotices(of muxer: MediaMuxer) {
@@ -133,46 +162,4 @@ public final class SampleMuxer {
         try muxer?.finish()
         muxer = nil
     }
-
-    private func transportSink() -> MuxedBytes {
-        if options.muxRate > 0 { return sink }
-        let filler = ClockFiller(
-            intervalMicroseconds: options.clockInterval.count / 1000,
-            delayMicroseconds: options.delay.count / 1000)
-        return FilledBytes(filler, sink)
-    }
-
-    private func muxing(_ format: MediaFormat) -> MediaMuxer.Options {
-        var muxing = MediaMuxer.Options(container: container)
-        guard container.muxerName == "mpegts" else {
-            muxing.zeroMicroseconds = format.pictureMicroseconds
-            return muxing
-        }
-        // What is sent has no choice of containers.
-        muxing.advice =
-            "choose the other streams (--streams v is all video, a all audio), or code it anew with ffmpeg first"
-        muxing.delayMicroseconds = Int32(clamping: options.delay.count / 1000)
-        // One audio frame to a PES packet: no frame waits for the next ones.
-        muxing.settings = [("pes_payload_size", "0"), ("pcr_period", "20")]
-        if options.muxRate > 0 {
-            muxing.settings.append(("muxrate", String(options.muxRate)))
-            muxing.closesGaps = true
-        }
-        muxing.metadata = [("service_provider", "Freshet")]
-        if !options.programName.isEmpty { muxing.metadata.append(("service_name", options.programName)) }
-        return muxing
-    }
-}
-
-/// A muxer's bytes on their way through a ``ClockFiller``.
-private final class FilledBytes: MuxedBytes {
-    private var filler: ClockFiller
-    private let rest: MuxedBytes
-
-    init(_ filler: ClockFiller, _ rest: MuxedBytes) {
-        self.filler = filler
-        self.rest = rest
-    }
-
-    override func write(_ bytes: UnsafeRawBufferPointer) -> Int32 { filler.pass(bytes, to: rest) }
 }

@@ -23,7 +23,7 @@ struct TimestampLine {
     private static let end: Int64 = 1 << 52
 
     private var tracks: [Track]
-    private let forwardLimit: Int64
+    private var forwardLimit: Int64
     /// Microseconds added to all that follows each jump; the first is 0.
     private var shifts: [Int64] = [0]
 
@@ -32,6 +32,15 @@ struct TimestampLine {
     init(trackCount: Int, mayJump: Bool) {
         tracks = Array(repeating: Track(), count: trackCount)
         forwardLimit = mayJump ? TimestampLine.jumpLimit : .max
+    }
+
+    /// Goes on with other tracks, each of which continues the old track that `predecessors` names. Where the source
+    /// `isNew`, its clock may be another, so that all tracks continue where the line has ended.
+    mutating func change(predecessors: [Int?], isNew: Bool) {
+        let furthest = tracks.compactMap { track in track.lastDecode.map { $0 + track.lastSpan } }.max()
+        let added = Track(lastDecode: isNew ? furthest : nil, shiftIndex: shifts.count - 1)
+        tracks = predecessors.map { $0.map { tracks[$0] } ?? added }
+        if isNew { forwardLimit = TimestampLine.jumpLimit }
     }
 
     /// How often the clock jumped.

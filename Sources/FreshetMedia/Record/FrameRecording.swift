@@ -1,12 +1,13 @@
 import CFFmpeg
 import FreshetCore
 
-/// Writes coded frames to a recording's files: one, or a new one at the first keyframe after each segment's
-/// length.
+/// Writes coded frames to a recording's files. A new file begins at the first keyframe after each segment's length, and
+/// where a track changes or begins in a way that the container cannot follow.
 ///
-/// Around a cut two files are open: frames decoded before the cut go to the old one, wherever they stand in
-/// the stream, until every track is past it or the leading one is two seconds ahead.
-final class FrameRecording {
+/// Around a cut two files are open. Frames decoded before the cut go to the old one, wherever they stand in the stream,
+/// until every track is past it or the leading one is two seconds ahead. Video that has not changed stays in the old file
+/// until its next keyframe, so that every frame can be decoded.
+final class FrameRecording: FrameWriter {
     /// What to record to.
     struct Options {
         var container: MediaContainer
@@ -18,7 +19,7 @@ final class FrameRecording {
     private struct Part {
         var file: FileOutput
         var muxer: MediaMuxer
-        /// Decoding time that this file starts at, in microseconds of the recording's line.
+        /// Decoding time that this file starts at, in microseconds of the recording's timeline.
         var start: Int64
         /// Where the last frame ends.
         var end: Int64
@@ -26,132 +27,132 @@ final class FrameRecording {
 
     /// How far a track may be behind the leading one, in microseconds, before a file is completed without it.
     private static let longestLag: Int64 = 2_000_000
+    /// How long the old file waits for a keyframe; video with intra refresh has none.
+    private static let longestKeyframeWait: Int64 = 30_000_000
 
-    /// Things worth telling a person, until they are taken.
-    var notices: [String] = []
-    /// How many files were completed.
-    private(set) var completedCount = 0
-    /// True once `durationMicroseconds` of media are written.
-    private(set) var isComplete = false
     private let ffmpeg: FFmpeg
     private let options: Options
     private let files: RecordingFiles
-    private var format: MediaFormat?
+    private let board: NoticeBoard
+    private var format = MediaFormat([], .init())
+    private var timeline = Timeline()
     private var current: Part?
     private var previous: Part?
-    /// Decoding time that this format starts at.
+    /// The last format that the current file could carry, once there is one that it cannot.
+    private var outdated: MediaFormat?
+    /// Video tracks that are still written to the previous file.
+    private var awaitsKeyframe: Set<Int> = []
+    /// The recording's first decoding time, and the latest one of each track.
     private var first: Int64?
-    /// How much was recorded in other formats before, in microseconds.
-    private var formerSpan: Int64 = 0
     private var latest: [Int64] = []
-    /// Where the source's clock jumps, the recording goes on.
-    private var line = TimestampLine(trackCount: 0, mayJump: true)
+    private var isComplete = false
+    private var lastFlush: Int64 = 0
 
-    /// A recording that has written nothing; its files are made when the first format is known.
-    init(_ ffmpeg: FFmpeg, _ options: Options, files: RecordingFiles) {
+    /// A recording to `files` that has written nothing. It posts its notices on `board`, and marks that when its duration
+    /// is reached.
+    init(_ ffmpeg: FFmpeg, _ options: Options, files: RecordingFiles, board: NoticeBoard) {
         self.ffmpeg = ffmpeg
         self.options = options
         self.files = files
+        self.board = board
     }
 
-    /// What the frames from now on are. A second format begins a new file.
-    func begin(_ format: MediaFormat) throws(StageError) {
-        if let current {
-            let span = position(of: current.end)
-            // Lists the files by what was recorded before this format.
-            try finish()
-            formerSpan = span
-            // The tracks that were behind have no more frames for the time before.
-            if options.durationMicroseconds > 0, span >= options.durationMicroseconds { isComplete = true }
+    override func take(_ event: FrameEvent) throws(StageError) -> Bool {
+        switch event {
+        case .format(let format): try begin(format)
+        case .frame(let sample): if !isComplete { try write(sample) }
+        case .notice(let text): board.post([text])
         }
-        self.format = format
-        latest = Array(repeating: .min, count: format.tracks.count)
-        line = TimestampLine(trackCount: format.tracks.count, mayJump: format.mayJump)
-        first = nil
+        let now = SilenceTimeout.now()
+        if now - lastFlush >= GatheredWriter.interval.count {
+            lastFlush = now
+            previous?.muxer.flush()
+            current?.muxer.flush()
+        }
+        if isComplete { board.markComplete() }
+        return !isComplete
     }
 
-    /// Writes one frame.
-    func write(_ sample: consuming Sample) throws(StageError) {
-        guard let format, !isComplete else { return }
-        let packet = sample.packet
-        let track = Int(packet.pointee.stream_index)
-        guard track < format.tracks.count else { return }
-        let (decode, span) = place(packet, track, format.tracks[track].timeBase)
+    /// Completes the files; fails when there is none.
+    override func finish() throws(StageError) {
+        try complete(&previous)
+        try complete(&current)
+        if first == nil { throw .failure("no frame came: \(files.name) was not written") }
+    }
+
+    private func begin(_ next: MediaFormat) throws(StageError) {
+        let predecessors = next.predecessors(in: format.tracks)
+        latest = predecessors.map { $0.map { latest[$0] } ?? .min }
+        awaitsKeyframe = Set(
+            predecessors.indices.filter { predecessors[$0].map(awaitsKeyframe.contains) == true })
+        timeline.begin(next)
+        previous?.muxer.bind(next)
+        if let current {
+            outdated = try current.muxer.follow(next) ? nil : outdated ?? format
+            report(current.muxer)
+        }
+        format = next
+    }
+
+    private func write(_ sample: Sample) throws(StageError) {
+        let track = sample.track
+        let placement = timeline.place(sample)
+        let decode = placement.decode
+        latest[track] = decode
+        let excess = decode - (first ?? decode) - options.durationMicroseconds
+        if options.durationMicroseconds > 0, excess >= 0 {
+            // Tracks that are behind still have frames for the time before.
+            isComplete = isPast(decode - excess)
+            return
+        }
         var part: Part
-        if let current { part = current } else { part = try openFirst(format, decode: decode) }
+        if let current, outdated == nil { part = current } else { part = try openForFormat(at: placement) }
         let isLeading = track == part.muxer.leadingTrack
         if isLeading, part.start == first, decode < part.start {
             // A frame of another track stood in front of it, which is decoded later.
             part.start = decode
             first = decode
         }
-        let excess = position(of: decode) - options.durationMicroseconds
-        if options.durationMicroseconds > 0, excess >= 0 {
-            // Tracks that are behind still have frames for the time before.
-            isComplete = isPast(decode - excess)
-            return
+        if sample.isKeyframe || decode - part.start > FrameRecording.longestKeyframeWait {
+            awaitsKeyframe.remove(track)
         }
-        if isLeading, options.segmentMicroseconds > 0, packet.pointee.flags & AV_PKT_FLAG_KEY != 0,
+        if isLeading, options.segmentMicroseconds > 0, sample.isKeyframe,
             decode - part.start >= options.segmentMicroseconds
         {
             try complete(&previous)
             previous = part
-            part = try open(format, zero: decode)
-            part.start = decode
+            part = try open(
+                at: decode,
+                .init(container: options.container, zeroMicroseconds: decode, examples: part.muxer.examples))
+            part.muxer.notices.removeAll()
         }
+        current = part
         // What is so much older than both files belongs to one that is complete: the last frames of a track that fell
         // silent come when the stream ends.
         let oldest = (previous ?? part).start
         if decode < oldest - FrameRecording.longestLag, oldest != first { return }
         // The leading track was cut here: even if its clock steps back a little, what comes now is the new file's.
-        if var old = previous, decode < part.start, !isLeading {
-            old.end = max(old.end, decode + span)
-            previous = old
-            try put(sample, in: old)
+        let isOld = awaitsKeyframe.contains(track) || (decode < part.start && !isLeading)
+        if isOld, previous?.muxer.takes(track: track) == true {
+            try put(sample, until: decode + placement.span, in: &previous)
         } else {
-            part.end = max(part.end, decode + span)
-            try put(sample, in: part)
+            try put(sample, until: decode + placement.span, in: &current)
         }
-        current = part
-        if previous != nil, isPast(part.start) { try complete(&previous) }
+        if previous != nil, awaitsKeyframe.isEmpty, isPast(part.start) { try complete(&previous) }
     }
 
-    /// Moves the times of `packet`, a frame of `track` counted in `base`, onto the recording's line; gives its decoding
-    /// time there and how long it lasts, in microseconds.
-    private func place(
-        _ packet: UnsafeMutablePointer<AVPacket>, _ track: Int, _ base: AVRational
-    ) -> (decode: Int64, span: Int64) {
-        let time = ffmpeg.calls.av_rescale_q(packet.pointee.dts, base, .microseconds)
-        let span = ffmpeg.calls.av_rescale_q(max(0, packet.pointee.duration), base, .microseconds)
-        let shift = line.shift(track: track, decode: time, span: span)
-        ffmpeg.move(packet, in: base, by: shift, .microseconds)
-        latest[track] = time + shift
-        return (time + shift, span)
+    private func put(_ sample: Sample, until end: Int64, in part: inout Part?) throws(StageError) {
+        guard let target = part else { return }
+        part?.end = max(target.end, end)
+        do throws(StageError) { try target.muxer.write(sample) } catch { throw target.file.failure ?? error }
+        if let failure = target.file.failure { throw failure }
+        report(target.muxer)
     }
 
-    /// Where `time`, of decoding, is in the whole recording.
-    private func position(of time: Int64) -> Int64 { formerSpan + time - (first ?? time) }
-
-    /// Hands everything that is complete to the system.
-    func flush() {
-        previous?.muxer.flush()
-        current?.muxer.flush()
-    }
-
-    /// Completes the files; fails when there is none.
-    func finish() throws(StageError) {
-        try complete(&previous)
-        try complete(&current)
-        if completedCount == 0 { throw .failure("no frame came: \(files.name) was not written") }
-    }
-
-    private func put(_ sample: consuming Sample, in part: Part) throws(StageError) {
-        do throws(StageError) { try part.muxer.write(sample) } catch { throw part.file.failure ?? error }
-        if let failure = part.file.failure { throw failure }
-        if !part.muxer.notices.isEmpty {
-            notices += part.muxer.notices
-            part.muxer.notices.removeAll()
-        }
+    private func report(_ muxer: MediaMuxer) {
+        if muxer.notices.isEmpty { return }
+        board.post(muxer.notices)
+        muxer.notices.removeAll()
     }
 
     /// True when every track, or the leading one by two seconds, is past `cut`.
@@ -160,33 +161,32 @@ final class FrameRecording {
         return furthest - cut > FrameRecording.longestLag || latest.allSatisfy { $0 >= cut }
     }
 
-    private func openFirst(_ format: MediaFormat, decode: Int64) throws(StageError) -> Part {
-        first = decode
-        // The medium's own start is that of what is shown first; one that is begun in its middle starts there.
-        let start = format.pictureMicroseconds
-        var part = try open(format, zero: abs(decode - start) < 2_000_000 ? start : decode)
-        part.start = decode
-        part.end = decode
-        if completedCount > 0 { notices.append("the stream is coded anew: it goes on in \(part.file.path)") }
+    /// Opens the first file, or the one for a format that the current file cannot carry.
+    private func openForFormat(at placement: Timeline.Placement) throws(StageError) -> Part {
+        // A medium starts with what is shown first; one that is joined in its middle starts there.
+        let start = format.medium.startMicroseconds + placement.shift
+        let isAtStart = abs(placement.decode - start) < 2_000_000
+        let muxing = MediaMuxer.Options(
+            container: options.container, zeroMicroseconds: isAtStart ? start : placement.decode,
+            marksPriming: isAtStart)
+        try complete(&previous)
+        let part = try open(at: placement.decode, muxing)
+        first = first ?? placement.decode
+        guard let old = current, let outdated else { return part }
+        previous = old
+        awaitsKeyframe = Set(
+            format.tracks.indices.filter { format.tracks[$0].isVideo && old.muxer.takes(track: $0) })
+        board.post(["\(format.changes(since: outdated)); the recording continues in \(part.file.path)"])
+        self.outdated = nil
         return part
     }
 
-    private func open(_ format: MediaFormat, zero: Int64) throws(StageError) -> Part {
+    private func open(at start: Int64, _ muxing: MediaMuxer.Options) throws(StageError) -> Part {
         let file = try files.next()
-        var muxing = MediaMuxer.Options(container: options.container)
-        muxing.isOnLine = true
-        if options.container.muxerName == "mpegts" {
-            muxing.delayMicroseconds = 100_000
-            muxing.settings = [("pcr_period", "20")]
-        } else {
-            muxing.zeroMicroseconds = zero
-            muxing.examples = current?.muxer.examples ?? []
-        }
         do throws(StageError) {
-            let muxer = try MediaMuxer(ffmpeg, format, into: file, muxing)
-            if current == nil { notices += muxer.notices }
-            muxer.notices.removeAll()
-            return Part(file: file, muxer: muxer, start: zero, end: zero)
+            return Part(
+                file: file, muxer: try MediaMuxer(ffmpeg, format, into: file, muxing), start: start,
+                end: start)
         } catch {
             file.removeIfUnused()
             throw file.failure ?? error
@@ -198,9 +198,8 @@ final class FrameRecording {
         part = nil
         do throws(StageError) { try done.muxer.finish() } catch { throw done.file.failure ?? error }
         if let failure = done.file.failure { throw failure }
-        completedCount += 1
         try files.add(
-            done.file, startMicroseconds: position(of: done.start),
+            done.file, startMicroseconds: done.start - (first ?? done.start),
             durationMicroseconds: done.end - done.start)
     }
 }

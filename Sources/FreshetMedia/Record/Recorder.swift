@@ -6,7 +6,8 @@ import Glibc
 /// Records a line to files, in the container that the file's name or `format=` asks for.
 ///
 /// A transport stream into `.ts` is written byte for byte, without FFmpeg. Into any other container it is
-/// taken apart and muxed anew, without coding; samples are muxed directly. `.ts`, `.mkv` and `.mp4` can be
+/// remuxed; samples are muxed directly. A track that the container cannot carry is re-encoded.
+/// `.ts`, `.mkv` and `.mp4` can be
 /// read up to the last half second whatever ends the process: an `.mp4` is written in fragments. `format=mp4`
 /// writes the plain kind, whose index is at its end and is there only after a clean one.
 public final class Recorder {
@@ -26,6 +27,8 @@ public final class Recorder {
         public var indexPath = ""
         /// Fail instead of replacing an existing file.
         public var noOverwrite = false
+        /// Which tracks are re-encoded.
+        package var transcoding = TranscodeOptions.auto
 
         /// A recording to `path`.
         public init(path: String) { self.path = path }
@@ -34,7 +37,7 @@ public final class Recorder {
     private enum Way {
         case undecided
         case stream(StreamRecording)
-        case frames(FrameRecording, FFmpeg)
+        case frames(FrameWriter, FFmpeg)
         case remux(RemuxWorker)
     }
 
@@ -45,7 +48,6 @@ public final class Recorder {
     // Unchecked exclusivity: touched by the stage's own thread only.
     @exclusivity(unchecked) private var way = Way.undecided
     @exclusivity(unchecked) private var selection: SampleSelection
-    @exclusivity(unchecked) private var lastFlush = Instant.zero
     @exclusivity(unchecked) private var isComplete = false
 
     /// A recorder that has written nothing. Fails when `format=` is unknown, or a file may not be written.
@@ -68,12 +70,8 @@ public final class Recorder {
                         + MediaContainer.names.joined(separator: ", "))
             }
             container = MediaContainer.ofFile(options.path) ?? .transportStream
-        } else if let named = MediaContainer.named(options.formatName) {
-            container = named
         } else {
-            throw .usage(
-                "no container is called '\(options.formatName)'; there are "
-                    + MediaContainer.names.joined(separator: ", "))
+            container = try MediaContainer(named: options.formatName)
         }
         files = try RecordingFiles(
             name: options.path, isSegmented: options.segment.count > 0, indexPath: options.indexPath,
@@ -97,15 +95,12 @@ public final class Recorder {
             case .stream(let recording):
                 try recording.write(packet, now: context.now)
                 isComplete = recording.isComplete
-            case .frames(let recording, let ffmpeg):
-                if let format = MediaFormat.attached(to: packet) {
-                    try recording.begin(selection.select(from: format, ffmpeg))
-                } else if let sample = Sample.take(from: &packet, ffmpeg) {
-                    if selection.admits(sample) { try recording.write(sample) }
+            case .frames(let writer, let ffmpeg):
+                if let event = FrameEvent.take(from: &packet, ffmpeg),
+                    let kept = try selection.apply(to: event, ffmpeg)
+                {
+                    isComplete = try !writer.take(kept)
                 }
-                board.post(recording.notices)
-                recording.notices.removeAll()
-                isComplete = recording.isComplete
             case .remux(let worker):
                 if try !worker.write(&packet, waiting: 20) {
                     context.counters.add(.bytesIn, byteCount - packet.byteCount)
@@ -140,15 +135,8 @@ public final class Recorder {
 
     /// Gives the system what has waited for a quarter of a second.
     public func flushIfDue(now: Instant) throws(StageError) {
-        switch way {
-        case .stream(let recording):
-            if let deadline = recording.deadline, deadline <= now { try recording.flush() }
-        case .frames(let recording, _):
-            if now - lastFlush >= GatheredWriter.interval {
-                lastFlush = now
-                recording.flush()
-            }
-        default: break
+        if case .stream(let recording) = way, let deadline = recording.deadline, deadline <= now {
+            try recording.flush()
         }
     }
 
@@ -159,7 +147,7 @@ public final class Recorder {
         case .undecided:
             throw .failure("nothing came: \(options.path) was not written")
         case .stream(let recording): try recording.finish()
-        case .frames(let recording, _): try recording.finish()
+        case .frames(let writer, _): try writer.finish()
         case .remux(let worker): return try worker.finish(waiting: 100)
         }
         return true
@@ -176,10 +164,11 @@ public final class Recorder {
     private func decide(_ first: borrowing Packet) throws(StageError) {
         if first.unsafeAttachment != nil {
             let ffmpeg = try FFmpeg.load()
-            way = .frames(FrameRecording(ffmpeg, frameOptions, files: files), ffmpeg)
+            way = .frames(writer(ffmpeg), ffmpeg)
             return
         }
-        if container.muxerName == "mpegts" && options.streams.isEmpty {
+        if container.isTransportStream, options.streams.isEmpty, options.transcoding.mode != .all {
+            if let notice = options.transcoding.unusedRates(encoded: []) { board.post([notice]) }
             var plain = StreamRecording.Options()
             plain.segmentMicroseconds = options.segment.count / 1000
             plain.durationNanoseconds = options.duration.count
@@ -187,17 +176,17 @@ public final class Recorder {
             return
         }
         let ffmpeg = try FFmpeg.load()
-        let writer = RecordingWriter(FrameRecording(ffmpeg, frameOptions, files: files), board)
         way = .remux(
             try RemuxWorker(
                 ffmpeg, name: "the stream", isTransportStream: isTransportStream(first.bytes),
-                streams: options.streams, writer: writer))
+                streams: options.streams, writer: writer(ffmpeg)))
     }
 
-    private var frameOptions: FrameRecording.Options {
+    private func writer(_ ffmpeg: FFmpeg) -> FrameWriter {
         var frames = FrameRecording.Options(container: container)
         frames.segmentMicroseconds = options.segment.count / 1000
         frames.durationMicroseconds = options.duration.count / 1000
-        return frames
+        let recording = FrameRecording(ffmpeg, frames, files: files, board: board)
+        return Transcoder(options.transcoding, for: container, into: recording)
     }
 }

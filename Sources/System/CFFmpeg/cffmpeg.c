@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <time.h>
 #include <unistd.h>
 
 #define TEXT_(x) #x
@@ -18,7 +17,9 @@
 
 static pthread_mutex_t load_mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct cffmpeg_functions functions;
+static struct cffmpeg_filter_functions filter_functions;
 static int is_loaded;
+static int has_filters;
 
 static _Thread_local char log_line[512];
 
@@ -51,8 +52,8 @@ static void *open_library(const char *soname, char *message, size_t capacity) {
 }
 
 #define LOOK_UP(name) \
-    *(void **)&functions.name = dlsym(library, #name); \
-    if (functions.name == NULL) { \
+    *(void **)&table->name = dlsym(library, #name); \
+    if (table->name == NULL) { \
         snprintf(message, capacity, \
                  "FFmpeg's libraries lack %s; install the ffmpeg package that this program was built with", \
                  #name); \
@@ -60,6 +61,7 @@ static void *open_library(const char *soname, char *message, size_t capacity) {
     }
 
 static int load(char *message, size_t capacity) {
+    struct cffmpeg_functions *table = &functions;
     void *library = open_library(SONAME("avutil", LIBAVUTIL_VERSION_MAJOR), message, capacity);
     if (library == NULL) return -1;
     CFFMPEG_AVUTIL(LOOK_UP)
@@ -82,6 +84,22 @@ const struct cffmpeg_functions *cffmpeg_load(char *message, size_t capacity) {
     return table;
 }
 
+static int load_filters(char *message, size_t capacity) {
+    struct cffmpeg_filter_functions *table = &filter_functions;
+    void *library = open_library(SONAME("avfilter", LIBAVFILTER_VERSION_MAJOR), message, capacity);
+    if (library == NULL) return -1;
+    CFFMPEG_AVFILTER(LOOK_UP)
+    return 0;
+}
+
+const struct cffmpeg_filter_functions *cffmpeg_load_filters(char *message, size_t capacity) {
+    pthread_mutex_lock(&load_mutex);
+    if (!has_filters && load_filters(message, capacity) == 0) has_filters = 1;
+    const struct cffmpeg_filter_functions *table = has_filters ? &filter_functions : NULL;
+    pthread_mutex_unlock(&load_mutex);
+    return table;
+}
+
 int cffmpeg_load_devices(void) {
     void *library = dlopen(SONAME("avdevice", LIBAVDEVICE_VERSION_MAJOR), RTLD_NOW | RTLD_GLOBAL);
     if (library == NULL) return -1;
@@ -97,6 +115,56 @@ void *cffmpeg_clone_packet(void *packet) { return functions.av_packet_clone(pack
 void cffmpeg_release_packet(void *packet) {
     AVPacket *owned = packet;
     functions.av_packet_free(&owned);
+}
+
+AVIOContext *cffmpeg_alloc_output(uint8_t *buffer, int size, void *opaque,
+                                  int (*write)(void *, const uint8_t *, int),
+                                  int64_t (*seek)(void *, int64_t, int)) {
+    __typeof__(((AVIOContext *)NULL)->write_packet) callback = (__typeof__(callback))write;
+    return functions.avio_alloc_context(buffer, size, 1, opaque, NULL, callback, seek);
+}
+
+#if LIBAVCODEC_VERSION_INT >= AV_VERSION_INT(60, 31, 100)
+#define SIDE_DATA(stream) ((stream)->codecpar->coded_side_data)
+#define SIDE_DATA_COUNT(stream) ((stream)->codecpar->nb_coded_side_data)
+#else
+#define SIDE_DATA(stream) ((stream)->side_data)
+#define SIDE_DATA_COUNT(stream) ((stream)->nb_side_data)
+#endif
+
+const AVPacketSideData *cffmpeg_stream_side_data(const AVStream *stream, int *count) {
+    *count = SIDE_DATA_COUNT(stream);
+    return SIDE_DATA(stream);
+}
+
+int cffmpeg_add_stream_side_data(AVStream *stream, enum AVPacketSideDataType type, const uint8_t *data,
+                                 size_t size) {
+    int count = SIDE_DATA_COUNT(stream);
+    for (int index = 0; index < count; index++) {
+        if (SIDE_DATA(stream)[index].type == type) return 0;
+    }
+    AVPacketSideData *list = functions.av_malloc((size_t)(count + 1) * sizeof *list);
+    uint8_t *copy = functions.av_mallocz(size + AV_INPUT_BUFFER_PADDING_SIZE);
+    if (list == NULL || copy == NULL) {
+        functions.av_free(list);
+        functions.av_free(copy);
+        return AVERROR(ENOMEM);
+    }
+    if (count > 0) memcpy(list, SIDE_DATA(stream), (size_t)count * sizeof *list);
+    if (size > 0) memcpy(copy, data, size);
+    list[count] = (AVPacketSideData){.data = copy, .size = size, .type = type};
+    functions.av_free(SIDE_DATA(stream));
+    SIDE_DATA(stream) = list;
+    SIDE_DATA_COUNT(stream) = count + 1;
+    return 0;
+}
+
+void cffmpeg_remove_packet_side_data(AVPacket *packet, enum AVPacketSideDataType type) {
+    for (int index = packet->side_data_elems - 1; index >= 0; index--) {
+        if (packet->side_data[index].type != type) continue;
+        functions.av_free(packet->side_data[index].data);
+        packet->side_data[index] = packet->side_data[--packet->side_data_elems];
+    }
 }
 
 // The event descriptor lets a plain poll() end at once; FFmpeg itself asks the callback every 100 ms.
@@ -135,15 +203,6 @@ void cffmpeg_clear_interrupt(void) {
 }
 
 int cffmpeg_is_interrupted(void) { return atomic_load(&is_interrupt_requested); }
-
-int cffmpeg_interrupt_callback(void *patience) {
-    if (atomic_load(&is_interrupt_requested)) return 1;
-    const struct cffmpeg_patience *limit = patience;
-    if (limit == NULL || limit->deadline == 0) return 0;
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec > limit->deadline;
-}
 
 int cffmpeg_wait_writable(int descriptor, int milliseconds) {
     struct pollfd waiting[2] = {

@@ -3,25 +3,42 @@
 // A program that links libavformat starts with 135 shared libraries and 27 MB; most roles of the program
 // never touch it. So nothing is linked: the headers give the types, and this table gives the functions,
 // looked up by name in the very library version that the headers are of.
+// FFmpeg 5.1 to 8 is supported.
 #ifndef CFFMPEG_H
 #define CFFMPEG_H
 
 #include <libavcodec/avcodec.h>
 #include <libavcodec/bsf.h>
 #include <libavdevice/avdevice.h>
+#include <libavfilter/avfilter.h>
+#include <libavfilter/buffersink.h>
+#include <libavfilter/buffersrc.h>
 #include <libavformat/avformat.h>
 #include <libavutil/avutil.h>
+#include <libavutil/channel_layout.h>
 #include <libavutil/dict.h>
+#include <libavutil/display.h>
 #include <libavutil/log.h>
 #include <libavutil/opt.h>
 #include <stddef.h>
 #include <stdint.h>
 
+#if LIBAVFORMAT_VERSION_INT < AV_VERSION_INT(59, 27, 100)
+#error "Freshet needs FFmpeg 5.1 or later"
+#endif
+
 #define CFFMPEG_AVUTIL(F) \
+    F(av_channel_layout_copy) \
+    F(av_channel_layout_default) \
+    F(av_channel_layout_describe) \
     F(av_dict_copy) \
     F(av_dict_free) \
     F(av_dict_get) \
     F(av_dict_set) \
+    F(av_display_rotation_get) \
+    F(av_frame_alloc) \
+    F(av_frame_free) \
+    F(av_frame_unref) \
     F(av_free) \
     F(av_log_set_callback) \
     F(av_malloc) \
@@ -32,13 +49,15 @@
 
 #define CFFMPEG_AVCODEC(F) \
     F(av_bsf_free) \
-    F(av_bsf_list_parse_str) \
     F(av_bsf_init) \
+    F(av_bsf_list_parse_str) \
     F(av_bsf_receive_packet) \
     F(av_bsf_send_packet) \
     F(av_get_audio_frame_duration2) \
+    F(av_new_packet) \
     F(av_packet_alloc) \
     F(av_packet_clone) \
+    F(av_packet_copy_props) \
     F(av_packet_free) \
     F(av_packet_free_side_data) \
     F(av_packet_get_side_data) \
@@ -46,10 +65,24 @@
     F(av_packet_ref) \
     F(av_packet_rescale_ts) \
     F(av_packet_unref) \
+    F(av_parser_close) \
+    F(av_parser_init) \
+    F(av_parser_parse2) \
+    F(avcodec_alloc_context3) \
+    F(avcodec_find_decoder) \
+    F(avcodec_find_encoder_by_name) \
+    F(avcodec_free_context) \
     F(avcodec_get_name) \
+    F(avcodec_open2) \
     F(avcodec_parameters_alloc) \
     F(avcodec_parameters_copy) \
-    F(avcodec_parameters_free)
+    F(avcodec_parameters_free) \
+    F(avcodec_parameters_from_context) \
+    F(avcodec_parameters_to_context) \
+    F(avcodec_receive_frame) \
+    F(avcodec_receive_packet) \
+    F(avcodec_send_frame) \
+    F(avcodec_send_packet)
 
 #define CFFMPEG_AVFORMAT(F) \
     F(av_find_input_format) \
@@ -57,7 +90,6 @@
     F(av_interleaved_write_frame) \
     F(av_read_frame) \
     F(av_seek_frame) \
-    F(av_stream_get_side_data) \
     F(av_write_frame) \
     F(av_write_trailer) \
     F(avformat_alloc_context) \
@@ -77,9 +109,20 @@
     F(avio_find_protocol_name) \
     F(avio_flush) \
     F(avio_open2) \
+    F(avio_r8) \
     F(avio_read_partial) \
     F(avio_seek) \
     F(avio_size)
+
+#define CFFMPEG_AVFILTER(F) \
+    F(av_buffersink_get_frame) \
+    F(av_buffersink_get_time_base) \
+    F(av_buffersrc_add_frame) \
+    F(avfilter_graph_alloc) \
+    F(avfilter_graph_config) \
+    F(avfilter_graph_free) \
+    F(avfilter_graph_parse2) \
+    F(avfilter_inout_free)
 
 #define CFFMPEG_FIELD(name) __typeof__(name) *_Nonnull name;
 
@@ -93,6 +136,14 @@ struct cffmpeg_functions {
 /// The table, loading the libraries at the first call. NULL when one is missing or too old: `message` then
 /// says which. May be called from any thread.
 const struct cffmpeg_functions *_Nullable cffmpeg_load(char *_Nonnull message, size_t capacity);
+
+/// The functions of libavfilter that are used here.
+struct cffmpeg_filter_functions {
+    CFFMPEG_AVFILTER(CFFMPEG_FIELD)
+};
+
+/// The same as `cffmpeg_load` for libavfilter, which only transcoding needs.
+const struct cffmpeg_filter_functions *_Nullable cffmpeg_load_filters(char *_Nonnull message, size_t capacity);
 
 /// Loads libavdevice too (capture devices) and registers what it has. 0, or -1 when it is missing.
 int cffmpeg_load_devices(void);
@@ -109,14 +160,6 @@ void cffmpeg_clear_interrupt(void);
 /// Not 0 when an interrupt was requested.
 int cffmpeg_is_interrupted(void);
 
-/// How long the calls made on behalf of one input may take.
-struct cffmpeg_patience {
-    /// CLOCK_MONOTONIC in nanoseconds when patience ends; 0 for never.
-    int64_t deadline;
-};
-/// An AVIOInterruptCB callback; `patience` is a `struct cffmpeg_patience` or NULL.
-int cffmpeg_interrupt_callback(void *_Nullable patience);
-
 /// Waits until `descriptor` can be read: 1, 0 after `milliseconds` (-1: no limit), or -1 when interrupted.
 int cffmpeg_wait_readable(int descriptor, int milliseconds);
 
@@ -131,6 +174,26 @@ int cffmpeg_wait_writable(int descriptor, int milliseconds);
 
 /// A new event descriptor (eventfd) that never blocks, or -1.
 int cffmpeg_make_event(void);
+
+// What differs between FFmpeg 5.1 and 8. Only after `cffmpeg_load`.
+
+/// A context that writes through `write`, whose buffer is `const` only since FFmpeg 7.
+AVIOContext *_Nullable cffmpeg_alloc_output(
+    uint8_t *_Nullable buffer, int size, void *_Nonnull opaque,
+    int (*_Nonnull write)(void *_Nullable, const uint8_t *_Nullable, int),
+    int64_t (*_Nonnull seek)(void *_Nullable, int64_t, int));
+
+/// The side data of `stream` and their number. FFmpeg 6.1 moved them into the codec parameters.
+const AVPacketSideData *_Nullable cffmpeg_stream_side_data(const AVStream *_Nonnull stream, int *_Nonnull count);
+
+/// Gives `stream` a copy of `data`, unless it has side data of that type: 0, or an error code.
+int cffmpeg_add_stream_side_data(
+    AVStream *_Nonnull stream, enum AVPacketSideDataType type, const uint8_t *_Nullable data, size_t size);
+
+/// Removes the side data of `type` from `packet`.
+void cffmpeg_remove_packet_side_data(AVPacket *_Nonnull packet, enum AVPacketSideDataType type);
+
+enum { CFFMPEG_MATROSKA_KEEPS_ROTATION = LIBAVFORMAT_VERSION_INT >= AV_VERSION_INT(60, 16, 100) };
 
 /// Error codes that are macros in FFmpeg.
 enum {

@@ -1,10 +1,14 @@
 import FreshetCore
+import FreshetWire
 
-/// The bytes of a line for one demuxer after the other: a transport stream has an end where it is coded anew, and goes
-/// on there for the next. Other bytes are one part.
+/// A transport stream for one demuxer after the other: a part ends where the PMT of the first program replaces a stream.
 final class StreamParts: MediaBytes {
-    /// Sees where a part ends; `nil` where the bytes are no transport stream.
-    var watch: FormatWatch?
+    /// The program's streams and tables.
+    var program = ProgramWatch()
+    /// True when video of this part has come, decodable or not.
+    private(set) var hasPicture = false
+    /// True when packets of this part are scrambled.
+    private(set) var isScrambled = false
     /// True to keep what is given.
     var isKeeping = false
     private let source: MediaBytes
@@ -17,17 +21,16 @@ final class StreamParts: MediaBytes {
     private var kept: [UInt8] = []
 
     /// The parts of `source`.
-    init(_ source: MediaBytes, isTransportStream: Bool) {
-        self.source = source
-        watch = isTransportStream ? FormatWatch() : nil
-    }
+    init(_ source: MediaBytes) { self.source = source }
 
     deinit { storage.deallocate() }
 
     /// Goes on with the next part; false when there is none.
     func beginNext() -> Bool {
         defer { isAtCut = false }
-        watch?.beginPart()
+        program.neededPIDs = nil
+        hasPicture = false
+        isScrambled = false
         return isAtCut
     }
 
@@ -71,17 +74,28 @@ final class StreamParts: MediaBytes {
 
     /// Looks at what was read, as far as it is whole packets of this part.
     private func look() {
-        if watch == nil { seenCount = readCount }
         let packets = UnsafeRawBufferPointer(rebasing: storage[..<readCount])
         while !isAtCut, seenCount + TransportStreamProbe.packetByteCount <= readCount {
             if packets[seenCount] != TransportStreamProbe.syncByte {
                 // Behind damage, packets begin anywhere.
                 seenCount += 1
-            } else if watch?.isNewBeginning(at: seenCount, of: packets.bytes) == true {
+            } else if beginsPart(at: seenCount, of: packets.bytes) {
                 isAtCut = true
             } else {
                 seenCount += TransportStreamProbe.packetByteCount
             }
         }
+    }
+
+    /// Looks at the packet at `offset` of `packets`; true when the next part begins with it.
+    private func beginsPart(at offset: Int, of packets: RawSpan) -> Bool {
+        guard let packet = TSPacket(parsing: packets, at: offset) else { return false }
+        if packet.scrambling != 0 { isScrambled = true }
+        if !hasPicture, packet.flags.contains(.startsUnit) {
+            let payload = packets.extracting(offset + packet.payloadOffset..<offset + TSPacket.byteCount)
+            hasPicture = PESHeader(parsing: payload)?.isVideo == true
+        }
+        // A stream that is only gone may come back.
+        return program.take(packet, at: offset, of: packets) == .replaced
     }
 }

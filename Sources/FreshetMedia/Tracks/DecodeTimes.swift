@@ -1,6 +1,6 @@
 import CFFmpeg
 
-/// Gives every frame a decoding time. Several audio frames in one PES packet share the first one's.
+/// Gives every frame of one stream a decoding time. Several audio frames in one PES packet share the first one's.
 /// Containers that keep only presentation times (Matroska, AVI) leave the first frames of a reordered video
 /// without one, until libavformat has seen enough to work it out.
 ///
@@ -10,25 +10,22 @@ struct DecodeTimes {
     /// How long a frame may say that it lasts: a day.
     private static let longestMicroseconds: Int64 = 86_400_000_000
     private let ffmpeg: FFmpeg
-    /// The last decoding time of each track, and how long that frame lasts.
-    private var last: [(time: Int64, span: Int64)?]
+    /// The last decoding time, and how long that frame lasts.
+    private var last: (time: Int64, span: Int64)?
 
-    /// Nothing seen of `trackCount` tracks.
-    init(_ ffmpeg: FFmpeg, trackCount: Int) {
-        self.ffmpeg = ffmpeg
-        last = Array(repeating: nil, count: trackCount)
-    }
+    init(_ ffmpeg: FFmpeg) { self.ffmpeg = ffmpeg }
 
-    /// Completes the times of `packet`, a frame of `track`, which is number `index`; false when it has one that no
-    /// clock shows: the frame is damaged.
-    mutating func complete(
-        _ packet: UnsafeMutablePointer<AVPacket>, _ index: Int, _ track: MediaTrack
-    ) -> Bool {
+    /// Completes the times of `packet`, a frame of `track`; false when it has one that no clock shows: the frame is
+    /// damaged.
+    mutating func complete(_ packet: UnsafeMutablePointer<AVPacket>, _ track: MediaTrack) -> Bool {
         guard isUsable(packet.pointee.pts, track), isUsable(packet.pointee.dts, track) else { return false }
         let span = span(of: packet, track)
-        defer { last[index] = (packet.pointee.dts, span) }
+        defer {
+            last = (packet.pointee.dts, span)
+            if packet.pointee.pts == unknownTimestamp { packet.pointee.pts = packet.pointee.dts }
+        }
         if packet.pointee.dts != unknownTimestamp { return true }
-        if let last = last[index] {
+        if let last {
             packet.pointee.dts = last.time + max(1, last.span)
             if packet.pointee.pts != unknownTimestamp, packet.pointee.dts > packet.pointee.pts {
                 packet.pointee.dts = max(last.time + 1, packet.pointee.pts)
@@ -37,7 +34,6 @@ struct DecodeTimes {
             let shown = packet.pointee.pts == unknownTimestamp ? 0 : packet.pointee.pts
             packet.pointee.dts = shown - Int64(max(0, track.parameters.pointee.video_delay)) * span
         }
-        if packet.pointee.pts == unknownTimestamp { packet.pointee.pts = packet.pointee.dts }
         return true
     }
 
@@ -49,7 +45,7 @@ struct DecodeTimes {
     /// rate. Frames read before libavformat knew the codec's rate do not say, and those that say more than a day
     /// are not believed.
     private func span(of packet: UnsafeMutablePointer<AVPacket>, _ track: MediaTrack) -> Int64 {
-        let (rate, base) = (track.frameRate, track.timeBase)
+        let (rate, base) = (track.attributes.frameRate, track.timeBase)
         let said = ffmpeg.calls.av_rescale_q(packet.pointee.duration, base, .microseconds)
         if (1...DecodeTimes.longestMicroseconds).contains(said) { return packet.pointee.duration }
         packet.pointee.duration = 0

@@ -1,0 +1,96 @@
+import CFFmpeg
+
+/// Finds the headers in front of a coded picture that say how the video is coded: parameter sets of H.264 and HEVC, the
+/// sequence header of MPEG-1 and MPEG-2, the video object layer of MPEG-4 Part 2.
+struct VideoHeaders {
+    /// What was found in one frame.
+    struct Found {
+        /// Bytes that differ when the coding does; `nil` when the frame does not say how it is coded.
+        var signature: [UInt8]?
+        /// The headers with start codes, as a container wants them in front.
+        var extradata: [UInt8] = []
+        /// True for a picture that no later one is shown before (IDR).
+        var restartsOrder = false
+    }
+
+    private let codec: AVCodecID
+    /// Bytes of the length in front of each unit (ISO/IEC 14496-15); 0 where units have start codes.
+    let lengthByteCount: Int
+
+    /// A reader for `codec` with `extradata`; `nil` for other codecs.
+    init?(_ codec: AVCodecID, extradata: [UInt8]) {
+        self.codec = codec
+        let hasRecord = extradata.first == 1
+        switch codec {
+        case AV_CODEC_ID_H264:
+            lengthByteCount = hasRecord && extradata.count > 6 ? Int(extradata[4] & 3) + 1 : 0
+        case AV_CODEC_ID_HEVC:
+            lengthByteCount = hasRecord && extradata.count > 22 ? Int(extradata[21] & 3) + 1 : 0
+        case AV_CODEC_ID_MPEG1VIDEO, AV_CODEC_ID_MPEG2VIDEO, AV_CODEC_ID_MPEG4: lengthByteCount = 0
+        default: return nil
+        }
+    }
+
+    private enum Unit {
+        case sequence
+        case otherHeader
+        case picture(isIDR: Bool)
+        case other
+    }
+
+    /// What a unit is, by its first byte (ITU-T H.264 table 7-1, H.265 table 7-1, ISO/IEC 13818-2 table 6-1, 14496-2
+    /// table 6-3).
+    private func kind(of first: UInt8) -> Unit {
+        switch codec {
+        case AV_CODEC_ID_H264:
+            let type = first & 0x1F
+            if (1...5).contains(type) { return .picture(isIDR: type == 5) }
+            return type == 7 ? .sequence : type == 8 ? .otherHeader : .other
+        case AV_CODEC_ID_HEVC:
+            let type = first >> 1 & 0x3F
+            if type < 32 { return .picture(isIDR: (16...20).contains(type)) }
+            return type == 33 ? .sequence : type <= 34 ? .otherHeader : .other
+        case AV_CODEC_ID_MPEG4:
+            if first == 0xB3 || first == 0xB6 { return .picture(isIDR: false) }
+            return (0x20...0x2F).contains(first) ? .sequence : .otherHeader
+        default:
+            if first == 0xB8 || first == 0 { return .picture(isIDR: false) }
+            return first == 0xB3 ? .sequence : .otherHeader
+        }
+    }
+
+    /// Reads `frame` up to its first picture data.
+    func read(_ frame: UnsafeRawBufferPointer) -> Found {
+        var found = Found()
+        var place = 0
+        while let start = nextUnit(in: frame, from: place) {
+            let kind = kind(of: frame[start])
+            if case .picture(let isIDR) = kind {
+                found.restartsOrder = isIDR
+                break
+            }
+            place = end(ofUnitAt: start, in: frame)
+            if case .other = kind { continue }
+            var unit = frame[start..<place]
+            let isMPEG2 = codec == AV_CODEC_ID_MPEG1VIDEO || codec == AV_CODEC_ID_MPEG2VIDEO
+            // A zero in front of the next start code is padding.
+            while !isMPEG2, unit.count > 1, unit.last == 0 { unit = unit.dropLast() }
+            let isNAL = codec == AV_CODEC_ID_H264 || codec == AV_CODEC_ID_HEVC
+            found.extradata += (isNAL ? [0, 0, 0, 1] : [0, 0, 1]) + unit
+            // Of MPEG-2 only the size counts: bit rate and quantisation may change in every sequence.
+            if case .sequence = kind { found.signature = Array(isMPEG2 ? unit.prefix(4) : unit) }
+        }
+        return found
+    }
+
+    private func nextUnit(in frame: UnsafeRawBufferPointer, from place: Int) -> Int? {
+        if lengthByteCount == 0 { return frame.bytes.nextUnit(from: place) }
+        return place + lengthByteCount < frame.count ? place + lengthByteCount : nil
+    }
+
+    private func end(ofUnitAt start: Int, in frame: UnsafeRawBufferPointer) -> Int {
+        if lengthByteCount == 0 { return frame.bytes.nextUnit(from: start + 1).map { $0 - 3 } ?? frame.count }
+        let length = frame[start - lengthByteCount..<start].reduce(0) { $0 << 8 | Int($1) }
+        return min(frame.count, start + max(1, length))
+    }
+}

@@ -1,0 +1,219 @@
+import CFFmpeg
+import FreshetCore
+
+/// An input that libavformat has opened and probed; gives its packets as they are.
+final class InputContainer {
+    /// What to open and how.
+    struct Options {
+        /// What FFmpeg opens: a path or a URL. Not opened where bytes are given.
+        var url: String
+        /// What messages call it.
+        var name: String
+        /// The container or device format, where it must not be guessed.
+        var formatName: String?
+        /// Options for the protocol and the container.
+        var settings: NamedValues = []
+        /// Options for every TLS connection.
+        var tls: NamedValues = []
+        /// Which streams.
+        var selection = StreamSelection("")
+        /// How long a server may be silent; zero is for ever.
+        var timeout = Nanoseconds.zero
+        /// How much of the stream to probe for streams that have not begun, in microseconds; `nil` is FFmpeg's choice.
+        var analyzeMicroseconds: Int64?
+        /// Where to start, in microseconds from the medium's start.
+        var startMicroseconds: Int64 = 0
+        /// True when nothing interrupts it: a local file, or bytes that end by themselves.
+        var isLocal = false
+
+        /// The defaults for `url`, which messages call `name`.
+        init(url: String, name: String? = nil) {
+            self.url = url
+            self.name = name ?? url
+        }
+    }
+
+    /// What libavformat logs, and tells in no other way, of a Matroska file that is cut short.
+    private static let earlyEnd = "ended prematurely"
+
+    /// The format context; owned by this object.
+    let context: UnsafeMutablePointer<AVFormatContext>
+    /// True once a frame was left out because the medium ends, or is damaged, inside it.
+    private(set) var isCutShort = false
+    private let ffmpeg: FFmpeg
+    private let options: Options
+    private let bridge: InputBridge?
+    private let nested: NestedInputs
+    private let use: FileInUse?
+    private let timeout: SilenceTimeout
+    /// For a segmented stream: the monotonic time, in nanoseconds, until which the frames read so far play; and the
+    /// decoding time of the last frame of the stream that is counted.
+    private var playedUntil: Int64 = 0
+    private var counted: (stream: Int32, time: Int64)?
+
+    /// Opens what `options` say; from `bytes` where they are given.
+    init(_ ffmpeg: FFmpeg, _ options: Options, bytes: MediaBytes?) throws(StageError) {
+        self.ffmpeg = ffmpeg
+        self.options = options
+        let timeout = SilenceTimeout(options.timeout)
+        let bridge = bytes.map { InputBridge(ffmpeg, $0, timeout: timeout) }
+        (self.timeout, self.bridge) = (timeout, bridge)
+        use = FileInUse(path: options.url.hasPrefix("file:") ? String(options.url.dropFirst(5)) : options.url)
+        let inputFormat = try InputContainer.inputFormat(ffmpeg, options.formatName)
+        var opened = ffmpeg.calls.avformat_alloc_context()
+        guard let context = opened else { throw .failure("out of memory for an input") }
+        context.pointee.pb = bridge?.context
+        if !options.isLocal { context.pointee.interrupt_callback = timeout.callback }
+        // Frames that a container leaves without a presentation time get the one their order implies.
+        context.pointee.flags |= AVFMT_FLAG_GENPTS
+        if let span = options.analyzeMicroseconds { context.pointee.max_analyze_duration = span }
+        let nested = NestedInputs(ffmpeg, of: context, tls: options.tls, timeout: timeout)
+        self.nested = nested
+        var settings = OptionDictionary(ffmpeg, options.tls + options.settings + NestedInputs.settings)
+        ffmpeg.forgetLog()
+        timeout.restart()
+        let code = ffmpeg.calls.avformat_open_input(&opened, options.url, inputFormat, &settings.pointer)
+        if code < 0 { throw InputContainer.openFailure(code, ffmpeg, options.name, bridge, timeout) }
+        self.context = context
+        timeout.watched = context
+        try probe()
+    }
+
+    deinit {
+        timeout.watched = nil
+        var context: UnsafeMutablePointer<AVFormatContext>? = context
+        ffmpeg.calls.avformat_close_input(&context)
+    }
+
+    /// The name of the demuxer.
+    var formatName: String { String(cString: context.pointee.iformat.pointee.name) }
+    /// True when the container's clock may jump (transport streams).
+    var mayJump: Bool { context.pointee.iformat.pointee.flags & AVFMT_TS_DISCONT != 0 }
+    /// True when the container has no presentation times.
+    var hasOnlyDecodeTimes: Bool {
+        context.pointee.iformat.pointee.flags & AVFMT_NOTIMESTAMPS != 0
+            || ["avi", "asf"].contains(formatName)
+    }
+    /// When the first frame is shown, in microseconds of the medium's clock.
+    var startMicroseconds: Int64 {
+        ffmpeg.isClockTime(context.pointee.start_time, in: .microseconds) ? context.pointee.start_time : 0
+    }
+
+    /// When the first frame of stream number `index` is shown, where that is known.
+    func startMicroseconds(ofStream index: Int) -> Int64? {
+        guard let stream = context.pointee.streams[index]?.pointee,
+            ffmpeg.isClockTime(stream.start_time, in: stream.time_base)
+        else { return nil }
+        return ffmpeg.calls.av_rescale_q(stream.start_time, stream.time_base, .microseconds)
+    }
+
+    private func probe() throws(StageError) {
+        timeout.restart()
+        let code = ffmpeg.calls.avformat_find_stream_info(context, nil)
+        let streams = (0..<Int(context.pointee.nb_streams)).compactMap { context.pointee.streams[$0] }
+        let hasMedia = streams.contains {
+            $0.pointee.codecpar.pointee.width > 0 || $0.pointee.start_time != unknownTimestamp
+        }
+        // What came before the source fell silent is given first.
+        if timeout.hasExpired ? !hasMedia : code < 0 {
+            throw InputContainer.openFailure(code, ffmpeg, options.name, bridge, timeout)
+        }
+        isCutShort = ffmpeg.hasLogged(InputContainer.earlyEnd)
+        if streams.contains(where: {
+            !MediaTrack.sideData(of: $0, types: [AV_PKT_DATA_ENCRYPTION_INIT_INFO]).isEmpty
+        }) {
+            throw .failure("\(options.name) is encrypted; decrypt it first")
+        }
+        guard options.startMicroseconds > 0 else { return }
+        let target = startMicroseconds + options.startMicroseconds
+        if ffmpeg.calls.av_seek_frame(context, -1, target, AVSEEK_FLAG_BACKWARD) < 0 {
+            throw .failure("cannot start \(options.name) later: it is not seekable")
+        }
+    }
+
+    /// The next packet that is not empty or cut short; `nil` at the end.
+    func read() throws(StageError) -> Sample? {
+        let sample = try Sample(ffmpeg)
+        let packet = sample.packet
+        while true {
+            timeout.restart()
+            let code = ffmpeg.calls.av_read_frame(context, packet)
+            if code >= 0 || code == Int32(CFFMPEG_EOF), context.pointee.pb?.pointee.eof_reached == 1,
+                ffmpeg.hasLogged(InputContainer.earlyEnd)
+            {
+                isCutShort = true
+            }
+            if code == Int32(CFFMPEG_AGAIN), !MediaInterrupt.isRequested, !timeout.hasExpired { continue }
+            if code < 0 {
+                try checkEnd(code)
+                return nil
+            }
+            if ffmpeg.calls.av_packet_get_side_data(packet, AV_PKT_DATA_ENCRYPTION_INFO, nil) != nil {
+                throw .failure("\(options.name) is encrypted; decrypt it first")
+            }
+            // In a transport stream the mark means a lost packet, and the frame is given as it came.
+            if packet.pointee.flags & AV_PKT_FLAG_CORRUPT != 0, !mayJump {
+                isCutShort = true
+            } else if packet.pointee.size > 0 {
+                if options.timeout.count > 0 { allowForSegments(packet.pointee) }
+                return sample
+            }
+            ffmpeg.calls.av_packet_unref(packet)
+        }
+    }
+
+    /// A live HLS or DASH server has nothing new until the segments that it has given have played: up to a minute of
+    /// that time is not silence.
+    private func allowForSegments(_ packet: AVPacket) {
+        guard counted?.stream ?? packet.stream_index == packet.stream_index,
+            ["hls", "dash"].contains(formatName),
+            let base = context.pointee.streams[Int(packet.stream_index)]?.pointee.time_base,
+            ffmpeg.isClockTime(packet.dts, in: base)
+        else { return }
+        let time = ffmpeg.calls.av_rescale_q(packet.dts, base, .microseconds)
+        let step = min(max(0, time - (counted?.time ?? time)), 1_000_000) * 1000
+        let now = SilenceTimeout.now()
+        counted = (packet.stream_index, time)
+        playedUntil = min(max(playedUntil, now) + step, now + 60_000_000_000)
+        timeout.allowance = playedUntil - now
+    }
+
+    /// Throws unless the error `code` is a normal end.
+    private func checkEnd(_ code: Int32) throws(StageError) {
+        if let failure = bridge?.failure { throw failure }
+        if MediaInterrupt.isRequested { return }
+        if !timeout.hasExpired {
+            let hasLength = context.pointee.pb.map { $0.pointee.seekable != 0 } ?? true
+            if ProtocolBytes.isNormalEnd(code, of: options.url, hasLength: hasLength) { return }
+        }
+        if code == Int32(CFFMPEG_INVALID_DATA), bridge?.canSeek == false {
+            throw .failure(
+                "\(options.name) cannot be read in order: its index is at its end, or it is cut short; "
+                    + "give the file itself (\(ffmpeg.explain(code)))")
+        }
+        throw .failure("\(options.name) broke off: \(timeout.explain(code, ffmpeg))")
+    }
+
+    private static func inputFormat(
+        _ ffmpeg: FFmpeg, _ name: String?
+    ) throws(StageError) -> UnsafePointer<AVInputFormat>? {
+        guard let name else { return nil }
+        if let found = ffmpeg.calls.av_find_input_format(name) { return found }
+        if cffmpeg_load_devices() == 0, let found = ffmpeg.calls.av_find_input_format(name) { return found }
+        throw .usage(
+            "FFmpeg has no input format or device '\(name)'; see ffmpeg -formats and ffmpeg -devices")
+    }
+
+    private static func openFailure(
+        _ code: Int32, _ ffmpeg: FFmpeg, _ name: String, _ bridge: InputBridge?, _ timeout: SilenceTimeout
+    ) -> StageError {
+        if let failure = bridge?.failure { return failure }
+        let reason = timeout.explain(code, ffmpeg)
+        if !timeout.hasExpired, code == Int32(CFFMPEG_INVALID_DATA) || code == Int32(CFFMPEG_EOF),
+            !reason.contains("certificate")
+        {
+            return .failure("\(name) is not media that FFmpeg can read, or is cut short (\(reason))")
+        }
+        return .failure("cannot open \(name): \(reason)")
+    }
+}

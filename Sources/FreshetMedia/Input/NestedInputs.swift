@@ -1,0 +1,82 @@
+import CFFmpeg
+import FreshetCore
+import Glibc
+
+/// Opens what a demuxer opens by itself, such as HLS playlists, keys and segments.
+///
+/// libavformat does not pass the TLS options on to these, so they are added here. MPEG-TS segments of HLS are read
+/// through ``StablePIDs``.
+final class NestedInputs {
+    private typealias IO = UnsafeMutablePointer<AVIOContext>
+    private typealias Context = UnsafeMutablePointer<AVFormatContext>
+
+    /// Options for the HLS demuxer. It reuses a connection only if it has opened that itself.
+    static var settings: NamedValues { [("http_persistent", "0"), ("http_multiple", "0")] }
+
+    private let ffmpeg: FFmpeg
+    private let tls: NamedValues
+    private let timeout: SilenceTimeout
+    /// A copy of the context as it was made, for its own callbacks.
+    private let defaults: AVFormatContext
+    private var segments: [IO: InputBridge] = [:]
+
+    /// Takes over the opening of inputs for `context`, which must not outlive this object.
+    init(
+        _ ffmpeg: FFmpeg, of context: UnsafeMutablePointer<AVFormatContext>, tls: NamedValues,
+        timeout: SilenceTimeout
+    ) {
+        self.ffmpeg = ffmpeg
+        self.tls = tls
+        self.timeout = timeout
+        defaults = context.pointee
+        context.pointee.opaque = Unmanaged.passUnretained(self).toOpaque()
+        context.pointee.io_open = { context, io, url, flags, options in
+            NestedInputs.of(context).open(context, io, url, flags, options)
+        }
+        context.pointee.io_close2 = { context, io in NestedInputs.of(context).close(context, io) }
+    }
+
+    private static func of(_ context: Context?) -> NestedInputs {
+        guard let opaque = context?.pointee.opaque else {
+            preconditionFailure("a context without its object")
+        }
+        return Unmanaged<NestedInputs>.fromOpaque(opaque).takeUnretainedValue()
+    }
+
+    private func open(
+        _ context: Context?, _ result: UnsafeMutablePointer<IO?>?, _ url: UnsafePointer<CChar>?,
+        _ flags: Int32,
+        _ options: UnsafeMutablePointer<OpaquePointer?>?
+    ) -> Int32 {
+        var own = OptionDictionary(ffmpeg)
+        let code = withUnsafeMutablePointer(to: &own.pointer) { own in
+            for (name, value) in tls { _ = ffmpeg.calls.av_dict_set(options ?? own, name, value, 0) }
+            return defaults.io_open(context, result, url, flags, options ?? own)
+        }
+        guard code >= 0, let result, let io = result.pointee, let url else { return code }
+        guard let format = context?.pointee.iformat, strcmp(format.pointee.name, "hls") == 0,
+            beginsWithSyncByte(io)
+        else { return code }
+        let bytes = ProtocolBytes(ffmpeg, owning: io, url: String(cString: url), timeout: timeout)
+        let bridge = InputBridge(ffmpeg, StablePIDs(bytes), timeout: timeout)
+        guard let wrapped = bridge.context else {
+            result.pointee = nil
+            return Int32(CFFMPEG_NO_MEMORY)
+        }
+        segments[wrapped] = bridge
+        result.pointee = wrapped
+        return code
+    }
+
+    private func beginsWithSyncByte(_ io: IO) -> Bool {
+        let first = ffmpeg.calls.avio_r8(io)
+        // The byte is still in the buffer.
+        _ = ffmpeg.calls.avio_seek(io, 0, SEEK_SET)
+        return first == Int32(TransportStreamProbe.syncByte)
+    }
+
+    private func close(_ context: Context?, _ io: IO?) -> Int32 {
+        if let io, segments.removeValue(forKey: io) != nil { return 0 }
+        return defaults.io_close2(context, io)
+    }
+}

@@ -1,0 +1,90 @@
+import FreshetCore
+
+/// Reads lists of media: M3U, PLS, and FFmpeg's concat lists.
+enum Playlist {
+    /// What a text file is.
+    enum Kind {
+        case m3u
+        case pls
+        case concat
+        /// A session description (RFC 8866).
+        case sdp
+    }
+
+    /// The most bytes of a list.
+    static let byteLimit = 16 << 20
+
+    /// What the input at `location` is, by its first bytes or else its name; `nil` for anything else. An HLS playlist
+    /// counts as M3U.
+    static func kind(head: [UInt8], location: String) -> Kind? {
+        guard let first = TextFile.lines(head).first(where: { $0.hasPrefix("#EXTM3U") || !$0.hasPrefix("#") })
+        else { return nil }
+        if first.hasPrefix("#EXTM3U") { return .m3u }
+        if first == "v=0" { return .sdp }
+        if first.lowercased() == "[playlist]" { return .pls }
+        if first.hasPrefix("ffconcat version") || first.hasPrefix("file '") { return .concat }
+        let name = (location.contains("://") ? location.prefix { $0 != "?" } : location[...]).lowercased()
+        let isText = !first.unicodeScalars.contains { $0.value < 9 }
+        return isText && (name.hasSuffix(".m3u") || name.hasSuffix(".m3u8")) ? .m3u : nil
+    }
+
+    /// The names in a list, in the order of playing; `nil` for a list that only FFmpeg can play: HLS, and a concat list
+    /// with directives other than `file`.
+    static func names(in lines: [Substring], of kind: Kind) -> [String]? {
+        switch kind {
+        case .sdp: return nil
+        case .m3u:
+            let hlsTags = ["#EXT-X-TARGETDURATION", "#EXT-X-STREAM-INF", "#EXT-X-MEDIA"]
+            if lines.contains(where: { line in hlsTags.contains(where: line.hasPrefix) }) { return nil }
+            return lines.filter { !$0.hasPrefix("#") }.map(String.init)
+        case .pls:
+            let entries: [(number: Int, name: String)] = lines.compactMap { line in
+                guard line.prefix(4).lowercased() == "file", let equals = line.firstIndex(of: "="),
+                    let number = Int(TextFile.trimmed(line[..<equals].dropFirst(4)))
+                else { return nil }
+                return (number, String(TextFile.trimmed(line[equals...].dropFirst())))
+            }
+            return entries.sorted { $0.number < $1.number }.map(\.name).filter { !$0.isEmpty }
+        case .concat:
+            let directives = lines.filter { !$0.hasPrefix("#") && !$0.hasPrefix("ffconcat") }
+            guard directives.allSatisfy({ $0.hasPrefix("file ") || $0.hasPrefix("file\t") }) else {
+                return nil
+            }
+            return directives.map { InputFiles.unquoted(TextFile.trimmed($0.dropFirst(4))) }
+        }
+    }
+
+    /// Where `name` leads in the list at `list`. A list on a server may name only other servers' streams.
+    static func location(of name: String, in list: String) throws(StageError) -> String {
+        let scheme = name.firstRange(of: "://").map { name[..<$0.lowerBound].lowercased() }
+        if let range = list.firstRange(of: "://"), !list.hasPrefix("file:"), !FileBytes.exists(list) {
+            if let scheme {
+                guard remoteSchemes.contains(scheme) else {
+                    throw .failure("\(list) names \(name); a list on a server may name only network streams")
+                }
+                return name
+            }
+            if name.hasPrefix("//") { return list[..<range.lowerBound] + ":" + name }
+            let path = list[range.upperBound...].prefix { $0 != "?" }
+            let folder = name.hasPrefix("/") ? nil : path.lastIndex(of: "/")
+            let base = list[..<(folder ?? path.firstIndex(of: "/") ?? path.endIndex)]
+            return base + (name.hasPrefix("/") ? "" : "/") + name.replacing(" ", with: "%20")
+        }
+        if let scheme, scheme != "file" { return name }
+        let folder = list.lastIndex(of: "/").map { String(list[...$0]) } ?? ""
+        let path =
+            scheme == nil ? name.trimmingPrefix("file:") : name.dropFirst(7).trimmingPrefix("localhost")
+        // As written, else as players write paths: with URL escapes, or with Windows' separators.
+        let spellings = [
+            String(path), InputFiles.percentDecoded(path), String(path.replacing("\\", with: "/")),
+        ]
+        .map { $0.hasPrefix("/") ? $0 : folder + $0 }
+        let found = spellings.first(where: FileBytes.exists) ?? spellings[0]
+        // A bare name must not be taken for standard input or a protocol.
+        return found.contains("/") ? found : "./" + found
+    }
+
+    private static let remoteSchemes = [
+        "http", "https", "rtmp", "rtmps", "rtsp", "rtsps", "srt", "rtp", "udp", "rist", "mms", "mmsh",
+    ]
+}

@@ -1,0 +1,109 @@
+import FreshetCore
+import FreshetWire
+
+/// An MPEG-TS segment whose elementary streams get PIDs that depend only on their stream type.
+///
+/// Segments of one HLS playlist may be muxed with different PIDs, as inserted advertisements often are. libavformat
+/// would take those for new streams, and hold the last frames of the old ones back until their PID returns. It would
+/// also miss another codec on the same PID. No byte moves. A segment whose PMT spans several packets keeps its PIDs.
+final class StablePIDs: MediaBytes {
+    private let source: MediaBytes
+    private let storage = UnsafeMutableRawBufferPointer.allocate(byteCount: 32 * 1024, alignment: 64)
+    /// How much of `storage` was given, was rewritten, and was read.
+    private var givenCount = 0
+    private var readyCount = 0
+    private var readCount = 0
+    private var mapPID: UInt16?
+    private var pids: [UInt16: UInt16] = [:]
+
+    /// The segment in `source`, which begins with a packet.
+    init(_ source: MediaBytes) { self.source = source }
+
+    deinit { storage.deallocate() }
+
+    override func read(into buffer: UnsafeMutableRawBufferPointer) throws(StageError) -> Int {
+        if givenCount == readyCount { try refill() }
+        let count = min(buffer.count, readyCount - givenCount)
+        buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: storage[givenCount..<givenCount + count]))
+        givenCount += count
+        return count
+    }
+
+    override func seek(to position: Int64) -> Bool {
+        (givenCount, readyCount, readCount) = (0, 0, 0)
+        return source.seek(to: position)
+    }
+
+    override var byteCount: Int64? { source.byteCount }
+    override var canSeek: Bool { source.canSeek }
+
+    private func refill() throws(StageError) {
+        let rest = UnsafeRawBufferPointer(rebasing: storage[readyCount..<readCount])
+        storage.copyMemory(from: rest)
+        (givenCount, readyCount, readCount) = (0, 0, rest.count)
+        while readCount < TSPacket.byteCount {
+            let count = try source.read(into: UnsafeMutableRawBufferPointer(rebasing: storage[readCount...]))
+            if count == 0 {
+                readyCount = readCount
+                return
+            }
+            readCount += count
+        }
+        while readyCount + TSPacket.byteCount <= readCount {
+            rewrite(
+                UnsafeMutableRawBufferPointer(rebasing: storage[readyCount...].prefix(TSPacket.byteCount)))
+            readyCount += TSPacket.byteCount
+        }
+    }
+
+    private func rewrite(_ bytes: UnsafeMutableRawBufferPointer) {
+        guard let packet = TSPacket(parsing: UnsafeRawBufferPointer(bytes).bytes) else { return }
+        if let pid = pids[packet.pid] { return write(pid, to: bytes, at: 1) }
+        guard packet.pid == TSPacket.programAssociationPID || packet.pid == mapPID,
+            packet.flags.contains(.startsUnit)
+        else { return }
+        let payload = UnsafeMutableRawBufferPointer(rebasing: bytes[packet.payloadOffset...])
+        let view = UnsafeRawBufferPointer(payload)
+        guard let section = TableSection.first(inPayload: view.bytes) else { return }
+        if section.tableID == TableSection.programAssociation {
+            mapPID = section.firstProgram?.mapPID
+        } else if section.tableID == TableSection.programMap, section.body.byteCount >= 4 {
+            let range = payload[(1 + Int(payload[0]))...].prefix(section.bytes.byteCount)
+            rewriteMap(UnsafeMutableRawBufferPointer(rebasing: range))
+        }
+    }
+
+    /// Chooses the PIDs by a valid PMT section, and writes them into it (ISO/IEC 13818-1 §2.4.4.9).
+    private func rewriteMap(_ section: UnsafeMutableRawBufferPointer) {
+        func field(_ offset: Int, mask: Int) -> Int {
+            (Int(section[offset]) << 8 | Int(section[offset + 1])) & mask
+        }
+        let end = section.count - 4
+        var places = [8]
+        var counts: [UInt8: UInt16] = [:]
+        var chosen: [UInt16: UInt16] = [:]
+        var place = 12 + field(10, mask: 0x0FFF)
+        pids = [:]
+        while place + 5 <= end {
+            let ordinal = counts[section[place], default: 0]
+            counts[section[place]] = ordinal + 1
+            let pid = 0x1100 + ordinal * 0x100 + UInt16(section[place])
+            guard pid < 0x1F00, pid != mapPID else { return }
+            chosen[UInt16(field(place + 1, mask: 0x1FFF))] = pid
+            places.append(place + 1)
+            place += 5 + field(place + 3, mask: 0x0FFF)
+        }
+        pids = chosen
+        for place in places {
+            if let pid = pids[UInt16(field(place, mask: 0x1FFF))] { write(pid, to: section, at: place) }
+        }
+        let covered = UnsafeRawBufferPointer(rebasing: section[..<end])
+        section.storeBytes(
+            of: SectionChecksum.of(covered.bytes).bigEndian, toByteOffset: end, as: UInt32.self)
+    }
+
+    private func write(_ pid: UInt16, to bytes: UnsafeMutableRawBufferPointer, at offset: Int) {
+        bytes[offset] = bytes[offset] & 0xE0 | UInt8(pid >> 8)
+        bytes[offset + 1] = UInt8(truncatingIfNeeded: pid)
+    }
+}

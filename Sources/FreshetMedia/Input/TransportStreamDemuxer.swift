@@ -1,0 +1,53 @@
+import FreshetCore
+
+/// Takes apart a transport stream that is read in order. Where its PMT replaces a stream, the rest is opened as a new
+/// input: libavformat does not notice another codec on the same PID, and holds back the last frames of a PID that ends.
+final class TransportStreamDemuxer: FrameReader {
+    private let ffmpeg: FFmpeg
+    private var options: Demuxer.Options
+    private let parts: StreamParts
+    private var demuxer: Demuxer?
+
+    /// Opens the transport stream in `bytes`; waits for its first frames.
+    init(_ ffmpeg: FFmpeg, _ options: Demuxer.Options, bytes: MediaBytes) throws(StageError) {
+        self.ffmpeg = ffmpeg
+        self.options = options
+        self.options.formatName = "mpegts"
+        parts = StreamParts(bytes)
+        super.init()
+        demuxer = try open()
+    }
+
+    override func next() throws(StageError) -> FrameEvent? {
+        while true {
+            if let event = try demuxer?.next() { return event }
+            demuxer = nil
+            guard parts.beginNext() else { return nil }
+            demuxer = try open()
+        }
+    }
+
+    /// Opens the part that begins. Tracks are awaited for five seconds. Video that has begun between two keyframes is
+    /// awaited for thirty, up to 64 MB, and what has come until then is probed again.
+    private func open() throws(StageError) -> Demuxer {
+        let tables = parts.program.tables
+        parts.isKeeping = true
+        var demuxer = try probe(ReplayedBytes(tables, then: parts), seconds: 5, byteCount: 20_000_000)
+        let early = tables + parts.takeKept()
+        if parts.isScrambled, !demuxer.format.hasKnownPlayed {
+            throw .failure("\(options.name) is scrambled; descramble it first")
+        }
+        if demuxer.format.lacksPicture, parts.hasPicture {
+            demuxer = try probe(ReplayedBytes(early, then: parts), seconds: 30, byteCount: 64_000_000)
+        }
+        parts.program.neededPIDs = demuxer.format.playedIdentifiers
+        return demuxer
+    }
+
+    private func probe(_ bytes: MediaBytes, seconds: Int64, byteCount: Int) throws(StageError) -> Demuxer {
+        var options = options
+        options.analyzeMicroseconds = seconds * 1_000_000
+        options.settings.insert(("probesize", String(byteCount)), at: 0)
+        return try Demuxer(ffmpeg, options, bytes: bytes)
+    }
+}

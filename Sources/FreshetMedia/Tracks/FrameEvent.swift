@@ -1,0 +1,80 @@
+import CFFmpeg
+import FreshetCore
+
+/// What a sequence of coded frames consists of.
+enum FrameEvent {
+    /// The tracks of the frames from here on.
+    case format(MediaFormat)
+    case frame(Sample)
+    /// Something to tell the user.
+    case notice(String)
+
+    /// Takes the format or frame that `packet` carries; `nil` when it carries neither.
+    static func take(from packet: inout Packet, _ ffmpeg: FFmpeg) -> FrameEvent? {
+        if let format = MediaFormat.attached(to: packet) { return .format(format) }
+        if let (attachment, _) = packet.unsafeDetach() {
+            return .frame(Sample(owning: attachment.assumingMemoryBound(to: AVPacket.self)))
+        }
+        // Another branch of a tee has the same frame.
+        guard let shared = packet.unsafeAttachment?.assumingMemoryBound(to: AVPacket.self) else { return nil }
+        return Sample(ffmpeg, copying: shared).map(FrameEvent.frame)
+    }
+}
+
+/// Gives coded frames, a format first.
+class FrameReader {
+    /// The next event, waiting for it if need be; `nil` at the end.
+    func next() throws(StageError) -> FrameEvent? { nil }
+}
+
+/// Takes coded frames, a format first.
+class FrameWriter {
+    /// Takes one event; false when no more are wanted.
+    func take(_ event: FrameEvent) throws(StageError) -> Bool { true }
+    /// There are no more events.
+    func finish() throws(StageError) {}
+
+    /// Takes the events of `reader` and finishes. What came before a failure is completed.
+    final func takeAll(of reader: FrameReader) throws(StageError) {
+        do throws(StageError) {
+            while let event = try reader.next(), try take(event) {}
+        } catch {
+            try? finish()
+            throw error
+        }
+        try finish()
+    }
+}
+
+/// Puts events into the packets of a pipeline.
+struct FramePacker {
+    private let ffmpeg: FFmpeg
+    private var format: MediaFormat?
+
+    init(_ ffmpeg: FFmpeg) { self.ffmpeg = ffmpeg }
+
+    /// True when ``put(_:into:context:)`` may be called.
+    static func canPut(into output: borrowing PacketBatch, context: borrowing StageContext) -> Bool {
+        !output.isFull && context.pool.freeCount > 0
+    }
+
+    /// Appends `event` to `output`, a frame with its decoding time as `mediaTime`; reports a notice.
+    mutating func put(_ event: FrameEvent, into output: inout PacketBatch, context: inout StageContext) {
+        if case .notice(let text) = event { return context.report(.notice(text)) }
+        guard var packet = context.allocate() else { return }
+        packet.info.arrival = context.now
+        if case .format(let format) = event {
+            self.format = format
+            format.attach(to: &packet)
+        } else if case .frame(let sample) = event, let base = format?.tracks[sample.track].timeBase {
+            let ticks = ffmpeg.calls.av_rescale_q(sample.packet.pointee.dts, base, .ticks27M)
+            packet.info.mediaTime = MediaTime(ticks: ticks)
+            packet.info.flags.insert(.hasMediaTime)
+            if sample.isKeyframe { packet.info.flags.insert(.isKeyframe) }
+            context.counters.add(.packetsOut)
+            context.counters.add(.bytesOut, sample.bytes.count)
+            sample.attach(to: &packet)
+        }
+        output.append(packet)
+    }
+}

@@ -1,0 +1,160 @@
+import CFFmpeg
+import FreshetCore
+
+/// One elementary stream of a medium, as long as it is coded in one way. A stream whose coding changes becomes a new
+/// track.
+final class MediaTrack: @unchecked Sendable {
+    // Safe to share: nothing is written once the track is part of a format.
+
+    /// What the container says about a stream, beside its coding.
+    struct Attributes {
+        /// The unit of the track's timestamps.
+        var timeBase: AVRational
+        /// Frames a second, where known; 0/1 where not.
+        var frameRate = AVRational(num: 0, den: 1)
+        /// AV_DISPOSITION_… bits (default, forced, …).
+        var disposition: Int32 = 0
+        /// Language, title and the like.
+        var metadata: NamedValues = []
+        /// The stream's number in its container: the PID in a transport stream.
+        var identifier: Int32 = 0
+        /// Rotation, HDR metadata, stereo and spherical layout.
+        var sideData: [(type: AVPacketSideDataType, bytes: [UInt8])] = []
+    }
+
+    /// FFmpeg's codec parameters; owned by this object.
+    let parameters: UnsafeMutablePointer<AVCodecParameters>
+    var attributes: Attributes
+    /// The configuration that the frames of an AAC track carry in band (ADTS, LATM).
+    var inBandConfiguration: AudioSpecificConfig?
+    let ffmpeg: FFmpeg
+
+    /// A track with a copy of `source`, or with empty parameters.
+    init(
+        _ ffmpeg: FFmpeg, _ source: UnsafePointer<AVCodecParameters>?, _ attributes: Attributes
+    ) throws(StageError) {
+        self.ffmpeg = ffmpeg
+        self.attributes = attributes
+        guard let parameters = ffmpeg.calls.avcodec_parameters_alloc() else {
+            throw .failure("out of memory for the description of a stream")
+        }
+        self.parameters = parameters
+        if source != nil, ffmpeg.calls.avcodec_parameters_copy(parameters, source) < 0 {
+            throw .failure("out of memory for the description of a stream")
+        }
+    }
+
+    /// What libavformat knows of `stream`.
+    convenience init(_ ffmpeg: FFmpeg, _ stream: UnsafeMutablePointer<AVStream>) throws(StageError) {
+        let kept = [
+            AV_PKT_DATA_DISPLAYMATRIX, AV_PKT_DATA_STEREO3D, AV_PKT_DATA_SPHERICAL,
+            AV_PKT_DATA_MASTERING_DISPLAY_METADATA, AV_PKT_DATA_CONTENT_LIGHT_LEVEL, AV_PKT_DATA_DOVI_CONF,
+        ]
+        let attributes = Attributes(
+            timeBase: stream.pointee.time_base, frameRate: stream.pointee.avg_frame_rate,
+            disposition: stream.pointee.disposition, metadata: ffmpeg.entries(stream.pointee.metadata),
+            identifier: stream.pointee.id, sideData: MediaTrack.sideData(of: stream, types: kept))
+        try self.init(ffmpeg, stream.pointee.codecpar, attributes)
+        // A container's pixel aspect ratio overrides the codec's.
+        if stream.pointee.sample_aspect_ratio.num > 0 {
+            parameters.pointee.sample_aspect_ratio = stream.pointee.sample_aspect_ratio
+        }
+    }
+
+    deinit {
+        var parameters: UnsafeMutablePointer<AVCodecParameters>? = parameters
+        ffmpeg.calls.avcodec_parameters_free(&parameters)
+    }
+
+    /// The side data of `stream` that are of one of `types`.
+    static func sideData(
+        of stream: UnsafeMutablePointer<AVStream>, types: [AVPacketSideDataType]
+    ) -> [(type: AVPacketSideDataType, bytes: [UInt8])] {
+        var count: Int32 = 0
+        let first = cffmpeg_stream_side_data(stream, &count)
+        return UnsafeBufferPointer(start: first, count: Int(count)).filter { types.contains($0.type) }
+            .map { ($0.type, Array(UnsafeBufferPointer(start: $0.data, count: $0.size))) }
+    }
+
+    /// Video, audio, subtitle or data.
+    var kind: AVMediaType { parameters.pointee.codec_type }
+    var codec: AVCodecID { parameters.pointee.codec_id }
+    var timeBase: AVRational { attributes.timeBase }
+    var isVideo: Bool { kind == AVMEDIA_TYPE_VIDEO }
+    var isAudio: Bool { kind == AVMEDIA_TYPE_AUDIO }
+    /// True for video and audio.
+    var isPlayed: Bool { isVideo || isAudio }
+    /// True for cover art: a still picture that belongs to the file.
+    var isAttachedPicture: Bool { attributes.disposition & AV_DISPOSITION_ATTACHED_PIC != 0 }
+
+    /// The codec configuration that the container holds.
+    var extradata: [UInt8] {
+        Array(
+            UnsafeBufferPointer(
+                start: parameters.pointee.extradata, count: Int(parameters.pointee.extradata_size)))
+    }
+
+    /// How the frames of an AAC track are framed; `nil` for raw frames and other codecs.
+    var aacFraming: AACFraming.Kind? {
+        if codec == AV_CODEC_ID_AAC_LATM { return .latm }
+        return codec == AV_CODEC_ID_AAC && parameters.pointee.extradata_size == 0 ? .adts : nil
+    }
+
+    /// False for a stream that is announced and has not begun: only its codec is known.
+    var isKnown: Bool {
+        if isVideo { return parameters.pointee.width > 0 }
+        if !isAudio { return true }
+        return parameters.pointee.sample_rate > 0 && (aacFraming == nil || inBandConfiguration != nil)
+    }
+
+    /// How long an audio frame is, in microseconds; 0 where unknown.
+    var frameMicroseconds: Int64 {
+        guard parameters.pointee.sample_rate > 0 else { return 0 }
+        return Int64(parameters.pointee.frame_size) * 1_000_000 / Int64(parameters.pointee.sample_rate)
+    }
+
+    /// Degrees by which a player turns the picture clockwise, from 0 to 359.
+    var rotation: Int {
+        guard let matrix = attributes.sideData.first(where: { $0.type == AV_PKT_DATA_DISPLAYMATRIX })?.bytes,
+            matrix.count >= 36
+        else { return 0 }
+        let angle = matrix.withUnsafeBytes {
+            ffmpeg.calls.av_display_rotation_get($0.bindMemory(to: Int32.self).baseAddress)
+        }
+        return angle.isFinite ? (360 - Int(angle.rounded())) % 360 : 0
+    }
+
+    /// True when a container's header for `other` describes this track too.
+    func isCoded(like other: MediaTrack) -> Bool {
+        if self === other { return true }
+        let (one, two) = (parameters.pointee, other.parameters.pointee)
+        return one.codec_type == two.codec_type && one.codec_id == two.codec_id && one.width == two.width
+            && one.height == two.height && one.sample_rate == two.sample_rate
+            && one.ch_layout.nb_channels == two.ch_layout.nb_channels && extradata == other.extradata
+            && inBandConfiguration == other.inBandConfiguration && rotation == other.rotation
+    }
+
+    /// "video", "audio", "subtitle", "data" or "attachment".
+    var kindName: String {
+        switch kind {
+        case AVMEDIA_TYPE_VIDEO: "video"
+        case AVMEDIA_TYPE_AUDIO: "audio"
+        case AVMEDIA_TYPE_SUBTITLE: "subtitle"
+        case AVMEDIA_TYPE_DATA: "data"
+        default: "attachment"
+        }
+    }
+
+    /// Codec and kind: "h264 video".
+    var name: String { "\(ffmpeg.codecName(codec)) \(kindName)" }
+
+    /// The coding in words: "h264 320x240", "aac 48000 Hz stereo".
+    var coding: String {
+        let (name, known) = (ffmpeg.codecName(codec), parameters.pointee)
+        if isVideo { return "\(name) \(known.width)x\(known.height)" }
+        guard isAudio else { return name }
+        let count = known.ch_layout.nb_channels
+        return
+            "\(name) \(known.sample_rate) Hz \(count == 1 ? "mono" : count == 2 ? "stereo" : "\(count) channels")"
+    }
+}

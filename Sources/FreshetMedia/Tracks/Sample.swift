@@ -1,0 +1,56 @@
+import CFFmpeg
+import FreshetCore
+
+/// A coded frame: one AVPacket, freed with this object. One thread has it at a time.
+final class Sample {
+    /// FFmpeg's packet.
+    let packet: UnsafeMutablePointer<AVPacket>
+    private var isOwner = true
+
+    /// Takes over `packet`.
+    init(owning packet: UnsafeMutablePointer<AVPacket>) { self.packet = packet }
+
+    /// An empty frame.
+    convenience init(_ ffmpeg: FFmpeg) throws(StageError) {
+        guard let packet = ffmpeg.calls.av_packet_alloc() else { throw .failure("out of memory for a frame") }
+        self.init(owning: packet)
+    }
+
+    /// A second reference to what `packet` holds; `nil` when there is no memory for it.
+    convenience init?(_ ffmpeg: FFmpeg, copying packet: UnsafeMutablePointer<AVPacket>) {
+        guard let copy = ffmpeg.calls.av_packet_clone(packet) else { return nil }
+        self.init(owning: copy)
+    }
+
+    deinit { if isOwner { cffmpeg_release_packet(packet) } }
+
+    /// The number of its track.
+    var track: Int {
+        get { Int(packet.pointee.stream_index) }
+        set { packet.pointee.stream_index = Int32(newValue) }
+    }
+    /// The coded data.
+    var bytes: UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(start: packet.pointee.data, count: Int(packet.pointee.size))
+    }
+    /// True when decoding can start here.
+    var isKeyframe: Bool { packet.pointee.flags & AV_PKT_FLAG_KEY != 0 }
+
+    /// Replaces the coded data; times and flags stay.
+    func setBytes(_ bytes: [UInt8], _ ffmpeg: FFmpeg) throws(StageError) {
+        let other = try Sample(ffmpeg)
+        guard ffmpeg.calls.av_new_packet(other.packet, Int32(bytes.count)) >= 0,
+            ffmpeg.calls.av_packet_copy_props(other.packet, packet) >= 0
+        else { throw .failure("out of memory for a frame") }
+        other.packet.pointee.data.update(from: bytes, count: bytes.count)
+        ffmpeg.calls.av_packet_unref(packet)
+        ffmpeg.calls.av_packet_move_ref(packet, other.packet)
+    }
+
+    /// Hands the frame to `carrier`, which frees it with its last copy. This object must not be used afterwards.
+    func attach(to carrier: inout Packet) {
+        isOwner = false
+        carrier.unsafeAttach(
+            packet, release: { cffmpeg_release_packet($0) }, duplicate: { cffmpeg_clone_packet($0) })
+    }
+}

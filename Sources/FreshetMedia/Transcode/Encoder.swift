@@ -1,0 +1,168 @@
+import CFFmpeg
+import FreshetCore
+
+/// One of libavcodec's encoders, with the filters that convert any decoded frame to what it takes.
+final class Encoder {
+    let encoding: Encoding
+    /// The track that it makes.
+    let track: MediaTrack
+    private let ffmpeg: FFmpeg
+    private let context: UnsafeMutablePointer<AVCodecContext>
+    /// The filters, and what they were made for.
+    private var graph: FilterGraph?
+    private var graphInput: [Int32] = []
+    /// Where the last decoded frame ends, in microseconds; and the last time given to the encoder.
+    private var expectedTime: Int64?
+    private var lastTime = Int64.min
+
+    /// An encoder for the frames of `source`.
+    init(_ encoding: Encoding, of source: MediaTrack) throws(StageError) {
+        self.encoding = encoding
+        ffmpeg = source.ffmpeg
+        let rate = AVRational(num: encoding.frameRate[0], den: encoding.frameRate[1])
+        var attributes = source.attributes
+        attributes.timeBase = encoding.timeBase
+        attributes.sideData = []
+        attributes.metadata = attributes.metadata.filter {
+            ["language", "title"].contains($0.name.lowercased())
+        }
+        if encoding.isVideo { attributes.frameRate = rate }
+        track = try MediaTrack(ffmpeg, nil, attributes)
+        let codec = ffmpeg.calls.avcodec_find_encoder_by_name(encoding.encoder)
+        guard let context = ffmpeg.calls.avcodec_alloc_context3(codec) else {
+            throw .failure("out of memory for an encoder")
+        }
+        self.context = context
+        context.pointee.time_base = encoding.timeBase
+        // The transport stream muxer repeats the configuration at each keyframe.
+        context.pointee.flags |= AV_CODEC_FLAG_GLOBAL_HEADER
+        if encoding.isVideo {
+            (context.pointee.width, context.pointee.height) = (encoding.width, encoding.height)
+            context.pointee.pix_fmt = AV_PIX_FMT_YUV420P
+            context.pointee.framerate = rate
+            context.pointee.sample_aspect_ratio = AVRational(
+                num: encoding.pixelAspect[0], den: encoding.pixelAspect[1])
+            let known = source.parameters.pointee
+            if known.color_space != AVCOL_SPC_RGB { context.pointee.colorspace = known.color_space }
+            context.pointee.color_primaries = known.color_primaries
+            context.pointee.color_trc = known.color_trc
+        } else {
+            context.pointee.sample_rate = encoding.sampleRate
+            context.pointee.sample_fmt = encoding.sampleFormat.value
+            ffmpeg.calls.av_channel_layout_default(&context.pointee.ch_layout, encoding.channelCount)
+        }
+        var settings = OptionDictionary(ffmpeg, encoding.settings)
+        ffmpeg.forgetLog()
+        var code = ffmpeg.calls.avcodec_open2(context, codec, &settings.pointer)
+        if code >= 0 { code = ffmpeg.calls.avcodec_parameters_from_context(track.parameters, context) }
+        if code < 0 { throw failure(code) }
+    }
+
+    deinit {
+        var context: UnsafeMutablePointer<AVCodecContext>? = context
+        ffmpeg.calls.avcodec_free_context(&context)
+    }
+
+    /// Takes the contents of `frame`, decoded from `source`, and appends the coded frames that are ready to `ready`.
+    func encode(
+        _ frame: UnsafeMutablePointer<AVFrame>, of source: MediaTrack, ready: inout [Sample]
+    ) throws(StageError) {
+        let shown = frame.pointee.best_effort_timestamp
+        let time =
+            ffmpeg.isClockTime(shown, in: source.timeBase)
+            ? ffmpeg.calls.av_rescale_q(shown, source.timeBase, .microseconds) : expectedTime ?? 0
+        let rate = max(1, frame.pointee.sample_rate)
+        let base = encoding.isVideo ? .microseconds : AVRational(num: 1, den: rate)
+        frame.pointee.pts = ffmpeg.calls.av_rescale_q(time, .microseconds, base)
+        if !encoding.isVideo, frame.pointee.ch_layout.order == AV_CHANNEL_ORDER_UNSPEC {
+            ffmpeg.calls.av_channel_layout_default(
+                &frame.pointee.ch_layout, frame.pointee.ch_layout.nb_channels)
+        }
+        let known = frame.pointee
+        let input = [
+            known.format, known.width, known.height, rate, known.ch_layout.nb_channels,
+            Int32(truncatingIfNeeded: known.ch_layout.u.mask), Int32(source.rotation),
+        ]
+        // The filters fill a short gap in the audio with silence; a long one stays a gap.
+        if input != graphInput || (!encoding.isVideo && abs(time - (expectedTime ?? time)) > 1_000_000) {
+            try filter(nil, ready: &ready)
+            graph = try FilterGraph(
+                ffmpeg, encoding.isVideo ? videoFilters(known, source) : audioFilters(known))
+            graphInput = input
+        }
+        expectedTime =
+            time
+            + (encoding.isVideo
+                ? Int64(encoding.frameRate[1]) * 1_000_000 / Int64(encoding.frameRate[0])
+                : Int64(known.nb_samples) * 1_000_000 / Int64(rate))
+        try filter(frame, ready: &ready)
+    }
+
+    /// Appends the frames that are still held.
+    func finish(ready: inout [Sample]) throws(StageError) {
+        try filter(nil, ready: &ready)
+        try send(nil, ready: &ready)
+    }
+
+    private func videoFilters(_ frame: AVFrame, _ source: MediaTrack) -> [String] {
+        let isInterlaced = ![AV_FIELD_UNKNOWN, AV_FIELD_PROGRESSIVE].contains(
+            source.parameters.pointee.field_order)
+        let turns = [90: ["transpose=clock"], 180: ["hflip", "vflip"], 270: ["transpose=cclock"]]
+        return [
+            "buffer=video_size=\(frame.width)x\(frame.height):pix_fmt=\(frame.format):time_base=1/1000000"
+        ]
+            + (isInterlaced ? ["yadif=deint=interlaced"] : []) + (turns[source.rotation] ?? [])
+            + ["scale=\(encoding.width):\(encoding.height):out_range=tv", "format=yuv420p", "buffersink"]
+    }
+
+    private func audioFilters(_ frame: AVFrame) -> [String] {
+        func name(_ layout: AVChannelLayout) -> String {
+            var (layout, text) = (layout, [CChar](repeating: 0, count: 512))
+            _ = ffmpeg.calls.av_channel_layout_describe(&layout, &text, text.count)
+            return "'\(FFmpeg.text(text))'"
+        }
+        let size = context.pointee.frame_size
+        return [
+            "abuffer=sample_rate=\(frame.sample_rate):sample_fmt=\(frame.format):time_base=1/\(frame.sample_rate)"
+                + ":channel_layout=\(name(frame.ch_layout))",
+            "aresample=\(encoding.sampleRate):async=1",
+            "aformat=sample_fmts=\(encoding.sampleFormat.name):channel_layouts=\(name(context.pointee.ch_layout))",
+        ] + (size > 0 ? ["asetnsamples=n=\(size):p=1"] : []) + ["abuffersink"]
+    }
+
+    private func filter(_ frame: UnsafeMutablePointer<AVFrame>?, ready: inout [Sample]) throws(StageError) {
+        try graph?.filter(frame) { frame, base throws(StageError) in
+            let time = ffmpeg.calls.av_rescale_q(frame.pointee.pts, base, encoding.timeBase)
+            // A source with more pictures than the fixed rate has loses some.
+            if encoding.hasFixedFrameRate, time < lastTime { return }
+            // Encoders refuse times that do not rise.
+            lastTime = max(time, lastTime + 1)
+            frame.pointee.pts = lastTime
+            // The source's keyframes are not forced on the encoder.
+            frame.pointee.pict_type = AV_PICTURE_TYPE_NONE
+            if encoding.isVideo { frame.pointee.sample_aspect_ratio = context.pointee.sample_aspect_ratio }
+            try send(frame, ready: &ready)
+        }
+        if frame == nil { (graph, graphInput) = (nil, []) }
+    }
+
+    private func send(_ frame: UnsafeMutablePointer<AVFrame>?, ready: inout [Sample]) throws(StageError) {
+        var code = ffmpeg.calls.avcodec_send_frame(context, frame)
+        while code >= 0 {
+            let sample = try Sample(ffmpeg)
+            code = ffmpeg.calls.avcodec_receive_packet(context, sample.packet)
+            if code < 0 { break }
+            if encoding.isVideo {
+                let period = AVRational(num: encoding.frameRate[1], den: encoding.frameRate[0])
+                sample.packet.pointee.duration = ffmpeg.calls.av_rescale_q(1, period, encoding.timeBase)
+            }
+            ready.append(sample)
+        }
+        if code != Int32(CFFMPEG_AGAIN), code != Int32(CFFMPEG_EOF) { throw failure(code) }
+    }
+
+    private func failure(_ code: Int32) -> StageError {
+        .failure(
+            "cannot encode with \(encoding.encoder) at \(encoding.bitRate) bit/s: \(ffmpeg.explain(code))")
+    }
+}

@@ -1,0 +1,135 @@
+import CFFmpeg
+import FreshetCore
+
+/// How one track is encoded: the encoder, what it is fed, and its settings, all chosen for low delay.
+struct Encoding: Equatable {
+    /// libavcodec's name of the encoder.
+    var encoder: String
+    /// Bits per second; of video without ``hasTargetRate`` the most.
+    var bitRate: Int
+    var hasTargetRate = true
+    // Video.
+    var width: Int32 = 0
+    var height: Int32 = 0
+    var frameRate: [Int32] = [25, 1]
+    var pixelAspect: [Int32] = [0, 1]
+    // Audio.
+    var sampleRate: Int32 = 0
+    var channelCount: Int32 = 0
+
+    /// Video encoders, best first.
+    static let videoEncoders = ["libx264", "libopenh264", "mpeg2video"]
+    private static let webMVideoEncoders = ["libvpx-vp9", "libvpx"]
+    /// Audio encoders by muxer, where it is not AAC.
+    private static let audioEncoders = [
+        "webm": ["libopus", "libvorbis"], "ogg": ["libopus", "libvorbis"], "mp3": ["libmp3lame"],
+        "mp2": ["mp2"],
+        "ac3": ["ac3"],
+    ]
+    /// The frame rates of MPEG-2 video (ISO/IEC 13818-2 table 6-4).
+    private static let mpeg2FrameRates: [[Int32]] = [
+        [24000, 1001], [24, 1], [25, 1], [30000, 1001], [30, 1], [50, 1], [60000, 1001], [60, 1],
+    ]
+
+    /// The encoding of `track` for `container`, by the first of the encoders that this FFmpeg has.
+    init(
+        for track: MediaTrack, in container: MediaContainer, _ options: TranscodeOptions,
+        videoEncoders: [String] = Encoding.videoEncoders
+    ) throws(StageError) {
+        let names =
+            track.isVideo
+            ? container.muxerName == "webm" ? Encoding.webMVideoEncoders : videoEncoders
+            : Encoding.audioEncoders[container.muxerName] ?? ["aac"]
+        guard let name = names.first(where: { track.ffmpeg.calls.avcodec_find_encoder_by_name($0) != nil })
+        else {
+            throw .failure(
+                "\(container.name) needs \(track.kindName) from the encoder \(names.joined(separator: " or ")), "
+                    + "which this FFmpeg lacks; use another container")
+        }
+        encoder = name
+        bitRate = 0
+        if track.isVideo {
+            chooseVideo(track, rate: options.videoRate)
+        } else {
+            chooseAudio(track, rate: options.audioRate)
+        }
+    }
+
+    private mutating func chooseVideo(_ track: MediaTrack, rate: Int?) {
+        let source = track.parameters.pointee
+        // 4:2:0 needs even sizes.
+        (width, height) = (max(2, source.width & ~1), max(2, source.height & ~1))
+        pixelAspect = [source.sample_aspect_ratio.num, max(1, source.sample_aspect_ratio.den)]
+        if track.rotation % 180 == 90 {
+            swap(&width, &height)
+            if pixelAspect[0] > 0 { pixelAspect.reverse() }
+        }
+        let given = track.attributes.frameRate
+        if given.den > 0, (1...240).contains(given.num / given.den) { frameRate = [given.num, given.den] }
+        if hasFixedFrameRate {
+            func distance(_ rate: [Int32]) -> Double {
+                abs(Double(rate[0]) / Double(rate[1]) - framesPerSecond)
+            }
+            frameRate = Encoding.mpeg2FrameRates.min { distance($0) < distance($1) } ?? frameRate
+        }
+        // About 3.5 Mbit/s for 720p25; MPEG-2 needs twice as much.
+        let bitsPerPixel = encoder == "mpeg2video" ? 0.3 : 0.15
+        let fitting = Int(Double(width) * Double(height) * framesPerSecond * bitsPerPixel)
+        bitRate = rate ?? min(max(fitting, 500_000), 50_000_000)
+        hasTargetRate = rate != nil || encoder != "libx264"
+    }
+
+    private mutating func chooseAudio(_ track: MediaTrack, rate: Int?) {
+        let source = track.parameters.pointee
+        let rates: [Int32] =
+            switch encoder {
+            case "libopus": []
+            case "aac": [8000, 11025, 12000, 16000, 22050, 24000, 32000, 44100]
+            default: [32000, 44100]
+            }
+        sampleRate = rates.contains(source.sample_rate) ? source.sample_rate : 48000
+        // Layouts that every player knows: mono, stereo and 5.1.
+        let count = source.ch_layout.nb_channels
+        channelCount = count <= 2 ? max(1, count) : ["libmp3lame", "mp2"].contains(encoder) ? 2 : 6
+        let perChannel =
+            ["mp2", "ac3", "libmp3lame"].contains(encoder) && channelCount <= 2 ? 96_000 : 64_000
+        bitRate = rate ?? min(perChannel, 4 * Int(sampleRate)) * Int(channelCount)
+    }
+
+    var isVideo: Bool { width > 0 }
+    /// True for an encoder that takes frames only at standard rates.
+    var hasFixedFrameRate: Bool { encoder == "mpeg2video" }
+    private var framesPerSecond: Double { Double(frameRate[0]) / Double(frameRate[1]) }
+
+    /// The unit of the encoder's timestamps.
+    var timeBase: AVRational {
+        guard isVideo else { return AVRational(num: 1, den: sampleRate) }
+        return hasFixedFrameRate
+            ? AVRational(num: frameRate[1], den: frameRate[0]) : AVRational(num: 1, den: 90_000)
+    }
+
+    /// The sample format that the encoder takes, and FFmpeg's name for it.
+    var sampleFormat: (value: AVSampleFormat, name: String) {
+        switch encoder {
+        case "mp2": (AV_SAMPLE_FMT_S16, "s16")
+        case "libopus": (AV_SAMPLE_FMT_FLT, "flt")
+        default: (AV_SAMPLE_FMT_FLTP, "fltp")
+        }
+    }
+
+    /// The encoder's options. Video has no B-frames, a keyframe every second, and a buffer of one second.
+    var settings: NamedValues {
+        var settings: NamedValues = hasTargetRate ? [("b", String(bitRate))] : []
+        guard isVideo else { return settings }
+        settings += [
+            ("g", String(Int(framesPerSecond.rounded()))), ("bf", "0"), ("maxrate", String(bitRate)),
+            ("bufsize", String(bitRate)), ("threads", "auto"),
+        ]
+        switch encoder {
+        case "libx264": return settings + [("preset", "veryfast"), ("tune", "zerolatency")]
+        case "libvpx", "libvpx-vp9":
+            return settings + [("deadline", "realtime"), ("cpu-used", "8"), ("lag-in-frames", "0")]
+        default: return settings
+        }
+    }
+}

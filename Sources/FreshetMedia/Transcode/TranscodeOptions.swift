@@ -1,0 +1,77 @@
+package import FreshetCore
+
+/// Which tracks are re-encoded, and at what bit rates.
+package struct TranscodeOptions: Sendable {
+    /// Which tracks.
+    package enum Mode: String, Sendable, CaseIterable {
+        /// Those that the container cannot carry.
+        case auto
+        case off
+        /// All video and audio.
+        case all
+    }
+
+    package let mode: Mode
+    /// Bits per second of each re-encoded track; `nil` for a rate that fits the source.
+    let videoRate: Int?
+    let audioRate: Int?
+
+    /// Re-encodes only what must be.
+    package static let auto = TranscodeOptions(unchecked: .auto)
+    /// Re-encodes nothing.
+    package static let off = TranscodeOptions(unchecked: .off)
+
+    private init(unchecked mode: Mode) {
+        self.mode = mode
+        (videoRate, audioRate) = (nil, nil)
+    }
+
+    /// Fails for a rate that is out of range, or that `mode` has no use for.
+    package init(_ mode: Mode, videoRate: Int? = nil, audioRate: Int? = nil) throws(StageError) {
+        if mode == .off, videoRate != nil || audioRate != nil {
+            throw .usage(
+                "video-rate and audio-rate are for re-encoded tracks; they cannot go with transcode off")
+        }
+        if let videoRate, !(16_000...500_000_000).contains(videoRate) {
+            throw .usage("video-rate must be from 16k to 500M bits per second, not \(videoRate)")
+        }
+        if let audioRate, !(8000...640_000).contains(audioRate) {
+            throw .usage("audio-rate must be from 8k to 640k bits per second, not \(audioRate)")
+        }
+        self.mode = mode
+        self.videoRate = videoRate
+        self.audioRate = audioRate
+    }
+
+    /// The numbers of the tracks of `format` to re-encode for `container`.
+    func tracks(of format: MediaFormat, for container: MediaContainer) -> [Int] {
+        if mode == .off { return [] }
+        var wanted = format.tracks.indices.filter {
+            let track = format.tracks[$0]
+            let isWanted =
+                track.isAudio || (track.isVideo && !track.isAttachedPicture && !container.isAudioOnly)
+            return isWanted && track.isKnown
+        }
+        if container.isElementary {
+            // It holds one track: the first that can be copied, else the first.
+            wanted =
+                (wanted.first { container.carries(format.tracks[$0]) } ?? wanted.first).map { [$0] } ?? []
+        }
+        return wanted.filter {
+            let track = format.tracks[$0]
+            return (mode == .all || !container.carries(track))
+                && Decoder.exists(for: track.codec, track.ffmpeg)
+        }
+    }
+
+    /// What to tell when a rate was given and `encoded` has no track of its kind; `nil` when there is nothing.
+    func unusedRates(encoded: [MediaTrack]) -> String? {
+        let unused =
+            (videoRate != nil && !encoded.contains(where: \.isVideo) ? ["video"] : [])
+            + (audioRate != nil && !encoded.contains(where: \.isAudio) ? ["audio"] : [])
+        if unused.isEmpty { return nil }
+        return unused.map { "--\($0)-rate" }.joined(separator: " and ")
+            + " \(unused.count == 1 ? "has" : "have") no effect: no \(unused.joined(separator: " or ")) is re-encoded"
+            + (mode == .all ? "" : "; add --transcode all")
+    }
+}

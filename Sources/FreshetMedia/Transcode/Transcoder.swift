@@ -1,0 +1,133 @@
+import CFFmpeg
+import FreshetCore
+
+/// Re-encodes the tracks that its options ask for, and passes the others on as they are.
+///
+/// An encoder goes on across a change of the format as long as its settings fit, so that a playlist of like files, or a
+/// file that is played again, gives one unchanged track.
+final class Transcoder: FrameWriter {
+    /// A track that is re-encoded.
+    private struct Job {
+        var source: MediaTrack
+        var decoder: Decoder
+        var encoder: Encoder
+    }
+
+    private let options: TranscodeOptions
+    private let container: MediaContainer
+    private let videoEncoders: [String]
+    private let output: FrameWriter
+    private var tracks: [MediaTrack] = []
+    /// By track; `nil` for one that is copied.
+    private var jobs: [Job?] = []
+    /// Encoders need times that never go back.
+    private var timeline = Timeline()
+    private var told: Set<String> = []
+    private var isWanted = true
+
+    /// A transcoder for `container` that hands all events to `output`.
+    init(
+        _ options: TranscodeOptions, for container: MediaContainer, into output: FrameWriter,
+        videoEncoders: [String] = Encoding.videoEncoders
+    ) {
+        self.options = options
+        self.container = container
+        self.output = output
+        self.videoEncoders = videoEncoders
+    }
+
+    override func take(_ event: FrameEvent) throws(StageError) -> Bool {
+        switch event {
+        case .format(let format): try begin(format)
+        case .notice: try give(event)
+        case .frame(let sample):
+            timeline.place(sample)
+            if let job = jobs[sample.track] {
+                try run(job, sample, track: sample.track)
+            } else {
+                try give(event)
+            }
+        }
+        return isWanted
+    }
+
+    override func finish() throws(StageError) {
+        let ending = jobs
+        jobs = []
+        do throws(StageError) {
+            for (index, job) in ending.enumerated() where isWanted {
+                if let job { try run(job, nil, track: index, endsEncoder: true) }
+            }
+        } catch {
+            try? output.finish()
+            throw error
+        }
+        try output.finish()
+    }
+
+    private func begin(_ format: MediaFormat) throws(StageError) {
+        timeline.begin(format)
+        let predecessors = format.predecessors(in: tracks)
+        var next = [Job?](repeating: nil, count: format.tracks.count)
+        for index in options.tracks(of: format, for: container) {
+            let source = format.tracks[index]
+            let old = predecessors[index].flatMap { jobs[$0] }
+            if let old, old.source === source {
+                next[index] = old
+                continue
+            }
+            let encoding = try Encoding(for: source, in: container, options, videoEncoders: videoEncoders)
+            let encoder: Encoder
+            if let old, old.encoder.encoding == encoding {
+                encoder = old.encoder
+            } else {
+                encoder = try Encoder(encoding, of: source)
+            }
+            next[index] = Job(
+                source: source, decoder: try Decoder(source.ffmpeg, source, threadCount: 0), encoder: encoder)
+        }
+        for (index, job) in jobs.enumerated() {
+            guard let job, !next.contains(where: { $0?.decoder === job.decoder }) else { continue }
+            try run(job, nil, track: index, endsEncoder: !next.contains { $0?.encoder === job.encoder })
+        }
+        (tracks, jobs) = (format.tracks, next)
+        let running = jobs.compactMap { $0 }
+        if !running.isEmpty {
+            let changes = running.map {
+                "\($0.source.name) to \($0.source.ffmpeg.codecName($0.encoder.track.codec))"
+            }
+            let reason =
+                options.mode == .auto
+                ? ": \(container.name) cannot carry \(running.count == 1 ? "it" : "them")" : ""
+            try tell("transcoding \(changes.joined(separator: " and "))\(reason)")
+        }
+        if let notice = options.unusedRates(encoded: running.map(\.source)) { try tell(notice) }
+        let entries = zip(format.entries, jobs).map { entry, job in
+            job.map { MediaFormat.Entry(track: $0.encoder.track, isStopped: entry.isStopped) } ?? entry
+        }
+        try give(.format(MediaFormat(entries, format.medium)))
+    }
+
+    /// Decodes and encodes `sample`; `nil` drains the decoder, and with `endsEncoder` the encoder too.
+    private func run(_ job: Job, _ sample: Sample?, track: Int, endsEncoder: Bool = false) throws(StageError)
+    {
+        var ready: [Sample] = []
+        let isIntact = try job.decoder.decode(sample) { frame throws(StageError) in
+            try job.encoder.encode(frame, of: job.source, ready: &ready)
+        }
+        if endsEncoder { try job.encoder.finish(ready: &ready) }
+        if !isIntact { try tell("\(job.source.name) frames that cannot be decoded are left out") }
+        for sample in ready {
+            sample.track = track
+            try give(.frame(sample))
+        }
+    }
+
+    private func tell(_ notice: String) throws(StageError) {
+        if told.insert(notice).inserted { try give(.notice(notice)) }
+    }
+
+    private func give(_ event: FrameEvent) throws(StageError) {
+        if isWanted { isWanted = try output.take(event) }
+    }
+}
