@@ -28,10 +28,7 @@ let package = Package(
     ],
     targets: [
         // System: C shims. They know Linux and FFmpeg, and nothing of Freshet.
-        .target(
-            name: "CLinux", path: "Sources/System/CLinux",
-            // Part of the program: where it runs, nothing more need be installed.
-            linkerSettings: [.linkedLibrary(":liburing.a")]),
+        .target(name: "CLinux", path: "Sources/System/CLinux"),
         .target(name: "CFFmpeg", path: "Sources/System/CFFmpeg"),
         .target(name: "CWebSockets", path: "Sources/System/CWebSockets"),
         .target(name: "CISAL", path: "Sources/System/CISAL"),

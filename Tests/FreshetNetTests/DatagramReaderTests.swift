@@ -5,16 +5,7 @@ import Testing
 @Suite struct DatagramReaderTests {
     /// Sends `datagrams` as the kernel's segmented messages, so that a joining receiver gets them in pieces.
     private func sendJoined(_ datagrams: [[UInt8]], to address: SocketAddress) throws {
-        let pool = PacketPool(slotCount: 64)
-        var packets = try batch(datagrams, from: pool)
-        let socket = try UDPSocket(.ipv4)
-        try socket.connect(address)
-        var fanOut = DatagramFanOut(
-            socket: socket, destinations: [.init(address: address, stripsHeader: false)])
-        let taken = send(packets, by: &fanOut)
-        #expect(taken == datagrams.count)
-        packets.removeAll()
-        #expect(pool.usedCount == 0)
+        try SendQueue(to: [.init(address)]).sendSurely(datagrams)
     }
 
     @Test(arguments: [false, true])

@@ -101,10 +101,24 @@ extension UDPSocket {
     }
 }
 
-/// Loads `packets` and sends them; gives how many were taken, or `nil` when the kernel had no room.
-func send(_ packets: borrowing PacketBatch, by fanOut: inout DatagramFanOut) -> Int? {
-    let count = fanOut.load(packets)
-    return fanOut.send() == .done ? count : nil
+extension SendQueue {
+    /// A queue with one socket for `destinations`.
+    convenience init(to destinations: [SendDestination]) throws {
+        self.init()
+        let socket = try UDPSocket(.ipv4)
+        if destinations.count == 1 { try socket.connect(destinations[0].address) }
+        addChannel(socket, to: destinations)
+    }
+
+    /// Queues `datagrams` and flushes; the kernel must have room for them.
+    func sendSurely(_ datagrams: [[UInt8]], headerByteCount: Int = 0) throws {
+        let pool = PacketPool(slotCount: datagrams.count)
+        var packets = try batch(datagrams, headerByteCount: headerByteCount, from: pool)
+        while let packet = packets.popFirst() { append(packet, now: .zero) }
+        flush(now: .zero)
+        #expect(isEmpty && retryDeadline == nil && pool.usedCount == 0)
+        discard(now: .zero)
+    }
 }
 
 /// Packets of `datagrams`, each with `headerByteCount` bytes of header in front.

@@ -2,9 +2,6 @@
 ///
 /// A ticket names a range of the slot, so two tickets of one slot may see different parts of it (one with the
 /// RTP header, one without). Only a unique ticket may write. Not for crossing threads: a ``Parcel`` is.
-///
-/// Bytes that lie elsewhere already can be lent to a packet (``unsafeLend(_:)``): they are copied into its slot only when
-/// somebody wants to change them, or wants them in one piece with a header that was put in front.
 public struct Packet: ~Copyable {
     @usableFromInline let slot: UnsafeMutablePointer<SlotHeader>
     @usableFromInline var start: UInt32
@@ -40,10 +37,8 @@ public struct Packet: ~Copyable {
         UnsafeMutableRawPointer(slot) + PacketPool.headerByteCount
     }
 
-    /// The first byte, in the slot or where it was lent.
-    @inlinable var first: UnsafeRawPointer {
-        slot.pointee.lent.base == nil ? UnsafeRawPointer(storage) + Int(start) : firstOfLent()
-    }
+    /// The packet's first byte.
+    @inlinable var first: UnsafeRawPointer { UnsafeRawPointer(storage) + Int(start) }
 
     /// The slot's capacity, headroom included.
     @inlinable var slotByteCount: Int { slot.pointee.pool._withUnsafeGuaranteedRef { $0.slotByteCount } }
@@ -72,14 +67,12 @@ public struct Packet: ~Copyable {
     /// many with ``setByteCount(_:)``. Traps when the packet is shared.
     @inlinable public var unsafeWritableBytes: UnsafeMutableRawBufferPointer {
         precondition(isUnique, "a shared packet is never written")
-        if hasLentBytes { takeLent() }
         return UnsafeMutableRawBufferPointer(start: storage + Int(start), count: slotByteCount - Int(start))
     }
 
     /// Sets the number of bytes after they were written. Traps past the slot's end.
     @inlinable public mutating func setByteCount(_ byteCount: Int) {
         precondition(byteCount >= 0 && Int(start) + byteCount <= slotByteCount)
-        if hasLentBytes { takeLent() }
         length = UInt32(truncatingIfNeeded: byteCount)
     }
 
@@ -93,7 +86,6 @@ public struct Packet: ~Copyable {
     @inlinable public mutating func append(_ bytes: RawSpan) {
         precondition(isUnique, "a shared packet is never written")
         precondition(bytes.byteCount <= spareByteCount)
-        if hasLentBytes { takeLent() }
         let end = storage + Int(start) + Int(length)
         bytes.withUnsafeBytes { source in
             if let base = source.baseAddress { end.copyMemory(from: base, byteCount: source.count) }
@@ -105,7 +97,6 @@ public struct Packet: ~Copyable {
     @inlinable public mutating func append(byteCount: Int, _ body: (inout MutableRawSpan) -> Void) {
         precondition(isUnique, "a shared packet is never written")
         precondition(byteCount >= 0 && byteCount <= spareByteCount)
-        if hasLentBytes { takeLent() }
         let end = storage + Int(start) + Int(length)
         end.initializeMemory(as: UInt8.self, repeating: 0, count: byteCount)
         var span = MutableRawSpan(_unsafeStart: end, byteCount: byteCount)
@@ -118,8 +109,6 @@ public struct Packet: ~Copyable {
     @inlinable public mutating func prepend(byteCount: Int, _ body: (inout MutableRawSpan) -> Void) {
         precondition(isUnique, "a shared packet is never written")
         precondition(byteCount >= 0 && byteCount <= Int(start))
-        // A header is put in front of what was lent; bytes that were taken off that are written to.
-        if hasLentBytes, start > slot.pointee.lent.start { takeLent() }
         start &-= UInt32(truncatingIfNeeded: byteCount)
         length &+= UInt32(truncatingIfNeeded: byteCount)
         var span = MutableRawSpan(_unsafeStart: storage + Int(start), byteCount: byteCount)
@@ -129,7 +118,6 @@ public struct Packet: ~Copyable {
     /// Lets `body` change the packet's bytes in place; traps when the packet is shared.
     @inlinable public mutating func modify(_ body: (inout MutableRawSpan) -> Void) {
         precondition(isUnique, "a shared packet is never written")
-        if hasLentBytes { takeLent() }
         var span = MutableRawSpan(_unsafeStart: storage + Int(start), byteCount: Int(length))
         body(&span)
     }

@@ -8,8 +8,7 @@ public struct PacketInfo: Sendable {
     /// by). Wraps and jumps of the wire's clocks are already taken out. Valid when `flags` has
     /// `hasMediaTime`.
     public var mediaTime: MediaTime
-    /// When the packet is to leave this host, where a stage has said so and handed it on before. Valid when `flags` has
-    /// `hasDeparture`.
+    /// The sending stages leave the packet in their input until then. Valid when `flags` has `hasDeparture`.
     public var departure: Instant
     /// RTP sequence number extended to 64 bits within its epoch. Valid when `flags` has `hasSequence`.
     public var extendedSequence: Int64

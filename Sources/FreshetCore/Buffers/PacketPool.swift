@@ -6,8 +6,6 @@
     @usableFromInline var attachment: UnsafeMutableRawPointer?
     @usableFromInline var releaseAttachment: Packet.AttachmentRelease?
     @usableFromInline var duplicateAttachment: Packet.AttachmentDuplication?
-    /// No base in a slot that is free.
-    @usableFromInline var lent = LentBytes()
     @usableFromInline var info: PacketInfo
 
     @inlinable init(pool: Unmanaged<PacketPool>) {
@@ -55,7 +53,7 @@ public final class PacketPool {
 
     private let slab: UnsafeMutableRawPointer
     private let stride: Int
-    private let family: SlotFamily
+    let family: SlotFamily
     /// In a place of its own: every access is one load or store on the loop's own thread, and the check of a
     /// class's stored property, which can find nothing here, costs ten times as much as what it guards.
     @usableFromInline let state: UnsafeMutablePointer<State>
@@ -88,9 +86,6 @@ public final class PacketPool {
         precondition(usedCount == 0, "a packet outlived its pool")
         state.deallocate()
     }
-
-    /// Keeps `owner` for as long as any pool of the family lives: it owns bytes that are lent to packets.
-    public func keep(_ owner: AnyObject) { family.keep(owner) }
 
     /// Packets alive now.
     @inlinable public var usedCount: Int { state.pointee.usedCount }
@@ -133,7 +128,6 @@ public final class PacketPool {
 
     @inlinable func reclaim(_ slot: UnsafeMutablePointer<SlotHeader>) {
         if slot.pointee.attachment != nil { slot.pointee.discardAttachment() }
-        slot.pointee.lent.base = nil
         putFree(slot)
         state.pointee.usedCount &-= 1
     }

@@ -8,8 +8,8 @@ public final class SlotFamily {
     /// Bytes kept free in front of a new packet's first byte.
     public let headroomByteCount: Int
     private var slabs: [UnsafeMutableRawPointer] = []
-    /// What owns bytes that are lent to packets.
-    private var lenders: [AnyObject] = []
+    /// What ``PacketPool/keep(_:)`` was given.
+    private var kept: [AnyObject] = []
 
     /// A family of slots of `slotByteCount` bytes each, `headroomByteCount` of them kept in front.
     public init(slotByteCount: Int = 2048, headroomByteCount: Int = 64) {
@@ -22,7 +22,7 @@ public final class SlotFamily {
         for slab in slabs { slab.deallocate() }
     }
 
-    func keep(_ lender: AnyObject) { lenders.append(lender) }
+    func keep(_ owner: AnyObject) { kept.append(owner) }
 
     func slab(byteCount: Int) -> UnsafeMutableRawPointer {
         let slab = UnsafeMutableRawPointer.allocate(byteCount: byteCount, alignment: 64)

@@ -29,8 +29,8 @@ public protocol Stage: ~Copyable, SendableMetatype {
     /// engine's pool has as many more.
     static func heldCount(arguments: StageArguments) -> Int
 
-    /// The stage lets each packet go at its ``PacketInfo/departure`` where it has one, and leaves it in the input until
-    /// then.
+    /// The engine ignores it: no built-in stage hands packets on before they are due.
+    @available(*, deprecated, message: "the engine ignores it")
     static var keepsDepartures: Bool { get }
 
     /// A stage with the given parameters. Checks them; opens nothing.
@@ -80,6 +80,7 @@ extension Stage where Self: ~Copyable {
     /// None.
     public static func heldCount(arguments: StageArguments) -> Int { 0 }
     /// It does not look.
+    @available(*, deprecated, message: "the engine ignores it")
     public static var keepsDepartures: Bool { false }
     /// Nothing to open.
     public mutating func start(context: inout StageContext) throws(StageError) {}

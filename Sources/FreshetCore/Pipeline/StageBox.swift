@@ -42,6 +42,7 @@ open class AnyStage {
     /// See ``Stage/nextDeadline``.
     open var nextDeadline: Instant? { nil }
     /// See ``Stage/keepsDepartures``.
+    @available(*, deprecated, message: "the engine ignores it")
     open var keepsDepartures: Bool { false }
     /// See ``Stage/pollDescriptor``.
     open var pollDescriptor: Int32 { -1 }
@@ -85,6 +86,7 @@ public final class StageBox<Body: Stage & ~Copyable>: AnyStage {
         try body.finish(into: &output, context: &contextPlace.pointee)
     }
     @inlinable public override var nextDeadline: Instant? { body.nextDeadline }
+    @available(*, deprecated, message: "the engine ignores it")
     @inlinable public override var keepsDepartures: Bool { Body.keepsDepartures }
     @inlinable public override var pollDescriptor: Int32 { body.pollDescriptor }
     @inlinable public override var controlDescriptor: Int32 { body.controlDescriptor }

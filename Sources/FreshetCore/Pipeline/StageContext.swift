@@ -55,8 +55,8 @@ public struct StageContext: ~Copyable {
     /// Set by the engine when the user asks to end: hold nothing back for its time any more. A stage that
     /// delays packets gives them at once (on the way to a viewer or a disk) or drops them (not yet departed).
     public var isStopping = false
-    /// Set by the engine: the next stage lets packets go at their ``PacketInfo/departure``, so this one may hand them on
-    /// a little before.
+    /// The engine leaves it false: a stage hands packets on when they are due.
+    @available(*, deprecated, message: "the engine no longer sets it")
     public var mayHandAhead = false
     /// Set by the engine: what follows this source takes no coded frames. A source that has nothing else must fail.
     public var refusesSamples = false

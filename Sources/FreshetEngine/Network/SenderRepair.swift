@@ -20,10 +20,10 @@ struct HistoryOptions {
     static let parameters = [
         StageParameter(
             "history", .duration, default: "1s",
-            "how long packets are kept to be sent again when asked for; 0: not at all"),
+            "how long packets are kept for retransmission; 0: none are kept"),
         StageParameter(
             "repair-budget", .integer(0...1000), default: "100",
-            "repair bytes per hundred bytes of media, at most"),
+            "the most retransmitted bytes per hundred bytes of media"),
     ]
 
     /// As `arguments` say; what is kept at all is kept for as long as receivers wait for it, their `latency`.
@@ -44,20 +44,18 @@ final class SenderRepair {
     /// wait all that a history touches is out of the caches; several cost little more than one.
     private static let settlingInterval = Nanoseconds.milliseconds(10)
     private static let settlingLimit = 8
-    /// So many packets of a flood are kept, to be given to the histories when it ends. Those before cannot be asked for in
-    /// time; keeping them would only empty the caches.
-    private static let floodLimit = 16
 
     /// At the end: how long a silence shows that nobody misses anything, and how long it may take at most.
     private static let lingerSilence = Nanoseconds.milliseconds(400)
     private static let lingerLimit = Nanoseconds.seconds(3)
 
     // Unchecked exclusivity: belongs to one stage on one thread.
-    @exclusivity(unchecked) private var gone = PacketBatch(capacity: floodLimit)
-    @exclusivity(unchecked) private var flood = FloodGauge()
+    @exclusivity(unchecked) private var gone = PacketBatch(capacity: settlingLimit)
     @exclusivity(unchecked) private var goneSince = Instant.zero
     @exclusivity(unchecked) private var node: RepairSender
-    @exclusivity(unchecked) private var peers = PeerTable()
+    @exclusivity(unchecked) private var peers: PeerTable
+    /// By peer: its channel, where its media goes, and who last spoke for it.
+    @exclusivity(unchecked) private var places: [(channel: Int, media: SocketAddress, control: SocketAddress)]
     private let poller: Poller
     /// One for each group that the stream goes to.
     private let sources: ObjectTable<GroupSource>
@@ -85,6 +83,13 @@ final class SenderRepair {
         configuration.budgetPercent = history.budgetPercent
         configuration.makesParity = true
         node = RepairSender(configuration, random: random.split(by: 2))
+        places = (0..<destinations.channelCount).flatMap { channel in
+            destinations.channel(channel).mediaAddresses.map { (channel, $0, $0) }
+        }
+        peers = PeerTable(
+            places.map {
+                .init(channel: $0.channel, address: $0.media.peerAddress, isGroup: $0.media.isMulticast)
+            })
         hasPeersOfOne = destinations.requests.joined().contains {
             $0.url.scheme != .udp
                 && (!$0.url.address.isMulticast || $0.url.scheme == .rist)
@@ -96,7 +101,9 @@ final class SenderRepair {
                     // Who cannot be heard costs repair, not the stream.
                     do {
                         sources.append(try GroupSource(request, history, index: index, random: &random))
-                    } catch { trouble = "no requests of \(request.url.address) are heard: \(error.message)" }
+                    } catch {
+                        trouble = "NACKs from \(request.url.address) cannot be received: \(error.message)"
+                    }
                 }
             }
             poller = try Poller()
@@ -120,11 +127,6 @@ final class SenderRepair {
         if gone.isEmpty { goneSince = now }
         let isOfNewStream = stream != StreamIdentity(packet.info)
         stream = StreamIdentity(packet.info)
-        if flood.note(at: now), !isOfNewStream {
-            if gone.isFull { _ = gone.popFirst() }
-            return gone.append(packet)
-        }
-        if gone.isFull { settle(now: now) }
         gone.append(packet)
         let isDue =
             gone.count >= SenderRepair.settlingLimit || now - goneSince >= SenderRepair.settlingInterval
@@ -162,11 +164,8 @@ final class SenderRepair {
             && now - max(lastHeard, start) < SenderRepair.lingerSilence
     }
 
-    /// True when somebody has spoken. Who asks for packets has answered reports before.
-    var hasPeers: Bool { lastHeard != nil }
-
     /// True when somebody to whom the media at `address` goes has spoken.
-    func hasHeard(_ address: SocketAddress) -> Bool { peers.hasPeer(at: address) }
+    func hasHeard(_ address: PeerAddress) -> Bool { peers.hasHeard(address) }
 
     /// Sends the last packet once more: whoever knows nothing of heartbeats has no other way to learn that it was lost.
     func sendLast(_ destinations: borrowing DestinationSet) {
@@ -219,8 +218,9 @@ final class SenderRepair {
             return hear(packet, from: sender, sources[place], context: &context)
         }
         guard let control = CompoundPacket(parsing: packet.bytes, allowsReducedSize: true),
-            let peer = peers.peer(of: sender, at: index, destinations)
+            let peer = peers.peer(of: sender.peerAddress, channel: index)
         else { return context.counters.add(.foreign) }
+        places[Int(peer.number)].control = sender
         lastHeard = context.now
         note(control, context: &context)
         node.read(packet.bytes, from: peer, now: context.now)
@@ -268,9 +268,9 @@ final class SenderRepair {
 
     private func sendRepairs(_ destinations: borrowing DestinationSet, context: inout StageContext) {
         while let repair = node.nextRepair(pool: context.pool, now: context.now) {
-            let place = peers.place(of: repair.peer)
+            let place = places[Int(repair.peer.number)]
             context.counters.add(repair.isParity ? .parityOut : .repairsOut)
-            send(repair.takePacket(), destinations.channel(place.index), to: place.media, context: &context)
+            send(repair.takePacket(), destinations.channel(place.channel), to: place.media, context: &context)
         }
     }
 
@@ -287,9 +287,9 @@ final class SenderRepair {
         while true {
             var bytes = MutableRawSpan(_unsafeBytes: datagram)
             guard let transmit = node.nextTransmit(into: &bytes, now: now) else { return }
-            let place = peers.place(of: transmit.peer)
+            let place = places[Int(transmit.peer.number)]
             let reply = UnsafeRawBufferPointer(rebasing: datagram[..<transmit.byteCount])
-            destinations.channel(place.index).control.send(
+            destinations.channel(place.channel).control.send(
                 RawSpan(_unsafeBytes: reply), to: place.control)
         }
     }

@@ -17,9 +17,10 @@ final class SocketGroup {
 
     private let requests: [DestinationRequest]
     private let sendBufferByteCount: Int
-    // Unchecked exclusivity here and below: touched by the stage's own thread only.
-    @exclusivity(unchecked) var fanOut: DatagramFanOut
-    @exclusivity(unchecked) private var way: Way
+    /// Owns the media socket, as its `channel`.
+    private let queue: SendQueue
+    private let channel: Int
+    private var way: Way
     /// Where reports go.
     let controlAddresses: [SocketAddress]
     /// Where RTP packets go to RIST's receivers.
@@ -28,12 +29,14 @@ final class SocketGroup {
     let mediaAddresses: [SocketAddress]
     /// Where they are spoken from and answers come to.
     let control: ControlPort
-    /// The last batch has gone, or was given up.
-    @exclusivity(unchecked) var isDone = true
 
     /// Opens the sockets of `requests`, which can share one.
-    init(_ requests: [DestinationRequest], packetLimit: Int, sendBufferByteCount: Int) throws(StageError) {
+    init(_ requests: [DestinationRequest], in queue: SendQueue, channel: Int, sendBufferByteCount: Int)
+        throws(StageError)
+    {
         self.requests = requests
+        self.queue = queue
+        self.channel = channel
         self.sendBufferByteCount = sendBufferByteCount
         controlAddresses = requests.filter(\.hasControl).compactMap(\.url.controlAddress)
         mediaAddresses = requests.filter { $0.url.scheme != .udp }.map(\.url.address)
@@ -42,13 +45,17 @@ final class SocketGroup {
             var way = Way()
             let socket = try SocketGroup.mediaSocket(for: requests, sendBufferByteCount, &way)
             let destinations = requests.map {
-                DatagramFanOut.Destination(address: $0.url.address, stripsHeader: $0.url.scheme == .udp)
+                SendDestination($0.url.address, stripsHeader: $0.url.scheme == .udp)
             }
-            fanOut = DatagramFanOut(socket: socket, destinations: destinations, packetLimit: packetLimit)
+            queue.addChannel(socket, to: destinations) { () throws(SystemCallError) in
+                var way = Way()
+                return try SocketGroup.mediaSocket(for: requests, sendBufferByteCount, &way)
+            }
             self.way = way
-            control = ControlPort(
-                try ListeningSocket(
-                    speaking: try SocketGroup.socket(for: requests), interface: requests[0].interface))
+            let speaker = try SocketGroup.socket(for: requests)
+            // Reports for hosts that are down wait in this buffer, and must leave room for the others'.
+            _ = speaker.setSendBuffer(max(sendBufferByteCount, 1 << 20))
+            control = ControlPort(try ListeningSocket(speaking: speaker, interface: requests[0].interface))
         } catch { throw .failure(error.message + SocketGroup.routeHint(error, requests[0])) }
     }
 
@@ -59,11 +66,8 @@ final class SocketGroup {
         do {
             var way = Way()
             let socket = try SocketGroup.mediaSocket(for: requests, sendBufferByteCount, &way)
-            if way == self.way {
-                fanOut.followHost()
-                return true
-            }
-            fanOut.replaceSocket(socket)
+            if way == self.way { return true }
+            queue.replaceSocket(of: channel, by: socket)
             self.way = way
         } catch { return false }
         let place = way.source?.host ?? requests[0].interface ?? ""
@@ -72,7 +76,9 @@ final class SocketGroup {
     }
 
     /// Sends one datagram of media out of its turn.
-    func sendMedia(_ bytes: RawSpan, to address: SocketAddress) { fanOut.sendBeside(bytes, to: address) }
+    func sendMedia(_ bytes: RawSpan, to address: SocketAddress) {
+        queue.send(bytes, to: address, channel: channel)
+    }
 
     /// The socket that carries the stream, connected where there is one destination; says which `way` it keeps to.
     private static func mediaSocket(

@@ -1,12 +1,13 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetOverlay
 internal import FreshetWire
 
 /// The working part of both sending stages: destinations, and the reports beside the stream. One call a
 /// batch.
 final class StreamSender {
     // Unchecked exclusivity: a sender belongs to one stage on one thread.
-    @exclusivity(unchecked) private var destinations: DestinationSet
+    private let destinations: DestinationSet
     @exclusivity(unchecked) private var reports: SenderReports
     @exclusivity(unchecked) private var clock = ClockMapping()
     private let datagram = UnsafeMutableRawBufferPointer.allocate(
@@ -25,14 +26,8 @@ final class StreamSender {
     @exclusivity(unchecked) private var next = PacketBatch(capacity: 1)
     /// When the first packet departs that was left in the input.
     @exclusivity(unchecked) private var departure: Instant?
-    /// How long it may take to hear the first who speaks…
-    private static let lookInterval = Nanoseconds.milliseconds(100)
-    /// …and those who are known to.
-    private static let answerInterval = Nanoseconds.milliseconds(2)
     /// Between two looks for a way to the destinations: changes come in bursts.
     private static let followInterval = Nanoseconds.milliseconds(250)
-    /// How long a report waits for the next packet, so that it takes no wake-up of its own.
-    private static let reportPatience = Nanoseconds.milliseconds(20)
 
     /// Opens the sockets of `requests`.
     init(
@@ -40,7 +35,7 @@ final class StreamSender {
         fec: FECPlan = .none, random: inout PRNG
     ) throws(StageError) {
         if fec != .none && !requests.contains(where: { $0.url.scheme != .udp }) {
-            throw .usage("parity goes beside RTP packets, and no destination is rtp://")
+            throw .usage("FEC protects RTP packets, and no destination is rtp://")
         }
         parity = FECSender(fec, random: &random)
         let destinations = try DestinationSet(requests, sendBufferByteCount: sendBufferByteCount)
@@ -72,16 +67,12 @@ final class StreamSender {
 
     /// Sends what is due of `input`, and the report that is due.
     func process(_ input: inout PacketBatch, context: inout StageContext) throws(StageError) {
-        if context.isStopping { DestinationSet.dropUndeparted(&input, now: context.now) }
         if context.isControlReadable, monitor.drain(), followDeadline == nil {
             followDeadline = max(context.now, followedAt + StreamSender.followInterval)
         }
         if let followDeadline, followDeadline <= context.now { follow(context: &context) }
         if opening.isOver && next.isEmpty {
-            repeat {
-                try destinations.send(input, context: &context)
-            } while napUntilDeparture(of: input, context: &context)
-            settle(&input, context: &context)
+            try send(&input, context: &context)
         } else {
             try begin(&input, context: &context)
         }
@@ -102,29 +93,37 @@ final class StreamSender {
         followedAt = context.now
     }
 
-    /// Sleeps until the next packet of `input` departs, and sends on time what it may without the loop; false when there is
-    /// none, or the loop must wait for it, since something else is due before or has come.
-    private func napUntilDeparture(of input: borrowing PacketBatch, context: inout StageContext) -> Bool {
-        let isBlocked = destinations.retryDeadline != nil
-        departure = isBlocked ? nil : destinations.departure(of: input, now: context.now)
-        // Parity goes with its packets, and the first report with the first of them.
-        guard let departure, parity == nil, let report = reports.deadline else { return false }
-        if report <= context.now || report + StreamSender.reportPatience <= departure { return false }
-        let end = earliest(repair?.deadline, followDeadline) ?? .distantFuture
-        if end <= departure { return false }
-        let hasPeers = repair?.hasPeers ?? false
-        let span = hasPeers ? StreamSender.answerInterval : StreamSender.lookInterval
-        let limit = min(end, report, context.now + span)
-        if destinations.isSingle, departure < limit {
-            // It is enough to look now and then whether anything has come.
-            guard context.nap(until: context.now) else { return false }
-            if destinations.sendOnTime(input, before: limit, context: &context) { return true }
+    /// Sends what is due of `packets` and has room, and tells the reports, FEC and the retransmission history of each.
+    private func send(_ packets: inout PacketBatch, context: inout StageContext) throws(StageError) {
+        let count = try destinations.send(packets, context: &context)
+        var byteCount = 0
+        for _ in 0..<count {
+            guard let packet = packets.popFirst() else { break }
+            reports.note(packet, now: context.now)
+            if let parity {
+                parity.note(packet, now: context.now)
+                destinations.send(parity, context: &context)
+            }
+            byteCount &+= packet.byteCount &- Int(packet.info.headerByteCount)
+            repair?.note(packet, now: context.now)
         }
-        return context.nap(until: departure)
+        context.counters.add(.packetsOut, count)
+        context.counters.add(.bytesOut, byteCount)
+        departure = nil
+        guard !packets.isEmpty, DestinationSet.departure(of: packets[0]) > context.now else { return }
+        // What is not due when the user asks to stop never goes.
+        if context.isStopping { packets.removeAll() } else { departure = packets[0].info.departure }
     }
 
-    private func settle(_ packets: inout PacketBatch, context: inout StageContext) {
-        destinations.settle(&packets, reports: &reports, repair: repair, parity: parity, context: &context)
+    /// Reports each RIST receiver that has not answered though the media begins.
+    private func reportSilence(context: inout StageContext) {
+        for request in destinations.requests.joined() where request.helloTimeout != nil {
+            if repair?.hasHeard(request.url.address.peerAddress) ?? true { continue }
+            context.report(
+                .notice(
+                    "\(request.url.address) does not answer, and is sent the stream all the same; a RIST receiver "
+                        + "there must speak the simple profile (\(MisfitNotice.simpleProfile))"))
+        }
     }
 
     /// Greets the receivers, and then lets go what has waited, packet by packet.
@@ -138,7 +137,7 @@ final class StreamSender {
             let mayBegin = opening.mayBegin(now: context.now) { repair?.hasHeard($0) ?? true }
             reports.greet(first, every: opening.reportInterval, now: context.now)
             guard mayBegin || context.isStopping else { return }
-            if mayBegin { opening.reportSilence(context: &context) { repair?.hasHeard($0) ?? true } }
+            if mayBegin { reportSilence(context: &context) }
             reports.begin()
             for _ in 1..<SenderOpening.firstPacketCount { destinations.sendAgain(input[0]) }
         }
@@ -150,9 +149,7 @@ final class StreamSender {
                 else { return }
                 next.append(packet)
             }
-            try destinations.send(next, context: &context)
-            settle(&next, context: &context)
-            departure = destinations.departure(of: next, now: context.now)
+            try send(&next, context: &context)
             guard next.isEmpty else { return }
         }
     }
@@ -172,7 +169,7 @@ final class StreamSender {
         if opening.isHolding { opening.noteReport() }
         if isEnding && reports.hasGoodbyesLeft { repair?.sendLast(destinations) }
         clock.refresh(at: context.now)
-        let wallTime = clock.wallTime(context.now)
+        let wallTime = NTPTime(unixNanoseconds: clock.wallTime(context.now).nanoseconds)
         var bytes = MutableRawSpan(_unsafeBytes: datagram)
         let count = reports.write(into: &bytes, now: context.now, wallTime: wallTime, isEnding: isEnding)
         destinations.sendBeside(RawSpan(_unsafeBytes: UnsafeRawBufferPointer(rebasing: datagram[..<count])))
@@ -180,7 +177,9 @@ final class StreamSender {
 
     /// Says goodbye, as often as it takes, and answers for the end of the stream as long as somebody asks; true when
     /// done.
-    func finish(context: inout StageContext) -> Bool {
+    func finish(context: inout StageContext) throws(StageError) -> Bool {
+        if !next.isEmpty { try send(&next, context: &context) }
+        guard destinations.drain(context: &context), next.isEmpty else { return false }
         if let parity, !isEnding {
             parity.finish()
             destinations.send(parity, context: &context)
@@ -226,5 +225,15 @@ final class StreamSender {
             port: address.port, timeToLive: UInt8(clamping: request.ttl ?? 1),
             sources: address.isSourceSpecific ? [origin].compactMap { $0 } : [])
         return description.text
+    }
+}
+
+extension SenderOpening {
+    /// The opening of a stream to `requests`.
+    init(_ requests: [DestinationRequest]) {
+        self.init(
+            awaiting: requests.compactMap { request in
+                request.helloTimeout.map { (request.url.address.peerAddress, $0) }
+            })
     }
 }

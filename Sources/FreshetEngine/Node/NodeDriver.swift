@@ -59,7 +59,7 @@ final class NodeDriver {
         batch = plan.batch
         reserve = plan.tree == nil ? 0 : 1
         pool = context.pool
-        monitor = InterfaceMonitor(hasRoutes: plan.tree != nil)
+        monitor = InterfaceMonitor()
         do throws(SystemCallError) {
             if let options = plan.direct {
                 for (path, url) in options.urls.enumerated() {

@@ -18,7 +18,7 @@ final class NodeSockets: NodeOutput {
     /// The connection to the tree's coordinator.
     @exclusivity(unchecked) private(set) var channel: MemberChannel?
     /// What waits for the children, by stripe.
-    @exclusivity(unchecked) private var queues: [ChildFanOut] = []
+    @exclusivity(unchecked) private var queues: [SendQueue] = []
     /// The direct paths that are members of a group, and the interface that each has named.
     private var groups: [(path: Int, control: SocketAddress, interface: String?)] = []
 
@@ -130,7 +130,6 @@ final class NodeSockets: NodeOutput {
     /// Interfaces or addresses have changed.
     func confirm() {
         for socket in all { socket.confirm() }
-        for queue in queues { queue.followHost() }
     }
 
     /// When the packets that the kernel had no room for are tried again.
@@ -151,8 +150,8 @@ final class NodeSockets: NodeOutput {
 
     func setChildren(_ children: [PeerAddress], stripe: Int, now: Instant) {
         guard let tree else { return }
-        while queues.count <= stripe { queues.append(ChildFanOut(through: tree.number)) }
-        queues[stripe].setChildren(children.map { SocketAddress($0, scope: tree.scope) }, now: now)
+        while queues.count <= stripe { queues.append(SendQueue(through: tree.number)) }
+        queues[stripe].setDestinations(children.map { SocketAddress($0, scope: tree.scope) }, now: now)
     }
 
     func forward(_ packet: borrowing Packet, stripe: Int, now: Instant) {

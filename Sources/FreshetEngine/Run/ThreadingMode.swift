@@ -25,7 +25,7 @@ public struct EngineOptions: Sendable {
     public var ringCapacity = 512
     /// How many packets move between two stages at once: what a message of the kernel carries, and what its caches keep.
     public var batchCapacity = 48
-    /// The same behind a stage that keeps time, which may hand packets on before their departure.
+    /// The same behind a stage that keeps time, which may release a large batch at once.
     public var timedBatchCapacity = 192
 
     /// The defaults.

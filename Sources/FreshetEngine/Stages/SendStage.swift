@@ -1,6 +1,7 @@
 internal import FreshetCore
 internal import FreshetMedia
 internal import FreshetNet
+internal import FreshetOverlay
 
 /// The parameters that both sending stages have beside their destinations.
 enum SendParameters {
@@ -8,20 +9,21 @@ enum SendParameters {
         [
             StageParameter("interface", .text, default: "", "interface for multicast, by name or address"),
             StageParameter(
-                "ttl", .integer(0...255), default: "", "routers a multicast packet may pass (hop limit)"),
+                "ttl", .integer(0...255), default: "", "TTL (hop limit) of multicast packets"),
             StageParameter(
-                "loopback", .flag, default: "", "whether receivers on this host get multicast too (yes)"),
+                "loopback", .flag, default: "", "multicast loopback to receivers on this host (on unless set)"
+            ),
             StageParameter("dscp", .integer(0...63), default: "", "differentiated services code point"),
             StageParameter(
-                "control", .flag, default: "true", "RTCP on the next port: reports, heartbeat, goodbye"),
+                "control", .flag, default: "true", "RTCP on the next port: sender reports, heartbeat, BYE"),
             StageParameter(
                 "buffer", .integer(4096...1 << 30), default: "4194304", "bytes of the socket's send buffer"),
             StageParameter(
                 "latency", .latency, default: "",
-                "how long receivers wait for what is missing: history is no shorter; left out: as the URLs say"
+                "the receivers' latency; history is at least as long (default: as in the URLs)"
             ),
             FECPlan.parameter,
-            StageParameter("sdp", .text, default: "", "write a session description to this file"),
+            StageParameter("sdp", .text, default: "", "write an SDP file"),
             StageParameter(
                 "no-overwrite", .flag, default: "false", "fail instead of replacing an existing sdp file"),
         ] + HistoryOptions.parameters
@@ -67,14 +69,14 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
         let file = path.isEmpty ? nil : try OutputReservation(path: path, policy: policy)
         fec = try FECPlan(arguments.text("fec"))
         self.requests = requests
-        bufferByteCount = arguments.integer("buffer") ?? 0
+        bufferByteCount = max(
+            arguments.integer("buffer") ?? 0, requests.compactMap(\.url.bufferByteCount).max() ?? 0)
         descriptionFile = file
         let latency = arguments.latency("latency") ?? requests.compactMap(\.url.latency).max()
         history = HistoryOptions(arguments, latency: latency)
     }
 
     static var descriptor: StageDescriptor { Place.descriptor }
-    static var keepsDepartures: Bool { true }
 
     mutating func start(context: inout StageContext) throws(StageError) {
         sender = try StreamSender(
@@ -101,7 +103,7 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
     mutating func finish(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
-        sender?.finish(context: &context) ?? true
+        try sender?.finish(context: &context) ?? true
     }
 
     /// When a report or a repair is due, or a full socket is tried again.

@@ -7,7 +7,7 @@ struct UDPSendPlace: SendPlace {
 
     static var descriptor: StageDescriptor {
         StageDescriptor(
-            name: "udp-send", summary: "sends to addresses: unicast, broadcast, groups, many at once",
+            name: "udp-send", summary: "sends to one or more unicast, broadcast or multicast addresses",
             takes: [.rtp, .transportStream], gives: .none,
             parameters: [
                 StageParameter(
@@ -21,8 +21,8 @@ struct UDPSendPlace: SendPlace {
 
     static func requests(_ arguments: StageArguments) throws(StageError) -> [DestinationRequest] {
         var requests: [DestinationRequest] = []
-        for text in arguments.text("to").split(separator: ",") {
-            requests.append(SendParameters.request(try StreamURL(String(text)), arguments))
+        for text in StreamURL.split(list: arguments.text("to")) {
+            requests.append(SendParameters.request(try StreamURL(text), arguments))
         }
         if requests.isEmpty { throw .usage("udp-send needs to=rtp://ADDRESS:PORT or udp://ADDRESS:PORT") }
         if requests.count > destinationLimit {

@@ -16,9 +16,6 @@ public final class LoopThread: @unchecked Sendable {
         let body = Unmanaged.passRetained(
             Body {
                 _ = clinux_name_this_thread(name)
-                // Whenever a thread has slept the kernel writes to its memory for these, which nothing here uses. A
-                // thread that somebody else started may need them.
-                clinux_leave_restartable_sequences()
                 run()
             })
         let status = pthread_create(

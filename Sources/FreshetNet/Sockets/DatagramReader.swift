@@ -37,7 +37,7 @@ public struct DatagramReader: ~Copyable {
     /// The kernel's stamp of the first datagram of the last batch.
     private var lastStamp: Int64 = 0
     /// When the last batch had been read: none of it came later.
-    private var readAt = Instant.zero
+    package private(set) var readAt = Instant.zero
 
     private static let spillByteCount = 65_536
 
@@ -82,7 +82,7 @@ public struct DatagramReader: ~Copyable {
         if wanted == 0 { return .success(0) }
         let number = socket.number
         let count = systemCall {
-            clinux_receive(receiver, number, Int32(truncatingIfNeeded: wanted), 0)
+            clinux_receive(receiver, number, Int32(truncatingIfNeeded: wanted))
         }
         if count < 0 { return .failure(Errno(-count)) }
         messageCount = Int(count)

@@ -1,7 +1,6 @@
 import CLinux
-import FreshetCore
 
-/// A UDP socket that does not block, but for a receiver that asks to wait (``allowWaiting(atMost:)``).
+/// A UDP socket that does not block.
 public struct UDPSocket: ~Copyable {
     private let descriptor: Descriptor
     /// IPv4 or IPv6.
@@ -19,15 +18,10 @@ public struct UDPSocket: ~Copyable {
     /// The descriptor to watch.
     public var number: Int32 { descriptor.number }
 
-    /// Lets ``DatagramReader/await(_:atMost:limit:pool:)`` wait for a datagram, `span` at most.
-    borrowing func allowWaiting(atMost span: Nanoseconds) throws(SystemCallError) {
-        try check("cannot wait for datagrams") { clinux_allow_waiting(number, span.count) }
-    }
-
     /// Receives at `address`. `isShared` lets several programs receive the same group; a port that is
     /// listened on for itself is not shared, so that a second listener is told.
     public borrowing func bind(_ address: SocketAddress, isShared: Bool) throws(SystemCallError) {
-        if isShared { try check("cannot share port \(address.port)") { clinux_share_port(number) } }
+        if isShared { try check("cannot share port \(address.port)") { clinux_share_port(number, 1) } }
         var raw = address.raw
         let result = systemCall { clinux_bind(number, &raw) }
         if result >= 0 { return }

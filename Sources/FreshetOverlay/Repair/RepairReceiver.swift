@@ -110,7 +110,7 @@ public struct RepairReceiver: ~Copyable {
     var entries: [RepairEntry]
     var loss = LossEstimate()
     var report = ReceptionReport()
-    var standstills: Standstills
+    var standstills: StallTracker
 
     let configuration: Configuration
     /// How long a missing packet is waited for; may change on the way.
@@ -142,7 +142,7 @@ public struct RepairReceiver: ~Copyable {
         self.random = random
         latency = configuration.latency
         stride = configuration.stride
-        standstills = Standstills(stride: stride)
+        standstills = StallTracker(stride: stride)
         latencyControl = LatencyControl(initial: configuration.latency)
         holes = HoleTable(capacity: configuration.maximumHoles)
         let none = RepairEntry(offset: 0, round: 0, window: 0)
@@ -362,7 +362,7 @@ public struct RepairReceiver: ~Copyable {
         highest = .min
         suspect = nil
         meanInterval = 0
-        standstills = Standstills(stride: stride)
+        standstills = StallTracker(stride: stride)
         mediaSSRC = nil
         isFreshetPeer = false
         isAskDue = false

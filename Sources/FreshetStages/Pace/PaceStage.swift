@@ -9,17 +9,16 @@ public struct PaceStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
         StageDescriptor(
-            name: "pace", summary: "lets packets go at the speed of the stream's own clock",
+            name: "pace", summary: "releases packets at the speed of the stream's clock",
             takes: [.samples, .rtp, .transportStream], gives: [.samples, .rtp, .transportStream],
             parameters: [
                 StageParameter(
                     "mode", .choice(["pcr", "off"]), default: "pcr",
-                    "pcr: by the clock that packetize has read, or by the decoding times of coded frames; off: "
-                        + "as fast as it goes"),
+                    "pcr: by the PCR, or by the decoding timestamps of coded frames; off: unpaced"),
                 StageParameter("speed", .text, default: "1", "stream time per real time, such as 2 or 0.5"),
                 StageParameter(
                     "batch", .duration, default: "0",
-                    "how far from its time a packet may go, to go with others: fewer wake-ups, less even"),
+                    "how early or late a packet may go to join a batch: less CPU, more jitter"),
                 StageParameter(
                     "burst-limit", .duration, default: "5ms", "packets late by no more than this go at once"),
                 StageParameter(
@@ -27,17 +26,17 @@ public struct PaceStage: Stage, ~Copyable {
                     "how many times faster than the stream a longer backlog goes out"),
                 StageParameter(
                     "late-limit", .duration, default: "500ms",
-                    "a packet later than this starts the schedule anew"),
+                    "a packet later than this restarts the schedule"),
                 StageParameter("delay", .duration, default: "0", "how long the first packet waits"),
                 StageParameter(
                     "lead", .duration, default: "0",
-                    "how much of the stream goes out ahead of its time at the start, to fill receivers"),
+                    "how much of the stream goes out ahead of its time at the start, to fill receivers' buffers"
+                ),
                 StageParameter(
                     "follow", .choice(["auto", "true", "false"]), default: "auto",
-                    "keeps in step with the source, whose clock may not be this host's; auto: unless the source is "
-                        + "ahead, as a file is"),
+                    "follow the source's clock drift; auto: for live sources, not for files"),
                 StageParameter(
-                    "hold", .integer(1...65_536), default: "512", "packets waiting here at most"),
+                    "hold", .integer(1...65_536), default: "512", "the most packets queued here"),
             ],
             example: "demux input=media/clip.ts ! packetize ! pace speed=2 ! udp-send to=rtp://127.0.0.1:5004"
         )
@@ -49,19 +48,13 @@ public struct PaceStage: Stage, ~Copyable {
     private var follows: Bool
     /// Whether that is found out from how packets come, as long as any do.
     private var findsOut: Bool
-    /// Whether a stage behind may keep departures: it makes a backlog good as a pacer does by default.
-    private let mayHandAhead: Bool
     private let batch: Nanoseconds
-    /// How long before its departure a packet is handed to a stage that keeps it until then.
-    private static let handAheadLimit = Nanoseconds.milliseconds(200)
     private var held: PacketBatch
     private var deadline: Instant?
     /// All that departs up to here goes in one batch; kept while the output has no room for all of it.
     private var batchEnd = Instant.zero
     private var isBlocked = false
     private var seenRestartCount = 0
-    /// When what was handed on ahead of its time last departs, and up to where the schedule's packets go with it.
-    private var ahead = (departure: Instant.zero, end: Instant.zero)
     /// Whether the stage behind has taken the first packet.
     private var beginning = Beginning.none
 
@@ -84,7 +77,6 @@ public struct PaceStage: Stage, ~Copyable {
         self.isOff = isOff
         follows = configuration.followsSource && !isOff
         self.findsOut = findsOut && !isOff
-        mayHandAhead = configuration.hasDefaultCatchUp
         self.batch = batch
         held = PacketBatch(capacity: hold)
     }
@@ -127,7 +119,7 @@ public struct PaceStage: Stage, ~Copyable {
         if context.isStopping { input.removeAll() }
         if beginning == .none, held.isEmpty, !input.isEmpty { try requireTime(of: input[0]) }
         // What comes when all before it has departed was waited for: its source has a clock of its own.
-        if findsOut, held.isEmpty, !input.isEmpty, ahead.departure <= context.now { follows = true }
+        if findsOut, held.isEmpty, !input.isEmpty { follows = true }
         move(&input, into: &output, context: &context)
         // Where more waits than may be held, the source is ahead of the schedule.
         if findsOut, !input.isEmpty || context.pool.freeCount == 0 { follows = false }
@@ -190,20 +182,6 @@ public struct PaceStage: Stage, ~Copyable {
         pacer.arrived(info.mediaTime, now: context.now - batch, isBlocked: isBlocked || isDry)
     }
 
-    /// Marks the first packet held with its departure if that comes so soon that the next stage may keep it until then.
-    /// What the schedule has within twice the batch departs together.
-    private mutating func handAhead(_ scheduled: Instant, now: Instant) -> Bool {
-        let isWithLast = scheduled <= ahead.end
-        // That stage sleeps through all it has: with nothing left here, the next packets would seem waited for.
-        if findsOut, !isWithLast, held.count * 4 <= held.capacity { return false }
-        let departure = isWithLast ? ahead.departure : scheduled + batch
-        guard departure - now <= PaceStage.handAheadLimit, held[0].isUnique else { return false }
-        if !isWithLast { ahead = (departure, departure + batch) }
-        held[0].info.departure = departure
-        held[0].info.flags.insert(.hasDeparture)
-        return true
-    }
-
     private mutating func release(into output: inout PacketBatch, context: inout StageContext) {
         deadline = nil
         // What has not departed when the user asks to end never does.
@@ -220,11 +198,10 @@ public struct PaceStage: Stage, ~Copyable {
         }
         if beginning == .offered { beginning = .taken }
         if !isBlocked || batchEnd < clock { batchEnd = clock }
-        let handsAhead = context.mayHandAhead && mayHandAhead && !follows
         while !held.isEmpty, !output.isFull {
             if !isOff, held[0].info.flags.contains(.hasMediaTime) {
                 let departure = pacer.departure(of: held[0].info.mediaTime, now: clock)
-                if departure > batchEnd, !handsAhead || !handAhead(departure, now: context.now) {
+                if departure > batchEnd {
                     deadline = departure + batch
                     break
                 }

@@ -34,12 +34,6 @@ public struct Pacer: Sendable {
 
         /// The defaults: the stream's own speed, at once.
         public init() {}
-
-        /// Whether a backlog goes out as it does by default.
-        public var hasDefaultCatchUp: Bool {
-            let usual = Configuration()
-            return burstLimit == usual.burstLimit && catchUpFactor == usual.catchUpFactor
-        }
     }
 
     // One by one, not as the configuration: that would be copied whole where one of them is read.

@@ -48,7 +48,7 @@ public struct JitterStage: Stage, ~Copyable {
     private var unrepairedCount = 0
     /// A repair has come.
     private var isRepaired = false
-    private var standstills = Standstills()
+    private var standstills = StallTracker()
     private var capacityNotice = CapacityNotice()
     private var disorder: Int64 = 0
     private var jumpCount = 0
@@ -192,7 +192,7 @@ public struct JitterStage: Stage, ~Copyable {
         if epoch != nil {
             olderTimeline = timeline
             timeline.restart()
-            standstills = Standstills()
+            standstills = StallTracker()
             clock.restart()
             pace = PacketPace()
         }

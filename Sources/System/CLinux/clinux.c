@@ -1,18 +1,13 @@
 #define _GNU_SOURCE
 #include "clinux.h"
 
-#include "bare_call.h"
-
-#include <dlfcn.h>
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/prctl.h>
-#include <sys/rseq.h>
 #include <sys/signalfd.h>
-#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -21,18 +16,9 @@ _Static_assert(CLINUX_ERROR == EPOLLERR && CLINUX_HANGUP == EPOLLHUP, "epoll bit
 
 static int or_errno(int result) { return result < 0 ? -errno : result; }
 
-// The kernel's own function where it is found (vdso(7)): the way through the C library is cold after a sleep, see bare_call.h.
-static int (*read_clock)(clockid_t, struct timespec *) = clock_gettime;
-
-__attribute__((constructor)) static void find_clock(void) {
-    void *kernel = dlopen("linux-vdso.so.1", RTLD_LAZY | RTLD_NOLOAD);
-    void *found = kernel ? dlsym(kernel, "__vdso_clock_gettime") : NULL;
-    if (found && sizeof(long) == 8) read_clock = found;
-}
-
 static int64_t clock_nanoseconds(clockid_t clock) {
     struct timespec time;
-    read_clock(clock, &time);
+    clock_gettime(clock, &time);
     return (int64_t)time.tv_sec * 1000000000 + time.tv_nsec;
 }
 
@@ -40,7 +26,7 @@ int64_t clinux_monotonic_nanoseconds(void) { return clock_nanoseconds(CLOCK_MONO
 
 void clinux_sleep_until(int64_t monotonic_nanoseconds) {
     struct timespec time = {monotonic_nanoseconds / 1000000000, monotonic_nanoseconds % 1000000000};
-    bare_call(SYS_clock_nanosleep, CLOCK_MONOTONIC, TIMER_ABSTIME, (long)&time, 0, 0, 0);
+    clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &time, NULL);
 }
 
 int64_t clinux_realtime_nanoseconds(void) { return clock_nanoseconds(CLOCK_REALTIME); }
@@ -49,14 +35,6 @@ int64_t clinux_process_cpu_nanoseconds(void) { return clock_nanoseconds(CLOCK_PR
 
 int clinux_set_timer_slack(uint64_t nanoseconds) {
     return or_errno(prctl(PR_SET_TIMERSLACK, (unsigned long)nanoseconds, 0, 0, 0));
-}
-
-void clinux_leave_restartable_sequences(void) {
-    if (!__rseq_size) return;
-    // The C library registered as many bytes as its structure had at first, whatever the kernel filled since.
-    uint8_t *area = (uint8_t *)__builtin_thread_pointer() + __rseq_offset;
-    unsigned int byte_count = __rseq_size < 32 ? 32 : __rseq_size;
-    syscall(SYS_rseq, area, byte_count, RSEQ_FLAG_UNREGISTER, RSEQ_SIG);
 }
 
 int clinux_epoll_create(void) { return or_errno(epoll_create1(EPOLL_CLOEXEC)); }
@@ -75,7 +53,8 @@ int clinux_epoll_remove(int epoll, int descriptor) {
     return epoll_change(epoll, EPOLL_CTL_DEL, descriptor, 0, 0);
 }
 
-// Kernels before 5.11 have no epoll_pwait2, so their timeouts are whole milliseconds, rounded up.
+// Kernels before 5.11 have no epoll_pwait2, and older container runtimes refuse it with EPERM. Timeouts are then whole
+// milliseconds, rounded up.
 static int wait_in_milliseconds(int epoll, struct epoll_event *events, int capacity, int64_t nanoseconds) {
     int64_t milliseconds = nanoseconds < 0 ? -1 : nanoseconds / 1000000 + (nanoseconds % 1000000 != 0);
     if (milliseconds > 60000) milliseconds = 60000;
@@ -89,9 +68,8 @@ int clinux_epoll_wait(int epoll, struct clinux_ready *ready, int capacity, int64
     int wanted = capacity < most ? capacity : most, count;
     if (has_pwait2) {
         struct timespec timeout = {timeout_nanoseconds / 1000000000, timeout_nanoseconds % 1000000000};
-        count = (int)syscall(
-            SYS_epoll_pwait2, epoll, events, wanted, timeout_nanoseconds < 0 ? NULL : &timeout, NULL, 8);
-        if (count < 0 && errno == ENOSYS) {
+        count = epoll_pwait2(epoll, events, wanted, timeout_nanoseconds < 0 ? NULL : &timeout, NULL);
+        if (count < 0 && (errno == ENOSYS || errno == EPERM)) {
             has_pwait2 = 0;
             count = wait_in_milliseconds(epoll, events, wanted, timeout_nanoseconds);
         }

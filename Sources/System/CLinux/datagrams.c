@@ -1,8 +1,6 @@
 #define _GNU_SOURCE
 #include "clinux.h"
 
-#include "bare_call.h"
-
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/udp.h>
@@ -127,21 +125,10 @@ static void read_control(
     }
 }
 
-// One message alone takes a shorter way through the kernel.
-static int receive_messages(int descriptor, struct mmsghdr *messages, int count, int waits) {
-    if (count != 1) {
-        return (int)bare_call(SYS_recvmmsg, descriptor, (long)messages, count, waits ? MSG_WAITFORONE : MSG_DONTWAIT, 0, 0);
-    }
-    long byte_count = bare_call(SYS_recvmsg, descriptor, (long)&messages->msg_hdr, waits ? 0 : MSG_DONTWAIT, 0, 0, 0);
-    if (byte_count < 0) return (int)byte_count;
-    messages->msg_len = (unsigned)byte_count;
-    return 1;
-}
-
-int clinux_receive(struct clinux_receiver *receiver, int descriptor, int count, int waits) {
+int clinux_receive(struct clinux_receiver *receiver, int descriptor, int count) {
     if (count > receiver->capacity) count = receiver->capacity;
-    int received = receive_messages(descriptor, receiver->messages, count, waits);
-    if (received < 0) return received == -EAGAIN ? 0 : received;
+    int received = recvmmsg(descriptor, receiver->messages, (unsigned)count, MSG_DONTWAIT, NULL);
+    if (received < 0) return errno == EAGAIN ? 0 : -errno;
     for (int i = 0; i < received; i++) {
         struct msghdr *header = &receiver->messages[i].msg_hdr;
         struct clinux_arrival *arrival = &receiver->arrivals[i];
@@ -220,33 +207,6 @@ void clinux_sender_set(
 }
 
 int clinux_send(struct clinux_sender *sender, int descriptor, int first, int count) {
-    int flags = MSG_DONTWAIT | MSG_NOSIGNAL;
-    if (count == 1) {
-        const struct msghdr *header = &sender->messages[first].msg_hdr;
-        // A connected socket's plain datagram may take a shorter way through the kernel.
-        int is_plain = !header->msg_name && !header->msg_control && header->msg_iovlen == 1;
-        const struct iovec *part = header->msg_iov;
-        long sent = is_plain ? bare_call(SYS_sendto, descriptor, (long)part->iov_base, (long)part->iov_len, flags, 0, 0)
-                             : bare_call(SYS_sendmsg, descriptor, (long)header, flags, 0, 0, 0);
-        return sent < 0 ? (int)sent : 1;
-    }
-    return (int)bare_call(SYS_sendmmsg, descriptor, (long)(sender->messages + first), count, flags, 0, 0);
-}
-
-int clinux_send_on_time(
-    struct clinux_sender *sender, int descriptor, const int64_t *departures, int count,
-    int64_t most_nanoseconds_late, int *error) {
-    *error = 0;
-    for (int i = 0; i < count; i++) {
-        clinux_sleep_until(departures[i]);
-        int64_t lateness = clinux_monotonic_nanoseconds() - departures[i];
-        // Before its time only a signal wakes.
-        if (lateness < 0 || lateness > most_nanoseconds_late) return i;
-        int sent = clinux_send(sender, descriptor, i, 1);
-        if (sent < 0) {
-            *error = -sent;
-            return i;
-        }
-    }
-    return count;
+    int sent = sendmmsg(descriptor, sender->messages + first, (unsigned)count, MSG_DONTWAIT | MSG_NOSIGNAL);
+    return sent < 0 ? -errno : sent;
 }

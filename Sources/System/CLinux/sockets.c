@@ -80,11 +80,6 @@ int clinux_resolve(const char *name, struct clinux_address *address) {
 int clinux_udp_socket(int family) {
     return or_errno(socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_UDP));
 }
-int clinux_allow_waiting(int descriptor, int64_t nanoseconds) {
-    struct timeval time = {nanoseconds / 1000000000, nanoseconds / 1000 % 1000000};
-    if (setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &time, sizeof time)) return -errno;
-    return clinux_set_nonblocking(descriptor, 0);
-}
 int clinux_bind(int descriptor, const struct clinux_address *address) {
     return or_errno(bind(descriptor, (const struct sockaddr *)address->bytes, address->length));
 }
@@ -113,7 +108,7 @@ static int get(int descriptor, int level, int option) {
     return getsockopt(descriptor, level, option, &value, &length) < 0 ? -errno : value;
 }
 
-int clinux_share_port(int descriptor) { return set(descriptor, SOL_SOCKET, SO_REUSEADDR, 1); }
+int clinux_share_port(int descriptor, int is_shared) { return set(descriptor, SOL_SOCKET, SO_REUSEADDR, is_shared); }
 int clinux_only_ipv6(int descriptor) { return set(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, 1); }
 // Forced past the system's cap where the process may, else as much as the cap allows.
 int clinux_receive_buffer(int descriptor, int byte_count) {

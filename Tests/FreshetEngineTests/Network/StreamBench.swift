@@ -88,9 +88,6 @@ final class StreamBench {
     /// Lets the stage keep what it reads for `span`.
     func gathers(for span: Nanoseconds) { box.context.gatherInterval = span }
 
-    /// Puts to sleep for the stage from here on.
-    func sleeps(by napper: Napper) { box.context.napper = .passUnretained(napper) }
-
     func count(_ counter: Counter) -> Int { box.context.counters[counter] }
     var isFinished: Bool { box.context.isSourceFinished }
     var nextDeadline: Instant? { box.nextDeadline }

@@ -70,17 +70,6 @@ import Testing
         #expect(bench.count(.packetsOut) == 20 && bench.count(.sendErrors) == 0)
     }
 
-    /// A clock that is always where it is asked to be, but for one deadline.
-    private final class Sleeper: Napper {
-        private(set) var naps: [Instant] = []
-        var disturbed: Instant?
-
-        override func nap(until deadline: Instant, isListening: Bool) -> Instant? {
-            naps.append(deadline)
-            return deadline == disturbed ? nil : deadline
-        }
-    }
-
     private func mark(_ bench: StreamBench, _ departures: [Instant]) {
         for (index, departure) in departures.enumerated() {
             bench.input[index].info.departure = departure
@@ -106,62 +95,6 @@ import Testing
             return media.heard.count == 5
         }
         #expect(media.heard == (0..<5).map { transportPacket($0) })
-    }
-
-    @Test func `between departures the sender naps, and goes back to the loop when something comes`() throws {
-        let (media, _, port) = try ears()
-        let (_, _, otherPort) = try ears()
-        // To a single destination packets go on time; see below.
-        let urls = [port, otherPort].map { "udp://127.0.0.1:\($0)?control=off" }
-        let bench = try StreamBench(UDPSendStage.self, [("to", urls.joined(separator: ","))])
-        let sleeper = Sleeper()
-        bench.sleeps(by: sleeper)
-        try give(0..<4, isRTP: false, to: bench)
-        bench.hold()
-        let departures = (0..<4).map { bench.now + .milliseconds($0) }
-        mark(bench, departures)
-        sleeper.disturbed = departures[2]
-        // The first packet has its report sent at once.
-        try bench.turn()
-        #expect(bench.input.count == 3 && sleeper.naps.isEmpty)
-        try bench.turn()
-        #expect(bench.input.count == 2 && sleeper.naps == [departures[1], departures[2]])
-        #expect(bench.nextDeadline == departures[2] && bench.count(.packetsOut) == 2)
-        sleeper.disturbed = nil
-        try bench.turn()
-        #expect(bench.input.isEmpty && sleeper.naps.last == departures[3])
-        #expect(bench.count(.packetsOut) == 4)
-        try bench.run {
-            try media.listen()
-            return media.heard.count == 4
-        }
-    }
-
-    @Test func `to one destination that nobody speaks from, packets leave on time without a turn each`()
-        throws
-    {
-        let (media, _, port) = try ears()
-        let end = MonotonicClock.now + .seconds(5)
-        var sent = 0
-        while true {
-            let bench = try StreamBench(UDPSendStage.self, [("to", "udp://127.0.0.1:\(port)?control=off")])
-            let sleeper = Sleeper()
-            bench.sleeps(by: sleeper)
-            try give(0..<6, isRTP: false, to: bench)
-            let departures = (0..<6).map { bench.now + .milliseconds(Int64(1 + $0)) }
-            mark(bench, departures)
-            try bench.run { bench.input.isEmpty }
-            sent += 6
-            #expect(MonotonicClock.now >= departures[5] && bench.count(.packetsOut) == 6)
-            try bench.run {
-                try media.listen()
-                return media.heard.count == sent
-            }
-            #expect(media.heard.suffix(6) == (0..<6).map { transportPacket($0) })
-            // One nap to see whether anybody speaks; more where the machine stood still.
-            if sleeper.naps.count <= 1 { return }
-            if MonotonicClock.now > end { throw NotInTime() }
-        }
     }
 
     @Test func `at the end goodbye is said three times with the last number`() throws {

@@ -120,60 +120,14 @@ import Testing
         }
     }
 
-    @Test(arguments: [
-        (false, nil), (true, nil), (false, "burst-limit=10ms"), (false, "catch-up=2"), (false, "follow=true"),
-    ])
-    func `a stage that keeps departures gets ahead what departs within 200 ms`(
-        isShared: Bool, setting: String?
-    ) throws {
-        // More than may be held: no live source.
-        var texts = [(name: "hold", text: "8")]
-        if let words = setting?.split(separator: "=") { texts.append((String(words[0]), String(words[1]))) }
-        let arguments = try StageArguments(descriptor: PaceStage.descriptor, texts: texts)
-        let isHandedAhead = !isShared && setting == nil
-        var stage = try PaceStage(arguments: arguments)
-        let pool = PacketPool(slotCount: 64, slotByteCount: 256)
-        var context = StageContext(pool: pool, random: PRNG(seed: 1), now: .zero + .seconds(1))
-        context.mayHandAhead = true
-        var input = PacketBatch(capacity: 32)
-        var output = PacketBatch(capacity: 32)
-        var shares = PacketBatch(capacity: 32)
-        for number in 0..<12 {
-            guard let packet = pool.allocate() else { throw StageError.failure("no slot") }
-            packet.info.mediaTime = MediaTime(ticks: Int64(number) * 1_350_000)
-            packet.info.flags.insert(.hasMediaTime)
-            if isShared { shares.append(packet.share()) }
-            input.append(packet)
-        }
-        // The first begins the schedule when it is taken.
-        try stage.process(&input, into: &output, context: &context)
-        #expect(output.count == 1 && !output[0].info.flags.contains(.hasDeparture))
-        output.removeAll()
-        try stage.process(&input, into: &output, context: &context)
-        // One every 50 ms.
-        #expect(output.count == (isHandedAhead ? 4 : 0))
-        #expect(stage.nextDeadline == context.now + .milliseconds(isHandedAhead ? 250 : 50))
-        for index in 0..<output.count {
-            #expect(output[index].info.flags.contains(.hasDeparture))
-            #expect(output[index].info.departure == context.now + .milliseconds(Int64(index + 1) * 50))
-        }
-        // Packets go home before their pool goes.
-        context.isStopping = true
-        _ = try stage.finish(into: &output, context: &context)
-        input.removeAll()
-        output.removeAll()
-        shares.removeAll()
-    }
-
-    /// A packet every millisecond. The source has ten at each turn; the stage behind sleeps through all that it is handed,
-    /// and comes back 2 ms late.
+    /// A packet every millisecond. The source has ten at each turn, and the next turn comes 2 ms late.
     @Test func `a file that comes in pieces is not taken for a live source`() throws {
         let arguments = try StageArguments(descriptor: PaceStage.descriptor, texts: [("hold", "32")])
         let bench = try StageBench(PaceStage(arguments: arguments))
-        bench.context.mayHandAhead = true
         var number: Int64 = 0
+        var sent: Int64 = 0
         var offsets: Set<Nanoseconds> = []
-        for _ in 0..<100 {
+        for _ in 0..<300 {
             while bench.input.count < 10, let packet = bench.context.allocate() {
                 packet.info.mediaTime = MediaTime(ticks: number * 27_000)
                 packet.info.flags = .hasMediaTime
@@ -181,47 +135,14 @@ import Testing
                 number += 1
             }
             try bench.body.process(&bench.input, into: &bench.output, context: &bench.context)
-            while let packet = bench.output.popFirst() {
-                guard packet.info.flags.contains(.hasDeparture) else { continue }
-                offsets.insert(
-                    packet.info.departure - .zero - packet.info.mediaTime.since(MediaTime(ticks: 0)))
-                bench.context.now = packet.info.departure
-            }
-            bench.context.now = bench.context.now + .milliseconds(2)
+            while bench.output.popFirst() != nil { sent += 1 }
+            let due = bench.body.nextDeadline
+            let deadline = try #require(due)
+            if sent > 1 { offsets.insert(deadline - .zero - .milliseconds(sent)) }
+            bench.context.now = sent > 1 ? deadline + .milliseconds(2) : deadline
         }
         try bench.finish()
-        #expect(number > 500 && offsets.count == 1, "\(number) packets, \(offsets)")
-    }
-
-    @Test func `what is handed ahead with a batch departs together`() throws {
-        let arguments = try StageArguments(
-            descriptor: PaceStage.descriptor, texts: [("batch", "25ms"), ("hold", "48")])
-        var stage = try PaceStage(arguments: arguments)
-        let pool = PacketPool(slotCount: 64, slotByteCount: 256)
-        var context = StageContext(pool: pool, random: PRNG(seed: 1), now: .zero + .seconds(1))
-        context.mayHandAhead = true
-        var input = PacketBatch(capacity: 64)
-        var output = PacketBatch(capacity: 64)
-        for number in 0..<60 {
-            guard let packet = pool.allocate() else { throw StageError.failure("no slot") }
-            packet.info.mediaTime = MediaTime(ticks: Int64(number) * 135_000)
-            packet.info.flags.insert(.hasMediaTime)
-            input.append(packet)
-        }
-        try stage.process(&input, into: &output, context: &context)
-        output.removeAll()
-        try stage.process(&input, into: &output, context: &context)
-        // One every 5 ms, each up to 25 ms off its time: eleven go at once, ten of them with the first.
-        var seen: [Int64] = []
-        for index in 0..<output.count where output[index].info.flags.contains(.hasDeparture) {
-            seen.append((output[index].info.departure - context.now).count / 1_000_000)
-        }
-        #expect(output.count == 10 + seen.count)
-        #expect(seen == [55, 110, 165].flatMap { Array(repeating: $0, count: 11) })
-        #expect(stage.nextDeadline == context.now + .milliseconds(220))
-        context.isStopping = true
-        _ = try stage.finish(into: &output, context: &context)
-        output.removeAll()
+        #expect(sent > 500 && offsets.count == 1, "\(sent) packets, \(offsets)")
     }
 
     @Test func aBatchSavesWakeUps() throws {

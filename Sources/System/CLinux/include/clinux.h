@@ -1,7 +1,7 @@
 // Linux calls that the Glibc module does not show to Swift, under names of our own.
 //
 // Calls that can fail give a negative errno. Nothing here allocates, and nothing retries: Swift decides.
-// Mapped files, processes, routes and TAP devices have headers of their own beside this one.
+// Processes, routes and TAP devices have headers of their own beside this one.
 #ifndef CLINUX_H
 #define CLINUX_H
 
@@ -19,8 +19,6 @@ int64_t clinux_process_cpu_nanoseconds(void);
 
 // How much later than asked the kernel may wake the calling thread, in nanoseconds (PR_SET_TIMERSLACK).
 int clinux_set_timer_slack(uint64_t nanoseconds);
-// Ends the calling thread's registration for restartable sequences, which the C library makes for every thread.
-void clinux_leave_restartable_sequences(void);
 
 // epoll. `events` and the ready events are CLINUX_… bits.
 enum {
@@ -86,8 +84,6 @@ int clinux_resolve(const char *name, struct clinux_address *address);
 
 // A datagram socket that does not block and is closed on exec.
 int clinux_udp_socket(int family);
-// Lets calls that ask for it wait for a datagram, so long at most.
-int clinux_allow_waiting(int descriptor, int64_t nanoseconds);
 int clinux_bind(int descriptor, const struct clinux_address *address);
 int clinux_connect(int descriptor, const struct clinux_address *address);
 int clinux_local_address(int descriptor, struct clinux_address *address);
@@ -95,7 +91,7 @@ int clinux_local_address(int descriptor, struct clinux_address *address);
 int clinux_send_one(int descriptor, const struct clinux_address *to, const void *bytes, size_t byte_count);
 
 // Options, each zero or a negative errno.
-int clinux_share_port(int descriptor);
+int clinux_share_port(int descriptor, int is_shared);
 int clinux_only_ipv6(int descriptor);
 int clinux_receive_buffer(int descriptor, int byte_count);
 int clinux_send_buffer(int descriptor, int byte_count);
@@ -152,9 +148,8 @@ void clinux_receiver_expect(
     struct clinux_receiver *receiver, int family, const uint8_t *ip, uint32_t interface_index);
 // Where message `index` of the next batches goes.
 void clinux_receiver_place(struct clinux_receiver *receiver, int index, void *bytes, size_t byte_count);
-// Receives what is there, at most `count` messages: how many (may be 0), or a negative errno. One system call. With `waits` it
-// waits for the first, as long as clinux_allow_waiting says.
-int clinux_receive(struct clinux_receiver *receiver, int descriptor, int count, int waits);
+// Receives what is there, at most `count` messages: how many (may be 0), or a negative errno. One system call.
+int clinux_receive(struct clinux_receiver *receiver, int descriptor, int count);
 const struct clinux_arrival *clinux_receiver_arrivals(const struct clinux_receiver *receiver);
 const uint8_t *clinux_receiver_spill(const struct clinux_receiver *receiver, int index);
 
@@ -173,12 +168,6 @@ void clinux_sender_set(
     int part_count, uint16_t segment_byte_count);
 // Sends messages `first` to `first + count - 1`: how many went, or a negative errno when the first did not go.
 int clinux_send(struct clinux_sender *sender, int descriptor, int first, int count);
-// Sends the first `count` messages, each at its time on CLOCK_MONOTONIC, sleeping until then: how many went. It ends early at
-// a signal, at one that is late by more than `most_nanoseconds_late`, and at one that is refused; `*error` is the errno of
-// that, else 0.
-int clinux_send_on_time(
-    struct clinux_sender *sender, int descriptor, const int64_t *departures, int count,
-    int64_t most_nanoseconds_late, int *error);
 
 // Interfaces. Flags are CLINUX_INTERFACE_… bits.
 enum { CLINUX_INTERFACE_UP = 1, CLINUX_INTERFACE_LOOPBACK = 2, CLINUX_INTERFACE_MULTICAST = 4 };

@@ -1,9 +1,8 @@
-/// When a stream stood still lately: nothing came for longer than usual, or this machine did not run.
+/// Tracks recent stalls: nothing arrived for longer than usual, or this machine did not run.
 ///
-/// A missing packet is waited for as long as its repair may take. While everything stands still nothing can be
-/// repaired, so that time does not count: a repair comes as much later, and whoever gave the packet up by the clock alone
-/// would lose it to every moment that a sender, a link or a receiver is held up.
-public struct Standstills: Sendable {
+/// A missing packet is waited for as long as its retransmission may take. Nothing can be retransmitted during a stall, so
+/// that time does not count. Otherwise every pause of a sender, a link or a receiver would cost packets.
+public struct StallTracker: Sendable {
     /// Timers are late by no more on a machine that has time.
     private static let punctuality = Nanoseconds.milliseconds(1)
     /// What was usual is forgotten within so long.
@@ -21,7 +20,7 @@ public struct Standstills: Sendable {
     private var usualSilence = Nanoseconds.zero
     private var usualAt = Instant.zero
 
-    /// A stream that never stood still; `stride`: from one packet's sequence number to the next.
+    /// A stream without stalls; `stride`: from one packet's sequence number to the next.
     public init(stride: Int64 = 1) { self.stride = stride }
 
     /// The packet `sequence` arrived. Only one ahead of all others ends a silence: a repair that comes where some packets
@@ -30,7 +29,7 @@ public struct Standstills: Sendable {
     public mutating func noteArrival(_ arrival: Instant, sequence: Int64) {
         if sequence > lastSequence {
             let silence = arrival - lastProgress
-            if silence > Standstills.punctuality { noteSilence(silence, until: arrival, sequence) }
+            if silence > StallTracker.punctuality { noteSilence(silence, until: arrival, sequence) }
             lastSequence = sequence
             if silence > .zero { lastProgress = arrival }
         }
@@ -40,13 +39,13 @@ public struct Standstills: Sendable {
     /// Whoever wanted to be called at `due` was called at `now`.
     @inline(__always)
     public mutating func noteCall(at now: Instant, due: Instant) {
-        if now - due > Standstills.punctuality { note(from: due, to: now) }
+        if now - due > StallTracker.punctuality { note(from: due, to: now) }
     }
 
-    /// How much of the time since `begin` everything stood still. A silence counts once it is over.
+    /// How much of the time since `begin` was spent in stalls. A silence counts once it is over.
     public func span(since begin: Instant) -> Nanoseconds {
         var sum = Nanoseconds.zero
-        for index in 0..<Standstills.count where ends[index] > begin {
+        for index in 0..<StallTracker.count where ends[index] > begin {
             sum = sum + (ends[index] - max(begins[index], begin))
         }
         return sum
@@ -71,22 +70,22 @@ public struct Standstills: Sendable {
     }
 
     private mutating func note(from begin: Instant, to end: Instant) {
-        // This machine's own standstill shows in the arrivals too.
+        // This machine's own stall shows in the arrivals too.
         guard ends[newest] < end else { return }
         if begin > ends[newest] {
-            newest = (newest &+ 1) & (Standstills.count - 1)
+            newest = (newest &+ 1) & (StallTracker.count - 1)
             begins[newest] = begin
         }
         ends[newest] = end
     }
 
-    /// A source may send in bursts, a picture at a time: what comes again and again is no standstill.
+    /// A source may send in bursts, a picture at a time: what comes again and again is no stall.
     private func usual(at now: Instant) -> Nanoseconds {
         let age = now - usualAt
-        return age < Standstills.memory
-            ? Nanoseconds(usualSilence.count / 1024 * (1024 - age.count / (Standstills.memory.count / 1024)))
+        return age < StallTracker.memory
+            ? Nanoseconds(usualSilence.count / 1024 * (1024 - age.count / (StallTracker.memory.count / 1024)))
             : .zero
     }
 
-    private func threshold(at now: Instant) -> Nanoseconds { usual(at: now) * 2 + Standstills.punctuality }
+    private func threshold(at now: Instant) -> Nanoseconds { usual(at: now) * 2 + StallTracker.punctuality }
 }

@@ -1,14 +1,13 @@
-internal import FreshetCore
-internal import FreshetNet
-internal import FreshetWire
+package import FreshetCore
+package import FreshetWire
 
 /// What a sender tells beside a stream: RTCP sender reports with a name and a heartbeat, and a goodbye at the
 /// end (RFC 3550 §6.4.1, §6.5, §6.6; the heartbeat is in docs/wire-protocol.md).
 ///
 /// Knows no socket: it is told of packets and asked for datagrams when they are due.
-struct SenderReports {
+package struct SenderReports {
     /// Between two reports; receivers learn of a lost tail within it.
-    static let interval = Nanoseconds.milliseconds(500)
+    package static let interval = Nanoseconds.milliseconds(500)
     /// Between the first reports of a sender that answers requests: nobody can ask before one of them came.
     static let openingInterval = Nanoseconds.milliseconds(20)
     /// How many of those: with one datagram in three lost, all are once in ten thousand starts.
@@ -30,7 +29,8 @@ struct SenderReports {
     private var lastTimestamp: UInt32 = 0
     /// The schedule instant that belongs to `lastTimestamp`.
     private var lastDeparture = Instant.zero
-    private(set) var deadline: Instant?
+    /// When the next report is due.
+    package private(set) var deadline: Instant?
     private var openingsLeft: Int
     /// Time to the next report while the media waits for an answer.
     private var greetingInterval: Nanoseconds?
@@ -40,7 +40,7 @@ struct SenderReports {
     /// transport stream).
     ///
     /// `answersRequests`: what is lost may be asked for.
-    init(name: CanonicalName, ssrc: UInt32, answersRequests: Bool = false) {
+    package init(name: CanonicalName, ssrc: UInt32, answersRequests: Bool = false) {
         self.answersRequests = answersRequests
         openingsLeft = answersRequests ? SenderReports.openingCount : 0
         self.name = name
@@ -49,7 +49,7 @@ struct SenderReports {
 
     /// A packet departs at `now`. The first one makes a report due at once.
     @inline(__always)
-    mutating func note(_ packet: borrowing Packet, now: Instant) {
+    package mutating func note(_ packet: borrowing Packet, now: Instant) {
         let info = packet.info
         if info.flags.contains(.hasSequence) {
             if hasSource, stream != StreamIdentity(info) { restart() }
@@ -69,7 +69,7 @@ struct SenderReports {
 
     /// A stream will begin with the packet `first`, once its receivers have answered: a report is due every `interval`
     /// until then.
-    mutating func greet(_ first: PacketInfo, every interval: Nanoseconds, now: Instant) {
+    package mutating func greet(_ first: PacketInfo, every interval: Nanoseconds, now: Instant) {
         if interval == greetingInterval { return }
         greetingInterval = interval
         hasSource = true
@@ -81,7 +81,7 @@ struct SenderReports {
     }
 
     /// The first packet goes: its report is due with it.
-    mutating func begin() {
+    package mutating func begin() {
         greetingInterval = nil
         openingsLeft = answersRequests ? SenderReports.openingCount : 0
         deadline = nil
@@ -104,18 +104,18 @@ struct SenderReports {
     }
 
     /// Sends nothing; asks again at `deadline`.
-    mutating func silence(until deadline: Instant) { self.deadline = deadline }
+    package mutating func silence(until deadline: Instant) { self.deadline = deadline }
 
     /// True when there is somebody to say goodbye for.
-    var hasSaidAnything: Bool { hasSource }
+    package var hasSaidAnything: Bool { hasSource }
 
     /// True while goodbyes are still to be sent. A sender that sent nothing says none.
-    var hasGoodbyesLeft: Bool { hasSource && goodbyesLeft > 0 }
+    package var hasGoodbyesLeft: Bool { hasSource && goodbyesLeft > 0 }
 
     /// Writes the report that is due into `bytes` and sets the next deadline; gives its length. `wallTime` is
     /// the wall clock at `now`.
-    mutating func write(
-        into bytes: inout MutableRawSpan, now: Instant, wallTime: WallTime, isEnding: Bool
+    package mutating func write(
+        into bytes: inout MutableRawSpan, now: Instant, wallTime: NTPTime, isEnding: Bool
     ) -> Int {
         if isEnding { goodbyesLeft = max(0, goodbyesLeft - 1) }
         openingsLeft = max(0, openingsLeft - 1)
@@ -127,7 +127,7 @@ struct SenderReports {
         var writer = CompoundWriter(&bytes)
         writer.write(
             SenderReport(
-                ssrc: stream.ssrc, ntpTime: NTPTime(unixNanoseconds: wallTime.nanoseconds),
+                ssrc: stream.ssrc, ntpTime: wallTime,
                 rtpTimestamp: lastTimestamp &+ ticks, packetCount: UInt32(truncatingIfNeeded: packetCount),
                 octetCount: UInt32(truncatingIfNeeded: octetCount)))
         writer.writeDescription(ssrc: stream.ssrc, name: name)

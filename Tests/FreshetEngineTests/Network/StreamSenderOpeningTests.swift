@@ -1,11 +1,12 @@
 import FreshetCore
 import FreshetNet
+import FreshetOverlay
 import FreshetWire
 import Testing
 
 @testable import FreshetEngine
 
-@Suite struct SenderOpeningTests {
+@Suite struct StreamSenderOpeningTests {
     private let start = Instant(nanoseconds: 5_000_000_000)
 
     private func request(_ text: String) throws -> DestinationRequest {
@@ -22,13 +23,13 @@ import Testing
         let requests = try [request("rist://127.0.0.1:5004"), request("rist://127.0.0.1:5008")]
         var opening = SenderOpening(requests + [try request("rtp://127.0.0.1:5012")])
         opening.begin(first(), now: start)
-        var heard: [SocketAddress] = []
+        var heard: [PeerAddress] = []
         var now = start
         for request in requests {
             let mayBegin = opening.mayBegin(now: now) { heard.contains($0) }
             opening.noteReport()
             #expect(!mayBegin && opening.reportInterval == .milliseconds(20))
-            heard.append(request.url.address)
+            heard.append(request.url.address.peerAddress)
             now = now + .milliseconds(20)
         }
         for _ in 0..<4 {

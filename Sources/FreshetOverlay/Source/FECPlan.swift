@@ -1,8 +1,8 @@
-internal import FreshetCoding
-internal import FreshetCore
+import FreshetCoding
+package import FreshetCore
 
-/// What parity a sender sends beside a stream, as it was asked for.
-enum FECPlan: Equatable {
+/// The FEC that a source sends beside a stream.
+package enum FECPlan: Equatable, Sendable {
     /// None.
     case none
     /// Columns, and rows if wanted, of a matrix (SMPTE ST 2022-1).
@@ -10,14 +10,15 @@ enum FECPlan: Equatable {
     /// A sliding window (RFC 8681): repairs per million packets, from floor to cap.
     case slidingWindow(floor: Int, cap: Int, window: Nanoseconds)
 
-    static let parameter = StageParameter(
+    /// The `fec` parameter of the sending stages.
+    package static let parameter = StageParameter(
         "fec", .text, default: "",
-        "parity beside the stream: rlc:10%, rlc:5%-30%:60ms (of the last 60 ms, twice the worst loss that receivers "
+        "FEC beside the stream: rlc:10%, rlc:5%-30%:60ms (over the last 60 ms, twice the worst loss that receivers "
             + "report, from 5% to 30%), adaptive (rlc:2%-50%), "
-            + "2022-1:10x5 (columns and rows for equipment), 2022-1:10x5:columns; off")
+            + "2022-1:10x5 (SMPTE columns and rows), 2022-1:10x5:columns; off")
 
     /// Reads `text`.
-    init(_ text: String) throws(StageError) {
+    package init(_ text: String) throws(StageError) {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         switch parts[0] {
         case "", "off", "none": self = .none

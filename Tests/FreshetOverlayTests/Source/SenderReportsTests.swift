@@ -1,9 +1,8 @@
 import FreshetCore
-import FreshetNet
 import FreshetWire
 import Testing
 
-@testable import FreshetEngine
+@testable import FreshetOverlay
 
 @Suite struct SenderReportsTests {
     private let start = Instant(nanoseconds: 5_000_000_000)
@@ -14,7 +13,7 @@ import Testing
         at now: Instant, _ reports: inout SenderReports
     ) throws {
         let pool = PacketPool(slotCount: 1)
-        guard var packet = pool.allocate() else { throw NotInTime() }
+        guard var packet = pool.allocate() else { throw StageError.failure("no slot") }
         packet.setByteCount(12 + payload)
         packet.info.flags = .hasSequence
         packet.info.headerByteCount = 12
@@ -33,7 +32,7 @@ import Testing
         var span = bytes.mutableSpan
         var raw = span.mutableBytes
         let count = reports.write(
-            into: &raw, now: now, wallTime: WallTime(nanoseconds: now.nanoseconds), isEnding: isEnding)
+            into: &raw, now: now, wallTime: NTPTime(unixNanoseconds: now.nanoseconds), isEnding: isEnding)
         return try #require(Told(Array(bytes[..<count])))
     }
 
@@ -66,7 +65,7 @@ import Testing
         var reports = SenderReports(name: CanonicalName("x"), ssrc: 8)
         let pool = PacketPool(slotCount: 1)
         for _ in 0..<5 {
-            guard var packet = pool.allocate() else { throw NotInTime() }
+            guard var packet = pool.allocate() else { throw StageError.failure("no slot") }
             packet.setByteCount(188)
             reports.note(packet, now: start)
         }

@@ -1,6 +1,5 @@
-internal import FreshetCore
-internal import FreshetNet
-internal import FreshetOverlay
+package import FreshetCore
+package import FreshetWire
 
 /// How a stream to RIST receivers begins: first the reports alone, and the media when the receivers have answered them.
 ///
@@ -12,11 +11,11 @@ internal import FreshetOverlay
 ///
 /// What a live source gave meanwhile leaves four times as fast as the stream runs, until it has caught up. A paced file
 /// has not begun: its schedule starts when the first packet is taken.
-struct SenderOpening {
+package struct SenderOpening {
     /// How long answers are waited for where the address does not say.
-    static let usualPatience = Nanoseconds.seconds(1)
+    package static let defaultTimeout = Nanoseconds.seconds(1)
     /// How often the first packet goes: when it is lost, nobody knows that it was sent.
-    static let firstPacketCount = 3
+    package static let firstPacketCount = 3
     /// How many reports follow the answers: one of them must come.
     private static let confirmationCount = 4
     /// Between two reports: until there are answers, and from then on.
@@ -26,7 +25,7 @@ struct SenderOpening {
     private static let catchUpFactor: Int64 = 4
 
     /// Who is to answer, and how long each is waited for.
-    private let awaited: [(address: SocketAddress, patience: Nanoseconds)]
+    private let awaited: [(address: PeerAddress, timeout: Nanoseconds)]
     /// When the first packet came.
     private var start: Instant?
     private var release: Instant?
@@ -34,41 +33,35 @@ struct SenderOpening {
     private var confirmationsLeft: Int?
     private var firstTimestamp: UInt32 = 0
     /// The stream flows freely.
-    private(set) var isOver: Bool
+    package private(set) var isOver: Bool
     /// When it is to be looked at again.
-    private(set) var deadline: Instant?
+    package private(set) var deadline: Instant?
 
-    /// An opening of a stream to `requests`; over at once when there is nobody to wait for.
-    init(_ requests: [DestinationRequest]) {
-        var awaited: [(address: SocketAddress, patience: Nanoseconds)] = []
-        for request in requests where request.url.scheme == .rist && request.hasControl {
-            if request.url.address.isMulticast && request.url.hello == nil { continue }
-            let patience = request.url.hello ?? SenderOpening.usualPatience
-            if patience > .zero { awaited.append((request.url.address, patience)) }
-        }
+    /// An opening that waits for each of `awaited` for as long as it says; over at once when there is nobody to wait for.
+    package init(awaiting awaited: [(address: PeerAddress, timeout: Nanoseconds)]) {
         self.awaited = awaited
         isOver = awaited.isEmpty
     }
 
     /// True while the media waits for answers.
-    var isHolding: Bool { !isOver && release == nil }
+    package var isHolding: Bool { !isOver && release == nil }
 
     /// The first packet is there.
-    mutating func begin(_ first: PacketInfo, now: Instant) {
+    package mutating func begin(_ first: PacketInfo, now: Instant) {
         if start == nil { start = now }
         firstTimestamp = first.rtpTimestamp
     }
 
     /// Looks whether everybody has answered, or there was time enough; true when the media may begin.
-    mutating func mayBegin(now: Instant, hasHeard: (SocketAddress) -> Bool) -> Bool {
+    package mutating func mayBegin(now: Instant, hasHeard: (PeerAddress) -> Bool) -> Bool {
         guard let start else { return false }
         let waited = now - start
         var silent: Nanoseconds?
         var longest = Nanoseconds.zero
-        for (address, patience) in awaited {
-            longest = max(longest, patience)
-            guard waited < patience, !hasHeard(address) else { continue }
-            silent = min(silent ?? patience, patience)
+        for (address, timeout) in awaited {
+            longest = max(longest, timeout)
+            guard waited < timeout, !hasHeard(address) else { continue }
+            silent = min(silent ?? timeout, timeout)
         }
         if confirmationsLeft == nil, silent == nil { confirmationsLeft = SenderOpening.confirmationCount }
         if waited >= longest || confirmationsLeft == 0 {
@@ -80,29 +73,18 @@ struct SenderOpening {
         return false
     }
 
-    /// Tells of who has not answered though the media begins: nobody may be there, or somebody who understands none
-    /// of it.
-    func reportSilence(context: inout StageContext, hasHeard: (SocketAddress) -> Bool) {
-        for (address, _) in awaited where !hasHeard(address) {
-            context.report(
-                .notice(
-                    "\(address) does not answer, and is sent the stream all the same; a RIST receiver there must speak "
-                        + "the simple profile (\(MisfitNotice.simpleProfile))"))
-        }
-    }
-
     /// Time to the next report.
-    var reportInterval: Nanoseconds {
+    package var reportInterval: Nanoseconds {
         confirmationsLeft == nil ? SenderOpening.greetingInterval : SenderOpening.confirmationInterval
     }
 
     /// A report is sent.
-    mutating func noteReport() {
+    package mutating func noteReport() {
         if let left = confirmationsLeft { confirmationsLeft = max(0, left - 1) }
     }
 
     /// Whether a packet with `timestamp` (90 kHz) may go already.
-    mutating func mayDepart(timestamp: UInt32, now: Instant) -> Bool {
+    package mutating func mayDepart(timestamp: UInt32, now: Instant) -> Bool {
         guard !isOver, let start, let release else { return true }
         let ticks = Int64(max(0, Int32(bitPattern: timestamp &- firstTimestamp)))
         let age = Nanoseconds(ticks * 100_000 / 9)
@@ -117,7 +99,7 @@ struct SenderOpening {
     }
 
     /// Nothing waits any more.
-    mutating func end() {
+    package mutating func end() {
         isOver = true
         deadline = nil
     }

@@ -1,7 +1,6 @@
 import FreshetCore
+import FreshetOverlay
 import Testing
-
-@testable import FreshetEngine
 
 @Suite struct FECPlanTests {
     @Test func `a plan is read as it is written`() throws {
