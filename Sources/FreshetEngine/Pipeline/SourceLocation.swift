@@ -29,9 +29,9 @@ public struct PipelineError: Error, Sendable, CustomStringConvertible {
         self.init(error.kind, error.message, at: location)
     }
 
-    /// The sentence, after the place.
+    /// The sentence, after the place if that is in a text with a name.
     public var description: String {
-        guard let location else { return message }
+        guard let location, !location.file.isEmpty else { return message }
         return "\(location): \(message)"
     }
 }

@@ -14,18 +14,13 @@ struct PipelineCommand {
     /// The command of a pipeline file that is built into the program.
     static func builtIn(_ name: String, text: String) -> Command {
         @Sendable func load() throws(PipelineError) -> PipelineCommand {
-            let description = try PipelineFile.read(text, name: name, file: "\(name).json5")
+            // Without a file name, errors name no place: one in the program's own file means nothing to the user.
+            let description = try PipelineFile.read(text, name: name, file: "")
             return PipelineCommand(description: description, text: text, isBuiltIn: true)
         }
         return Command(
             name: name, syntax: { (try? load().syntax) ?? CommandSyntax(name: name, summary: "") },
-            run: { words throws(PipelineError) in
-                let command = try load()
-                // A place in the program's own file means nothing to the user.
-                do throws(PipelineError) { return try command.run(words) } catch {
-                    throw PipelineError(error.kind, error.message)
-                }
-            })
+            run: { words throws(PipelineError) in try load().run(words) })
     }
 
     /// The pipeline in the file `target`, or the one that `target` itself is.

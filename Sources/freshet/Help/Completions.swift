@@ -74,7 +74,8 @@ enum Completions: String, CaseIterable {
             let words = "(\(option.suggestions.joined(separator: " ")))"
             if option.isInterface { return "_net_interfaces" }
             if option.suggestions.isEmpty { return option.takesFile ? "_files" : " " }
-            return option.takesFile ? "_alternative \"names\\:name\\:\(words)\" files\\:file\\:_files" : words
+            // After a space, _arguments adds no options of its own to the call.
+            return option.takesFile ? " _alternative \"names\\:name\\:\(words)\" files\\:file\\:_files" : words
         }
         let cases = syntaxes.map { syntax in
             let options = syntax.options.map { option in
