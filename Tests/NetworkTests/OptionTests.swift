@@ -82,6 +82,38 @@ struct OptionTests {
         }
     }
 
+    @Test("Several inputs are sent in turn, and a comma is part of a name")
+    func severalInputs() async throws {
+        try await Turnstile.shared.pass {
+            let (input, scratch, place) = (
+                try await TestMedia.generated("single.ts"), try Scratch(), Place.local()
+            )
+            try FileManager.default.copyItem(atPath: input, toPath: scratch.file("a,b.ts"))
+            let delivery = try await Delivery.run(
+                input, to: place.url(), at: place, options: [scratch.file("a,b.ts"), "--speed", "3"])
+            #expect(delivery.sender.status == 0, "\(delivery.sender)")
+            #expect(fileSize(delivery.recording) > fileSize(input) * 3 / 2)
+        }
+    }
+
+    @Test("A received stream is re-encoded at a lower rate", arguments: ["watch", "relay"])
+    func transcodedOnTheWay(command: String) async throws {
+        try await Turnstile.shared.pass {
+            let (input, scratch) = (try await TestMedia.generated("single.ts"), try Scratch())
+            let (first, second) = (Place.local(), Place.local())
+            let recorder = try await Freshet.startReceiver(
+                "record", second.url(), scratch.file("out.ts"), listeningOn: second)
+            let middle = try await Freshet.startReceiver(
+                command, first.url(), command == "watch" ? "--out" : "--to", second.url(), "--transcode",
+                "all",
+                "--video-rate", "60kbps", "--audio-rate", "32k", listeningOn: first)
+            try await Freshet.run("send", input, "--to", first.url())
+            let ended = try await middle.end(within: 60)
+            #expect(try await recorder.end().status == 0 && ended.status == 0, "\(ended)")
+            #expect((10_000..<fileSize(input) / 2).contains(scratch.bytes("out.ts").count), "\(ended)")
+        }
+    }
+
     @Test("--no-overwrite reaches the stages of any pipeline")
     func noOverwrite() async throws {
         let scratch = try Scratch()

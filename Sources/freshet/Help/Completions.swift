@@ -75,7 +75,8 @@ enum Completions: String, CaseIterable {
             if option.isInterface { return "_net_interfaces" }
             if option.suggestions.isEmpty { return option.takesFile ? "_files" : " " }
             // After a space, _arguments adds no options of its own to the call.
-            return option.takesFile ? " _alternative \"names\\:name\\:\(words)\" files\\:file\\:_files" : words
+            return option.takesFile
+                ? " _alternative \"names\\:name\\:\(words)\" files\\:file\\:_files" : words
         }
         let cases = syntaxes.map { syntax in
             let options = syntax.options.map { option in
