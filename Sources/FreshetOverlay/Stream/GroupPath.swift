@@ -88,7 +88,7 @@ package struct GroupPath: ~Copyable {
     mutating func transmit(path: Int, by output: any NodeOutput, context: inout StageContext) {
         guard let deadline, deadline <= context.now else { return }
         let (source, group) = (localSource.address, link.control)
-        link.run(describing: output.describe, context: &context) { kind, bytes, address in
+        link.run(describing: { output.describe($0) }, context: &context) { kind, bytes, address in
             let isLocal = kind == .segmentControl || kind == .segmentRepair
             output.send(bytes, from: isLocal ? .segment(path) : .member(path), to: address)
             if let source, address == group { output.send(bytes, from: .member(path), to: source) }

@@ -110,6 +110,7 @@ package struct StreamNode: ~Copyable {
     private mutating func receiveRaw(
         _ packet: consuming Packet, _ sender: PeerAddress, context: inout StageContext
     ) {
+        guard packet.byteCount > 0 else { return context.drop(packet, .malformed) }
         guard let whole = direct.admitRaw(packet, sender, &intake, context: &context) else { return }
         // A datagram may complete no transport packet.
         if whole.byteCount > 0 { deliver(whole, context: &context) }

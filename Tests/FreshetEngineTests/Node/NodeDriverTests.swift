@@ -358,6 +358,8 @@ import Testing
         #expect(bench.seen.map(\.bytes) == (0..<30).map { transportPacket($0) + transportPacket($0 + 1) })
         try bench.run { bench.count(.foreign) == 30 }
         #expect(bench.count(.malformed) == 1)
+        hand.send([])
+        try bench.run { bench.count(.malformed) == 2 }
         hand.tell(ControlDatagram(ssrc: 77, highest: 29, count: 30, isGoodbye: true))
         try bench.run { bench.isFinished }
     }
