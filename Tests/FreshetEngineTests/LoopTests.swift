@@ -27,6 +27,7 @@ private struct Sleeper: Stage, ~Copyable {
             name: "test-sleeper", summary: "sleeps", takes: .none, gives: .none, parameters: [], example: "")
     }
 
+    @available(*, deprecated, message: "uses the deprecated waits, which must keep working")
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
@@ -52,6 +53,7 @@ private struct Waiter: Stage, ~Copyable {
 
     var pollDescriptor: Int32 { wakeup.number }
 
+    @available(*, deprecated, message: "uses the deprecated waits, which must keep working")
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {

@@ -16,20 +16,6 @@ public enum StageEvent: Sendable, Equatable {
     case notice(String)
 }
 
-/// What puts a loop to sleep on behalf of one of its stages; see ``StageContext/nap(until:isListening:)``.
-open class Napper {
-    /// For a loop to inherit.
-    public init() {}
-
-    /// Waits until `deadline` and gives the time then; `nil` when something else has come before, which is looked for only
-    /// when `isListening`.
-    open func nap(until deadline: Instant, isListening: Bool) -> Instant? { nil }
-
-    /// Waits until the source of the line has something to read and gives the time then; `nil` at `deadline`, or when
-    /// something else has come before.
-    open func awaitSource(until deadline: Instant) -> Instant? { nil }
-}
-
 /// What a stage is given at each call: the time, chance, buffers, and where to count and report. It offers no
 /// way to a clock, a socket or a thread.
 ///
@@ -60,10 +46,10 @@ public struct StageContext: ~Copyable {
     public var mayHandAhead = false
     /// Set by the engine: what follows this source takes no coded frames. A source that has nothing else must fail.
     public var refusesSamples = false
-    /// Set by the engine: so long what this source has read may stay in its output, since nothing behind it is in a hurry;
-    /// zero: not at all.
+    /// Set by the engine: so long this source's packets may stay in its output before the later stages run, since those are
+    /// in no hurry; zero: not at all.
     public var gatherInterval = Nanoseconds.zero
-    /// Who sleeps for a stage; set by a loop whose only line this stage is of.
+    /// Serves the deprecated waits in a stage; set by a loop that has one line.
     public var napper: Unmanaged<Napper>?
     /// Set by a stage that wants a clean end; see ``requestStop()``.
     public private(set) var isStopRequested = false
@@ -73,29 +59,6 @@ public struct StageContext: ~Copyable {
         self.pool = pool
         self.random = random
         self.now = now
-    }
-
-    /// Waits until `deadline`, some milliseconds at most, instead of going back to the loop for that: after an idle moment
-    /// the way there and back is out of the caches, and costs as much as what is done. True when the time has come, or a
-    /// signal; `now` is the time then. False when something else came before or others share the loop: go back to it. Not
-    /// `isListening`, the stage need not hear of its descriptors before it is back in the loop, and sleeps at less cost.
-    @inlinable public mutating func nap(until deadline: Instant, isListening: Bool = true) -> Bool {
-        guard
-            let time = napper?._withUnsafeGuaranteedRef({ $0.nap(until: deadline, isListening: isListening) })
-        else { return false }
-        now = time
-        return true
-    }
-
-    /// Waits until this source's own descriptor (``Stage/pollDescriptor``), which it has read dry, has more: true then, and
-    /// `now` is the time. False at `deadline` and when anything else has come: go back to the loop.
-    @inlinable public mutating func awaitMore(until deadline: Instant) -> Bool {
-        guard let time = napper?._withUnsafeGuaranteedRef({ $0.awaitSource(until: deadline) }) else {
-            return false
-        }
-        now = time
-        isReadable = true
-        return true
     }
 
     /// Drops `packet` and counts why.

@@ -140,6 +140,8 @@ final class Loop: Napper, @unchecked Sendable {
         noteReady((try? poller.wait(until: deadline)) ?? 0)
     }
 
+    // MARK: For stages that use the deprecated waits
+
     /// Sleeps for a stage that is in the midst of its work, whose context must not be touched: what becomes ready is
     /// dealt with in the next turn.
     override func nap(until deadline: Instant, isListening: Bool) -> Instant? {
@@ -159,6 +161,8 @@ final class Loop: Napper, @unchecked Sendable {
         readyCount = 0
         return MonotonicClock.now
     }
+
+    // MARK: Results of a turn
 
     /// Tells the stages of what the poller has found.
     private func noteReady(_ count: Int) {
