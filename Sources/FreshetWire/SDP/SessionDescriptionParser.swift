@@ -2,27 +2,45 @@ extension SessionDescription {
     /// The most bytes of text that are read.
     public static let byteCountLimit = 65_536
 
-    /// The stream that `bytes`, an SDP text in UTF-8, describes.
+    /// The stream that `bytes`, an SDP text, describes. The text is UTF-8, or UTF-16 with a byte order mark; what is
+    /// not valid UTF-8 is read as Latin-1.
     public init?(parsing bytes: RawSpan) {
         guard bytes.byteCount <= SessionDescription.byteCountLimit else { return nil }
-        self.init(parsing: String(decoding: (0..<bytes.byteCount).map { bytes.uint8(at: $0) }, as: UTF8.self))
+        let all = (0..<bytes.byteCount).map { bytes.uint8(at: $0) }
+        guard all.starts(with: [0xFF, 0xFE]) || all.starts(with: [0xFE, 0xFF]) else {
+            let latin = { String(decoding: all.map(UInt16.init), as: UTF16.self) }
+            let hasMark = all.starts(with: [0xEF, 0xBB, 0xBF])
+            self.init(
+                parsing: hasMark
+                    ? String(decoding: all, as: UTF8.self) : String(validating: all, as: UTF8.self) ?? latin()
+            )
+            return
+        }
+        let units = (0..<all.count / 2).map { bytes.uint16(at: 2 * $0) }
+        self.init(
+            parsing: String(decoding: all[0] == 0xFF ? units.map(\.byteSwapped) : units, as: UTF16.self))
     }
 
     /// The stream that the SDP `text` describes: its first medium that is RTP, MPEG-TS where there is one.
     ///
-    /// `nil` when the text does not begin as SDP, names no such medium or no address for it. Lines it does not know are
-    /// passed over, line ends may be CR LF or LF.
+    /// `nil` when the text does not begin as SDP, names no such medium or no address for it. It reads what editors and devices
+    /// write: a byte order mark, any line end, blank lines, comments, extra spaces and tabs, keywords in any letter case, and
+    /// the `SDP:` that FFmpeg prints first. Unknown lines are skipped.
     public init?(parsing text: String) {
         guard text.utf8.count <= SessionDescription.byteCountLimit else { return nil }
         var parser = SDPParser()
         var isFirst = true
-        for raw in text.utf8.split(separator: UInt8(ascii: "\n")) {
-            var line = Substring(raw)
-            while line.utf8.last == UInt8(ascii: "\r") { line = Substring(line.utf8.dropLast()) }
-            if isFirst, line != "v=0" { return nil }
+        let body = text.unicodeScalars.drop { $0 == "\u{FEFF}" }
+        for raw in body.split(whereSeparator: { $0 == "\n" || $0 == "\r" || $0 == "\0" }) {
+            var line = Substring(raw).drop(while: \.isWhitespace)
+            while line.last?.isWhitespace == true { line.removeLast() }
+            if line.isEmpty || line.first == "#" || line.first == ";" || isFirst && line == "SDP:" {
+                continue
+            }
+            if isFirst, line.filter({ !$0.isWhitespace }) != "v=0" { return nil }
             isFirst = false
             guard line.utf8.count > 2, line.utf8.dropFirst().first == UInt8(ascii: "=") else { continue }
-            let value = Substring(line.utf8.dropFirst(2))
+            let value = Substring(line.utf8.dropFirst(2)).drop(while: \.isWhitespace)
             guard parser.take(line.utf8[line.utf8.startIndex], value) else { return nil }
         }
         guard let description = parser.best else { return nil }
@@ -54,20 +72,22 @@ private struct SDPParser {
 
     /// Takes the line "`type`=`value`"; false when the description cannot be used.
     mutating func take(_ type: UInt8, _ value: Substring) -> Bool {
-        let words = value.split(separator: " ")
+        let words = value.split(whereSeparator: \.isWhitespace)
         switch type {
         case UInt8(ascii: "s"):
-            name = value == "-" || value == " " ? "" : String(value)
+            name = value == "-" ? "" : String(value)
         case UInt8(ascii: "o"):
-            guard words.count == 6 else { return false }
-            origin = (UInt64(words[1]) ?? 0, UInt64(words[2]) ?? 0, .init(String(words[5])))
+            // Devices leave the user name out, or put spaces in it. Receiving does not depend on this line.
+            let fields = Array(words.suffix(5))
+            guard fields.count == 5, SDPParser.isAddress(fields[4]) else { break }
+            origin = (UInt64(fields[0]) ?? 0, UInt64(fields[1]) ?? 0, .init(String(fields[4])))
         case UInt8(ascii: "c"):
             guard let parsed = SDPParser.connection(words) else { return false }
             if media.isEmpty { connection = parsed } else { media[media.count - 1].connection = parsed }
         case UInt8(ascii: "m"):
             return takeMedium(words)
         case UInt8(ascii: "a"):
-            takeAttribute(value, words)
+            takeAttribute(value)
         default:
             break
         }
@@ -78,13 +98,14 @@ private struct SDPParser {
     private static func connection(
         _ words: [Substring]
     ) -> (address: SessionDescription.Address, timeToLive: UInt8?)? {
-        guard words.count == 3, words[0] == "IN" else { return nil }
+        guard words.count == 3, words[0].uppercased() == "IN" else { return nil }
+        let family = words[1].uppercased()
         let parts = words[2].split(separator: "/", omittingEmptySubsequences: false)
         let address = SessionDescription.Address(String(parts[0]))
-        guard isAddress(parts[0]), words[1] == address.family || (words[1] == "IP6" && !address.isIPv6) else {
+        guard isAddress(parts[0]), family == address.family || family == "IP6" else {
             return nil
         }
-        if words[1] == "IP6" || parts.count == 1 { return (address, nil) }
+        if family == "IP6" || parts.count == 1 { return (address, nil) }
         guard let timeToLive = UInt8(parts[1]) else { return nil }
         return (address, timeToLive)
     }
@@ -108,29 +129,32 @@ private struct SDPParser {
     private mutating func takeMedium(_ words: [Substring]) -> Bool {
         guard words.count >= 4, media.count < SDPParser.mediumLimit else { return false }
         guard let port = words[1].split(separator: "/").first.flatMap({ UInt16($0) }) else { return false }
-        let isRTP = words[2].hasPrefix("RTP/")
+        let isRTP = words[2].uppercased().hasPrefix("RTP/")
         let types = isRTP ? words[3...].compactMap { UInt8($0) }.filter { $0 < 128 } : []
         media.append(Medium(port: port, payloadTypes: types, isRTP: isRTP && !types.isEmpty))
         return true
     }
 
-    private mutating func takeAttribute(_ value: Substring, _ words: [Substring]) {
-        if value.hasPrefix("source-filter:") {
-            // "source-filter: incl IN IP4 group source…", the blank after the colon optional.
-            let fields = value.dropFirst("source-filter:".count).split(separator: " ")
-            guard fields.count >= 5, fields[0] == "incl", fields[1] == "IN" else { return }
+    private mutating func takeAttribute(_ value: Substring) {
+        let name = value.prefix { $0 != ":" }.lowercased()
+        let fields = value.drop { $0 != ":" }.dropFirst().split(whereSeparator: \.isWhitespace)
+        if name == "source-filter" {
+            // "source-filter: incl IN IP4 group source…"
+            guard fields.count >= 5, fields[0].lowercased() == "incl", fields[1].uppercased() == "IN" else {
+                return
+            }
             let found = fields[4...].prefix(SDPParser.sourceLimit).filter { SDPParser.isAddress($0) }.map {
                 String($0)
             }
             if media.isEmpty { sources = found } else { media[media.count - 1].sources = found }
-        } else if value.hasPrefix("rtpmap:"), !media.isEmpty, words.count == 2 {
-            let parts = words[1].split(separator: "/")
-            guard let type = UInt8(words[0].dropFirst("rtpmap:".count)), parts.count >= 2,
+        } else if name == "rtpmap", !media.isEmpty, fields.count == 2 {
+            let parts = fields[1].split(separator: "/")
+            guard let type = UInt8(fields[0]), parts.count >= 2,
                 let rate = UInt32(parts[1]), media[media.count - 1].mappings.count < 128
             else { return }
             media[media.count - 1].mappings.append((type, parts[0], rate))
-        } else if value.hasPrefix("rtcp:"), !media.isEmpty {
-            media[media.count - 1].controlPort = UInt16(words[0].dropFirst("rtcp:".count))
+        } else if name == "rtcp", !media.isEmpty {
+            media[media.count - 1].controlPort = fields.first.flatMap { UInt16($0) }
         }
     }
 

@@ -58,6 +58,32 @@ import Testing
                 && description.timeToLive == 3)
     }
 
+    @Test func readsWhatEditorsAndDevicesWrite() throws {
+        var expected = SessionDescription(
+            name: "Café", origin: "192.0.2.1", address: "232.1.1.1", port: 5004, timeToLive: 9,
+            sources: ["192.0.2.1"])
+        (expected.payloadType, expected.controlPort) = (96, 6000)
+        let text = expected.text
+        let changes = [
+            ("v=0", "\u{FEFF}v=0"), ("v=0", "\n \r\n# a comment\nSDP:\nv = 0"), ("\r\n", "\n"),
+            ("\r\n", "\r"),
+            ("\r\n", " \t\r\r\n\n    "), (" ", " \t"), ("=", "= "), (":", ": "), ("IN IP4", "in ip4"),
+            ("RTP/AVP", "rtp/avp"), ("rtpmap", "RTPMAP"), ("o=- ", "o="), ("o=-", "o=An Encoder"),
+            ("6000\r\n", "6000\0"),
+        ]
+        var files = changes.map {
+            Array(text.split(separator: $0, omittingEmptySubsequences: false).joined(separator: $1).utf8)
+        }
+        let units = Array(("\u{FEFF}" + text).utf16)
+        files.append(units.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xFF)] })
+        files.append(units.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] })
+        files.append(text.utf16.map { UInt8($0) })
+        for bytes in files {
+            let read = Wire(bytes).read { SessionDescription(parsing: $0) }
+            #expect(read == expected, "\(String(decoding: bytes, as: UTF8.self))")
+        }
+    }
+
     @Test func refusesWhatItCannotUse() {
         let wrong = [
             "", "v=1\nc=IN IP4 239.1.1.1/3\nm=video 5004 RTP/AVP 33\n", "v=0\nm=video 5004 RTP/AVP 33\n",
