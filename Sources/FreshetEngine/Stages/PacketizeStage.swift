@@ -5,7 +5,7 @@ import FreshetStages
 /// `packetize`: makes RTP packets of a transport stream, each with its place on the stream's own
 /// schedule; samples are muxed to a transport stream first, without coding them anew.
 ///
-/// A transport stream passes bit for bit. Packets that are RTP already pass untouched.
+/// A transport stream passes bit for bit, unless `mux-rate` pads it. Packets that are RTP already pass untouched.
 public struct PacketizeStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
@@ -19,7 +19,7 @@ public struct PacketizeStage: Stage, ~Copyable {
                 StageParameter("payload", .integer(1...7), default: "7", "TS packets to a datagram"),
                 StageParameter(
                     "mux-rate", .bitRate, default: "",
-                    "constant rate of the transport stream made of frames; left out: as much as they take"),
+                    "pad the transport stream with null packets to this constant rate; left out: no padding"),
                 StageParameter(
                     "program", .text, default: "", "the programme's name in what is made of frames"),
                 StageParameter(
@@ -40,6 +40,9 @@ public struct PacketizeStage: Stage, ~Copyable {
 
     private let arguments: StageArguments
     private var packetizer: TSPacketizer
+    /// Made when a transport stream comes and `mux-rate` is set; frames are padded by the muxer.
+    private var padder: TSPadder?
+    private var padRate = 0
     private let muxer: SampleMuxer
     private var isMuxerFinished = false
 
@@ -68,6 +71,7 @@ public struct PacketizeStage: Stage, ~Copyable {
         configuration.fallbackBitRate = arguments.bitRate("rate") ?? configuration.fallbackBitRate
         if let ssrc = arguments.integer("ssrc") { configuration.ssrc = UInt32(ssrc) & ~1 }
         packetizer = TSPacketizer(configuration)
+        padRate = arguments.bitRate("mux-rate") ?? 0
     }
 
     /// Muxes samples, and gives datagrams whose place on the schedule is known.
@@ -76,6 +80,11 @@ public struct PacketizeStage: Stage, ~Copyable {
     ) throws(StageError) {
         while true {
             guard giveMuxed(into: &output, context: &context) else { return }
+            if padRate > 0, input.isEmpty || input[0].unsafeAttachment == nil {
+                if padder == nil, !input.isEmpty { padder = TSPadder(bitRate: padRate) }
+                padder?.process(&input, through: &packetizer, into: &output, context: &context)
+                return
+            }
             guard !input.isEmpty else { return }
             if input[0].unsafeAttachment == nil {
                 packetizer.process(&input, into: &output, context: &context)
@@ -93,6 +102,7 @@ public struct PacketizeStage: Stage, ~Copyable {
     public mutating func advance(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
+        padder?.advance(through: &packetizer, into: &output, context: &context)
         packetizer.advance(into: &output, context: &context)
         _ = giveMuxed(into: &output, context: &context)
     }
@@ -106,11 +116,17 @@ public struct PacketizeStage: Stage, ~Copyable {
             try muxer.finish()
         }
         guard giveMuxed(into: &output, context: &context) else { return false }
+        if padder?.finish(through: &packetizer, into: &output, context: &context) == false { return false }
         return packetizer.finish(into: &output, context: &context)
     }
 
     /// When something is due without new input.
-    public var nextDeadline: Instant? { packetizer.nextDeadline }
+    public var nextDeadline: Instant? {
+        switch padder {
+        case .some(let padder): earliest(packetizer.nextDeadline, padder.nextDeadline)
+        case .none: packetizer.nextDeadline
+        }
+    }
 
     /// Hands what the muxer made to the packetizer; false when not all of it found room.
     private mutating func giveMuxed(into output: inout PacketBatch, context: inout StageContext) -> Bool {

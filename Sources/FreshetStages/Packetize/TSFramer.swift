@@ -86,6 +86,11 @@ struct TSFramer: ~Copyable {
         packet.append(RawSpan(_elements: carry.span).extracting(0..<count))
     }
 
+    /// Copies the first `count` bytes carried over into `storage`.
+    func copyCarried(_ count: Int, to storage: inout [UInt8], at start: Int) {
+        for index in 0..<count { storage[start &+ index] = carry[index] }
+    }
+
     /// What comes next in `bytes` from `offset` on; moves `offset` over bytes it carries over. Gives the same
     /// piece until it is taken by ``take(_:offset:)``.
     @inline(__always)

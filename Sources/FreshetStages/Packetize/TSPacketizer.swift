@@ -376,7 +376,8 @@ public struct TSPacketizer: ~Copyable {
 
     // MARK: Giving
 
-    private mutating func release(into output: inout PacketBatch) {
+    /// Gives the datagrams that have their time.
+    mutating func release(into output: inout PacketBatch) {
         while timedCount > 0, !output.isFull {
             if isLastOpen, held.count == 1 { return }
             guard let first = held.popFirst() else { return }
