@@ -12,12 +12,19 @@ public struct ControlCertificate: Equatable, Sendable {
     /// What stood in the key's file: that may be renewed while this one is in use.
     private let secret: [UInt8]
 
-    /// The certificate in `certificatePath` with the key in `keyPath`.
+    /// The certificate in `certificatePath` with the key in `keyPath`, which must belong to this user or to root.
     public init(certificatePath: String, keyPath: String) throws(ControlError) {
+        try self.init(certificatePath: certificatePath, keyPath: keyPath, trustsRoot: true)
+    }
+
+    private init(certificatePath: String, keyPath: String, trustsRoot: Bool) throws(ControlError) {
         self.certificatePath = certificatePath
         self.keyPath = keyPath
-        let text = try ControlCertificate.read(certificatePath)
-        secret = try ControlCertificate.read(keyPath)
+        secret = try ControlCertificate.read(KeyFile.open(keyPath, trustsRoot: trustsRoot), path: keyPath)
+        let text =
+            try certificatePath == keyPath
+            ? secret
+            : ControlCertificate.read(open(certificatePath, O_RDONLY | O_CLOEXEC), path: certificatePath)
         var pin = [UInt8](repeating: 0, count: 32)
         var message = [CChar](repeating: 0, count: 256)
         let status = text.withUnsafeBytes { bytes in
@@ -31,20 +38,28 @@ public struct ControlCertificate: Equatable, Sendable {
     }
 
     /// The certificate kept in `directory`, made there when there is none: an EC P-256 key signed by itself, good for a
-    /// hundred years, readable by nobody else.
+    /// hundred years, readable by nobody else. The key and `directory` must belong to this user.
     public static func kept(in directory: String) throws(ControlError) -> ControlCertificate {
         let path = "\(directory)/coordinator.pem"
-        if access(path, F_OK) != 0 { try make(path, in: directory) }
-        return try ControlCertificate(certificatePath: path, keyPath: path)
+        if access(path, F_OK) != 0 { try make(path, in: KeyFile.resolve(directory)) }
+        return try ControlCertificate(certificatePath: path, keyPath: path, trustsRoot: false)
     }
 
-    /// Where a program of this user keeps its state: `$XDG_STATE_HOME/freshet`, or `~/.local/state/freshet`.
+    /// Where a program of this user keeps its state: `$XDG_STATE_HOME/freshet`, or `~/.local/state/freshet`; without
+    /// a home, `/var/tmp/freshet-UID`.
     public static var stateDirectory: String {
         if let path = getenv("XDG_STATE_HOME").map({ String(cString: $0) }), path.hasPrefix("/") {
             return "\(path)/freshet"
         }
         let home = getenv("HOME").map { String(cString: $0) } ?? ""
-        return "\(home.isEmpty ? "/var/tmp" : home)/.local/state/freshet"
+        if !home.isEmpty { return "\(home)/.local/state/freshet" }
+        // A key that this user keeps in the folder shared by all users stays valid.
+        let shared = "/var/tmp/.local/state/freshet"
+        guard let descriptor = try? KeyFile.open("\(shared)/coordinator.pem", trustsRoot: false) else {
+            return "/var/tmp/freshet-\(geteuid())"
+        }
+        close(descriptor)
+        return shared
     }
 
     /// A key for something else, from the private key and `label`: 16 bytes as two numbers. The same for the same files,
@@ -63,6 +78,8 @@ public struct ControlCertificate: Equatable, Sendable {
 
     private static func make(_ path: String, in directory: String) throws(ControlError) {
         try makeDirectory(directory)
+        _ = try KeyFile.resolve(path)
+        try KeyFile.checkFolder(directory, key: path, trustsRoot: false)
         var text = [CChar](repeating: 0, count: 8_192)
         var message = [CChar](repeating: 0, count: 256)
         let count = cws_certificate_make(&text, text.count, &message, message.count)
@@ -83,7 +100,7 @@ public struct ControlCertificate: Equatable, Sendable {
     }
 
     private static func makeDirectory(_ directory: String) throws(ControlError) {
-        var path = ""
+        var path = directory.hasPrefix("/") ? "" : "."
         for part in directory.split(separator: "/") {
             path += "/\(part)"
             if mkdir(path, 0o700) != 0, errno != EEXIST, access(path, F_OK) != 0 {
@@ -96,8 +113,8 @@ public struct ControlCertificate: Equatable, Sendable {
         .failure("\(what): \(Errno(errno)); give one with --certificate FILE --key FILE")
     }
 
-    private static func read(_ path: String) throws(ControlError) -> [UInt8] {
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+    /// Reads and closes `descriptor`, the result of opening `path`.
+    private static func read(_ descriptor: Int32, path: String) throws(ControlError) -> [UInt8] {
         guard descriptor >= 0 else { throw .failure("cannot read \(path): \(Errno(errno))") }
         defer { close(descriptor) }
         var bytes = [UInt8](repeating: 0, count: 262_144)
