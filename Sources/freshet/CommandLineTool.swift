@@ -22,6 +22,8 @@ enum CommandLineTool {
     /// The environment variables that it reads.
     static let environment: [(term: String, text: String)] = [
         ("COLUMNS", "the width of help, in place of the terminal's"),
+        ("FRESHET_TOKEN", "a relay tree's access token, where no option or URL gives one"),
+        ("FRESHET_SOURCE_TOKEN", "the second token of a stream's sender, where no option or URL gives one"),
         (
             "XDG_STATE_HOME",
             "a coordinator keeps its key and certificate in freshet/ there (default ~/.local/state)"
@@ -33,7 +35,7 @@ enum CommandLineTool {
         do {
             let words = try words()
             guard let first = words.first else {
-                Terminal.error(HelpCommands.overview(for: STDERR_FILENO))
+                Terminal.offer(HelpCommands.overview(for: STDERR_FILENO) + "\n", to: STDERR_FILENO)
                 return Status.usage
             }
             let name = ["--help": "help", "-h": "help", "--version": "version"][first] ?? first

@@ -34,7 +34,7 @@ struct Reporter {
         statistics?.write(totals.json(elapsed: now - start, bitRate: rate, isFinal: false))
         if Terminal.hasPerson && !options.isQuiet {
             hasProgressLine = true
-            Terminal.errorPart("\r\u{1B}[K" + totals.progress(elapsed: now - start, bitRate: rate))
+            Terminal.progress(totals.progress(elapsed: now - start, bitRate: rate))
         }
     }
 
@@ -66,7 +66,7 @@ struct Reporter {
     }
 
     private mutating func endProgressLine() {
-        if hasProgressLine { Terminal.errorPart("\r\u{1B}[K") }
+        if hasProgressLine { Terminal.progress("") }
         hasProgressLine = false
     }
 

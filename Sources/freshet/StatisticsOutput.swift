@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetEngine
 import FreshetMedia
+import FreshetNet
 import Glibc
 
 /// Where statistics go: a file, a named pipe, or a descriptor that is already open; one JSON object a line.
@@ -50,7 +51,7 @@ struct StatisticsOutput {
         openPipe()
         if descriptor >= 0 { return Terminal.offer(line, to: descriptor) }
         do throws(StageError) {
-            if let notice = try file?.write(line), !isQuiet {
+            if let notice = try file?.write(SafeText.lines(line)), !isQuiet {
                 Terminal.error("freshet: statistics: \(notice)")
             }
         } catch {

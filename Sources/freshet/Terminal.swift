@@ -1,19 +1,49 @@
-import FreshetMedia
+import FreshetNet
 import Glibc
 
 /// Standard output and standard error, whole lines at a time.
+///
+/// All text leaves the program here, and passes through `SafeText`: no secret and no control character gets out.
 enum Terminal {
-    /// Writes a line to standard output.
+    /// The only escape sequences that are written.
+    enum Erase: String {
+        case nothing = ""
+        case line = "\r\u{1B}[K"
+        case screen = "\u{1B}[H\u{1B}[2J"
+    }
+
+    /// Writes lines to standard output.
     static func print(_ text: String) { write(text + "\n", to: STDOUT_FILENO) }
-    /// Writes a line to standard error, unless that has no room for it for 100 ms.
-    static func error(_ text: String) { offer(text + "\n", to: STDERR_FILENO, withinMilliseconds: 100) }
-    /// Writes to standard error without ending the line, if that has room.
-    static func errorPart(_ text: String) { offer(text, to: STDERR_FILENO) }
+    /// Writes the program's own text unmasked, such as the man page. Nothing from outside may be in it.
+    static func printOwn(_ text: String) { send(text + "\n", to: STDOUT_FILENO) }
+    /// Writes a message to standard error as one line, unless that has no room for 100 ms.
+    static func error(_ text: String) {
+        if hasRoom(STDERR_FILENO, withinMilliseconds: 100) {
+            send(SafeText.line(text) + "\n", to: STDERR_FILENO)
+        }
+    }
+    /// Replaces the progress line on standard error, if that has room.
+    static func progress(_ text: String) { offer(text, to: STDERR_FILENO, erasing: .line) }
     /// True when standard error is a terminal: progress is shown there.
     static var hasPerson: Bool { isatty(STDERR_FILENO) == 1 }
 
     /// Writes all of `text`; gives up when the other end is closed.
-    static func write(_ text: String, to descriptor: Int32) {
+    static func write(_ text: String, to descriptor: Int32) { send(SafeText.lines(text), to: descriptor) }
+
+    /// Writes all of `text`, or nothing when `descriptor` has no room: a reader that has stopped must not block a run.
+    /// A pipe that has room takes 4096 bytes without waiting.
+    static func offer(_ text: String, to descriptor: Int32, erasing: Erase = .nothing) {
+        if hasRoom(descriptor, withinMilliseconds: 0) {
+            send(erasing.rawValue + SafeText.lines(text), to: descriptor)
+        }
+    }
+
+    private static func hasRoom(_ descriptor: Int32, withinMilliseconds limit: Int32) -> Bool {
+        var request = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+        return poll(&request, 1, limit) > 0
+    }
+
+    private static func send(_ text: String, to descriptor: Int32) {
         var bytes = Array(text.utf8)[...]
         while !bytes.isEmpty {
             let count = bytes.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
@@ -21,31 +51,6 @@ enum Terminal {
             if count <= 0 { return }
             bytes = bytes.dropFirst(count)
         }
-    }
-
-    /// Writes all of `text`, or nothing when `descriptor` has no room within `limit`: who reads there no more must
-    /// hold up neither a run nor its end. A pipe that has room takes 4096 bytes without waiting.
-    static func offer(_ text: String, to descriptor: Int32, withinMilliseconds limit: Int32 = 0) {
-        var request = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
-        if poll(&request, 1, limit) > 0 { write(text, to: descriptor) }
-    }
-
-    /// The whole text of the file at `path`; `nil` when it cannot be read.
-    static func readFile(_ path: String) -> String? {
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { return nil }
-        defer { close(descriptor) }
-        FileInUse.keep(path: path)
-        var bytes: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 65536)
-        while bytes.count < 16 << 20 {
-            let count = read(descriptor, &chunk, chunk.count)
-            if count < 0 && errno == EINTR { continue }
-            if count < 0 { return nil }
-            if count == 0 { break }
-            bytes += chunk[..<count]
-        }
-        return String(decoding: bytes, as: UTF8.self)
     }
 
     /// Why the last system call failed, in the system's words.

@@ -1,3 +1,4 @@
+import FreshetNet
 import FreshetWire
 
 /// A stream's page as a table for people: every member below its parent of the first stripe.
@@ -39,7 +40,7 @@ struct TreeTable {
     private static func number(_ value: JSONValue?) -> String { integer(value).map { "\($0)" } ?? "-" }
 
     private static func string(_ value: JSONValue?) -> String {
-        if case .string(let text)? = value { return text }
+        if case .string(let text)? = value { return SafeText.escaped(text) }
         return "-"
     }
 

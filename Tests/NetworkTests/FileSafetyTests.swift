@@ -46,6 +46,8 @@ struct FileSafetyTests {
             ("record in.ts old.ts --index in.ts", "being read"),
             ("record in.ts old.ts --stats soft.ts", "being read"),
             ("send in.ts --to rtp://127.0.0.1:9 --sdp in.ts --stats old.ts", "being read"),
+            ("record in.ts old.ts --no-overwrite", "exists"),
+            ("record in.ts new.ts --stats old.ts --no-overwrite", "exists"),
             ("run copy.json5", "being read"), ("record in.ts old.ts --index ./old.ts", "two outputs"),
             ("record in.ts new.ts --stats dangling.ts", "two outputs"),
             ("send in.ts --to rtp://127.0.0.1:9 --sdp old.ts --stats old.ts", "two outputs"),

@@ -26,7 +26,8 @@ final class TreeHost {
         isOwn = place.isEmpty
         if !isOwn {
             do { url = try ControlURL(place) } catch { throw .usage("\(error)") }
-            sourceToken = url.sourceToken
+            url = try url.withToken(arguments)
+            sourceToken = try Token.find("source-token", given: [url.sourceToken])
             guard let found = SocketAddress.resolve(url.host, port: url.port) else {
                 throw .usage("tree-send: '\(url.host)' is neither an address nor the name of a host")
             }
@@ -43,7 +44,7 @@ final class TreeHost {
         address = try TreeOptions.address(listen.isEmpty ? ":7400" : listen, "listen", of: "tree-send")
         linkAddress = address
         do { try ControlURL.check(name: name) } catch { throw .usage("tree-send: \(error)") }
-        url = ControlURL(host: address.host, port: address.port, name: name, token: arguments.text("token"))
+        url = try ControlURL(host: address.host, port: address.port, name: name).withToken(arguments)
     }
 
     /// Opens the coordinator, and says where it is.
@@ -71,7 +72,7 @@ final class TreeHost {
             sourceToken = try service.sourceURL(name: url.name).sourceToken
             self.service = service
         } catch { throw error.isUsage ? .usage(error.message) : .failure(error.message) }
-        context.report(.notice("join with \(url)"))
+        context.report(.notice(SafeText.exempt("join with \(url)")))
     }
 
     /// Viewers that are in.

@@ -25,6 +25,7 @@ struct TreeOptions {
         StageParameter(
             "address", .text, default: "",
             "ADDRESS:PORT of the UDP socket for parents and children, which they are told; default: any"),
+        Token.fileParameter,
     ]
 
     /// A member's options by `arguments`; the socket's family is that of `coordinator`.

@@ -48,8 +48,10 @@ struct TreeReceiveStage: Stage, ~Copyable {
 
     /// Reads the parameters; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
+        let given: ControlURL
+        do { given = try ControlURL(arguments.text("url")) } catch { throw .usage("\(error)") }
+        url = try given.withToken(arguments)
         self.arguments = arguments
-        do { url = try ControlURL(arguments.text("url")) } catch { throw .usage("\(error)") }
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {

@@ -103,6 +103,9 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
 
     private static func unescapeToken(_ value: Substring, _ parts: URLParts) throws(StageError) -> String {
         let token = try unescape(value, "token", parts)
+        if token.allSatisfy(\.isWhitespace) {
+            throw parts.error("the token is empty; give it a value, or leave it out")
+        }
         guard token.utf8.count <= tokenByteCountLimit else {
             throw parts.error("a token has at most \(tokenByteCountLimit) bytes")
         }

@@ -53,13 +53,17 @@ struct CoordinateCommand {
                 .with(\.parameter.isList, true),
             Option(
                 "token", .text, value: "TOKEN",
-                "access token for senders, viewers and 'freshet top' (default: none)"
+                "access token for senders, viewers and 'freshet top' (default: $FRESHET_TOKEN, or none)"
             )
             .with(\.allowsEmpty, false),
             Option(
                 "source-token", .text, value: "TOKEN",
                 "second token, for a stream's sender (default: derived from the key, and from the name with --stream)"
             ).with(\.allowsEmpty, false),
+            Option("token-file", .text, value: "FILE", "read --token from this file").with(
+                \.allowsEmpty, false),
+            Option("source-token-file", .text, value: "FILE", "read --source-token from this file").with(
+                \.allowsEmpty, false),
             Option(
                 "certificate", .text, value: "FILE",
                 "TLS certificate in PEM; the URLs carry its key's fingerprint (default: a self-signed one, kept in "
@@ -97,8 +101,8 @@ struct CoordinateCommand {
             let names = options.streamNames.isEmpty ? ["NAME"] : options.streamNames
             do {
                 for name in names {
-                    Terminal.print("\(service.joinURL(name: name))")
-                    Terminal.print("\(try service.sourceURL(name: name))")
+                    Terminal.print(SafeText.exempt("\(service.joinURL(name: name))"))
+                    Terminal.print(SafeText.exempt("\(try service.sourceURL(name: name))"))
                 }
             } catch { throw PipelineError(error) }
         }
@@ -116,8 +120,8 @@ struct CoordinateCommand {
         for name in options.streamNames {
             do { try ControlURL.check(name: name) } catch { throw .usage("--stream '\(name)': \(error)") }
         }
-        options.token = given.text("token") ?? ""
-        options.sourceToken = given.text("source-token") ?? ""
+        options.token = try given.token("token", beside: given.text("token"))
+        options.sourceToken = try given.token("source-token", beside: given.text("source-token"))
         options.certificatePath = given.text("certificate")
         options.keyPath = given.text("key")
         options.tree.depthLimit = given.integer("depth") ?? options.tree.depthLimit

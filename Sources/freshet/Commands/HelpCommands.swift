@@ -70,7 +70,7 @@ enum HelpCommands {
     }
 
     private static func show(_ text: String) -> Int32 {
-        Terminal.print(text)
+        Terminal.printOwn(text)
         return CommandLineTool.Status.done
     }
 }

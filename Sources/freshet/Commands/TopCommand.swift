@@ -20,6 +20,8 @@ struct TopCommand {
                 Option("once", .flag, "print the tree once and exit"),
                 Option("json", .flag, "print the coordinator's report, one JSON object for each update"),
                 Option("every", .seconds, default: "1s", "time between updates, 100ms to 1h"),
+                Option("token-file", .text, value: "FILE", "read the access token from this file").with(
+                    \.allowsEmpty, false),
             ],
             sections: [
                 HelpSection(
@@ -61,11 +63,14 @@ struct TopCommand {
         if given.flag("once"), given.text("every") != nil {
             throw .usage("top: --every cannot be used with --once")
         }
+        var url: ControlURL
+        do { url = try ControlURL(text) } catch { throw PipelineError(error) }
+        url.token = try given.token("token", beside: url.token)
         let signals = try Signals()
         var command: TopCommand
         do {
             command = try TopCommand(
-                ControlURL(text), isOnce: given.flag("once"), isJSON: given.flag("json"), interval: interval)
+                url, isOnce: given.flag("once"), isJSON: given.flag("json"), interval: interval)
         } catch { throw PipelineError(error) }
         return try command.run(signals)
     }
@@ -118,8 +123,7 @@ struct TopCommand {
             throw PipelineError(.failure, "the coordinator refuses: \(reason)")
         }
         if case .string(let reason)? = page["error"] { return try tell(reason) }
-        let table = TreeTable(page).text
-        print(isOnce || isatty(STDOUT_FILENO) == 0 ? table : "\u{1B}[H\u{1B}[2J" + table)
+        print(TreeTable(page).text, erasing: isatty(STDOUT_FILENO) == 0 ? .nothing : .screen)
     }
 
     /// Ends a single look; of many, says what is wrong once, however often it is tried again.
@@ -130,8 +134,12 @@ struct TopCommand {
     }
 
     /// Of many looks, one that a reader has no room for is left out.
-    private mutating func print(_ look: String) {
+    private mutating func print(_ look: String, erasing: Terminal.Erase = .nothing) {
         trouble = nil
-        if isOnce { Terminal.print(look) } else { Terminal.offer(look + "\n", to: STDOUT_FILENO) }
+        if isOnce {
+            Terminal.print(look)
+        } else {
+            Terminal.offer(look + "\n", to: STDOUT_FILENO, erasing: erasing)
+        }
     }
 }
