@@ -23,6 +23,11 @@ struct FileSafetyTests {
                 "#EXTM3U\n#EXT-X-TARGETDURATION:9\n#EXTINF:9,\nfirst.ts\n#EXTINF:9,\nin.ts\n#EXT-X-ENDLIST\n",
             "copy.json5": "{ stages: ['demux input=in.ts ! file path=copy.json5'] }",
         ]
+        try #require(symlink("in.ts", scratch.file("\u{E9}.ts")) == 0)
+        for (name, encoding) in ["utf16.m3u": String.Encoding.utf16, "latin1.m3u": .isoLatin1] {
+            try #require("first.ts\r\n\u{E9}.ts\r\n".data(using: encoding)).write(
+                to: URL(filePath: scratch.file(name)))
+        }
         for (name, text) in texts { try Data(text.utf8).write(to: URL(filePath: scratch.file(name))) }
     }
 
@@ -48,6 +53,7 @@ struct FileSafetyTests {
             ("send in.ts --to rtp://127.0.0.1:9 --sdp in.ts --stats old.ts", "being read"),
             ("record in.ts old.ts --no-overwrite", "exists"),
             ("record in.ts new.ts --stats old.ts --no-overwrite", "exists"),
+            ("record utf16.m3u in.ts", "being read"), ("record latin1.m3u in.ts", "being read"),
             ("run copy.json5", "being read"), ("record in.ts old.ts --index ./old.ts", "two outputs"),
             ("record in.ts new.ts --stats dangling.ts", "two outputs"),
             ("send in.ts --to rtp://127.0.0.1:9 --sdp old.ts --stats old.ts", "two outputs"),

@@ -5,8 +5,6 @@ import Glibc
 /// The last member of a list is opened long after an output has begun to write, so marking a file when it is opened is
 /// too late. This type plays nothing, so it reads generously: a name counts if any list format would take it for a file.
 package struct InputFiles {
-    /// Only so much of a list is read.
-    private static let listByteLimit = 16 << 20
     /// FFmpeg's protocols that read another URL.
     private static let wrappers = ["file:", "async:", "cache:", "crypto:", "crypto+", "hls+", "concatf:"]
     private var uses: [FileIdentity: FileInUse] = [:]
@@ -81,17 +79,13 @@ package struct InputFiles {
         defer { close(descriptor) }
         var bytes: [UInt8] = []
         var chunk = [UInt8](repeating: 0, count: 4096)
-        while bytes.count < listByteLimit {
+        while bytes.count < Playlist.byteLimit {
             let count = read(descriptor, &chunk, chunk.count)
             if count <= 0 { break }
-            if chunk[..<count].contains(where: { $0 < 9 }) { return [] }
             bytes += chunk[..<count]
+            if bytes.count == count, TextFile.decode(bytes).utf8.contains(where: { $0 < 9 }) { return [] }
         }
-        return bytes.trimmingPrefix([0xEF, 0xBB, 0xBF]).split { $0 == 10 || $0 == 13 }.map { line in
-            var line = line.drop { $0 <= 32 }
-            while let last = line.last, last <= 32 { line.removeLast() }
-            return String(decoding: line, as: UTF8.self)[...]
-        }
+        return TextFile.lines(bytes)
     }
 
     /// What a line of an M3U, HLS, PLS, concat or DASH list may name.
