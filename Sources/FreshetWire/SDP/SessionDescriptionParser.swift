@@ -23,9 +23,9 @@ extension SessionDescription {
 
     /// The stream that the SDP `text` describes: its first medium that is RTP, MPEG-TS where there is one.
     ///
-    /// `nil` when the text does not begin as SDP, names no such medium or no address for it. It reads what editors and devices
-    /// write: a byte order mark, any line end, blank lines, comments, extra spaces and tabs, keywords in any letter case, and
-    /// the `SDP:` that FFmpeg prints first. Unknown lines are skipped.
+    /// `nil` when the text does not begin as SDP, names no such medium or no address for it. It reads what editors and
+    /// devices write: a byte order mark, any line end, blank lines, comments, extra spaces and tabs, keywords in any
+    /// letter case, and the `SDP:` that FFmpeg prints first. Unknown lines are skipped.
     public init?(parsing text: String) {
         guard text.utf8.count <= SessionDescription.byteCountLimit else { return nil }
         var parser = SDPParser()
