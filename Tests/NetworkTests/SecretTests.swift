@@ -72,7 +72,8 @@ struct SecretTests {
             "record 'freshet://127.0.0.1:9/a?source=hunter&token=my hunter&wrong=1' out.ts",
             "record 'freshet://me:hunter2@127.0.0.1/a' out.ts",
             "record in.ts 'srt://127.0.0.1:9?passphrase=hunter'",
-            "check 'demux input=srt://127.0.0.1:9?passphrase=hunter ! packetize ! tree-send token=\"my hunter\" pass=false'",
+            "check 'demux input=srt://127.0.0.1:9?passphrase=hunter ! packetize ! "
+                + "tree-send token=\"my hunter\" pass=false'",
         ])
     func masked(words: String) async throws {
         let ended = try await start(words).end()
