@@ -64,7 +64,7 @@ class Fanout:
         tools = self.tools
         group = f"{tools.GROUP}:{tools.PORT}"
         if system.startswith("freshet"):
-            words = [tools.FRESHET, "relay", url, "--children", str(max(children, 1)), "--quiet"]
+            words = [tools.OTHER if system == "freshet-other" else tools.FRESHET, "relay", url, "--children", str(max(children, 1)), "--quiet"]
             return [words + (["--batch", "5ms"] if system == "freshet-5ms" else [])]
         if system.startswith("c-"):
             mode, _, rest = system[2:].partition("-")
@@ -223,7 +223,7 @@ def main(tools, words):
     tools.enter_namespace(["fanout"] + given)
     LOAD = build(tools)
     fan = Fanout(tools, options)
-    systems = options["systems"].split(",") if options["systems"] else SYSTEMS
+    systems = options["systems"].split(",") if options["systems"] else SYSTEMS + tools.OTHER_SYSTEMS
     results, most = {}, {}
     if os.cpu_count() > 1:
         # The first core is the relay's alone: who looks at its figures now and then would be in its way.
