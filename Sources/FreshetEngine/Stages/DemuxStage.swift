@@ -17,21 +17,21 @@ public struct DemuxStage: Stage, ~Copyable {
                 ),
                 StageParameter(
                     "format", .text, default: "",
-                    "the container or device, where it must not be guessed (lavfi, v4l2, alsa, mpegts)"
+                    "the input format or device, instead of detecting it (lavfi, v4l2, alsa, mpegts)"
                 ),
                 StageParameter(
                     "streams", .text, default: "",
-                    "which streams: all, or specifiers such as v:0,a:1, or p:N for one program; left out: all, of an adaptive "
-                        + "stream the best rendition"),
+                    "which streams: all, or specifiers such as v:0,a:1, or p:N for one program; "
+                        + "left out: all, and of an adaptive stream the best rendition"),
                 StageParameter("loop", .text, default: "1", "how many times to play it, or forever"),
-                StageParameter("start", .duration, default: "0", "where in the medium to begin"),
+                StageParameter("start", .duration, default: "0", "start at this time of the input"),
                 StageParameter(
                     "timeout", .seconds, default: "",
                     "how long the source may be silent; 0 for ever; left out: 10 s for a server, for ever for a pipe"
                 ),
                 StageParameter(
                     "reconnect", .flag, default: "false",
-                    "open a live source again when it ends or breaks off, and wait for it at the start"),
+                    "wait for a live source, and reopen it when it ends or fails"),
                 StageParameter(
                     "mapped", .flag, default: "false",
                     "deprecated: the file is read the same way with or without it"),
@@ -120,7 +120,7 @@ public struct DemuxStage: Stage, ~Copyable {
         let hasMore = try medium.read(into: &output, context: &context)
         if context.refusesSamples, !output.isEmpty, output[0].unsafeAttachment != nil {
             output.removeAll()
-            throw .usage("demux: the medium is no transport stream; put packetize (or remux) behind demux")
+            throw .usage("demux: the input is not a transport stream; put packetize (or remux) behind demux")
         }
         isIdle = medium.isIdle
         if !hasMore || context.isStopping {

@@ -15,23 +15,23 @@ public struct PacketizeStage: Stage, ~Copyable {
             parameters: [
                 StageParameter(
                     "clock", .choice(["pcr", "arrival"]), default: "pcr",
-                    "where the schedule comes from: the stream's clock references, or when packets come in"),
-                StageParameter("payload", .integer(1...7), default: "7", "TS packets to a datagram"),
+                    "schedule packets by the PCR, or by their arrival time"),
+                StageParameter("payload", .integer(1...7), default: "7", "TS packets in each datagram"),
                 StageParameter(
                     "mux-rate", .bitRate, default: "",
                     "pad the transport stream with null packets to this constant rate; left out: no padding"),
                 StageParameter(
-                    "program", .text, default: "", "the programme's name in what is made of frames"),
+                    "program", .text, default: "", "service name of a transport stream that is muxed here"),
                 StageParameter(
                     "pcr-interval", .duration, default: "40ms",
-                    "longest span between clock references in what is made of frames, 1ms or more"),
+                    "longest PCR interval of a transport stream that is muxed here, 1ms or more"),
                 StageParameter(
                     "mux-delay", .duration, default: "",
-                    "how far the clock runs ahead of decoding in what is made of frames; left out: 100ms, or "
+                    "how far the PCR runs ahead of decoding in a stream that is muxed here; left out: 100ms, or "
                         + "700ms at a constant rate"),
                 StageParameter(
                     "rate", .bitRate, default: "4M",
-                    "the pace of a transport stream that has no clock references"),
+                    "bit rate for pacing a transport stream that has no PCR"),
                 StageParameter(
                     "ssrc", .integer(0...Int(UInt32.max)), default: "", "RTP SSRC, even; left out: random"),
             ],

@@ -6,12 +6,12 @@ public struct RemuxStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
         StageDescriptor(
-            name: "remux", summary: "another container around the same coded frames",
+            name: "remux", summary: "copies the tracks into another container, without re-encoding",
             takes: [.transportStream, .samples, .bytes], gives: .bytes,
             parameters: [
                 StageParameter(
                     "format", .text, default: nil,
-                    "the container: ts, mkv, mp4 (in fragments), webm, mp3, mp2, aac, ac3, ogg"),
+                    "the container: ts, mkv, mp4 (fragmented), webm, mp3, mp2, aac, ac3, ogg"),
                 StageParameter(
                     "streams", .text, default: "",
                     "which streams, as specifiers such as v:0,a:1; left out: all"),
