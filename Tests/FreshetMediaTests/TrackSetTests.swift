@@ -151,6 +151,31 @@ import Testing
         #expect(try Probe.frameCount("a", files) >= Probe.frameCount("a", [show, insert, show]) - 1)
     }
 
+    @Test func `HLS segments that begin without tables lose nothing, and a byte order mark does no harm`()
+        throws
+    {
+        let source = try clips.show("show.ts")
+        let bytes = try Clips.read(source)
+        let cut = bytes.count / 188 / 3 * 188
+        _ = try (clips.write("a.ts", Array(bytes[..<cut])), clips.write("b.ts", Array(bytes[cut...])))
+        let list =
+            "\u{FEFF}#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:1,\na.ts\n#EXTINF:1,\nb.ts\n#EXT-X-ENDLIST\n"
+        let sent = try send(try clips.write("list.m3u8", text: list))
+        #expect(try sent.notices == [] && Contents(sent.path) == Contents(source))
+    }
+
+    @Test func `video that begins late is recorded from its first keyframe`() throws {
+        let source = try clips.make(
+            "a.ts",
+            "-itsoffset 8 -f lavfi -i testsrc2=s=160x120:r=25:d=1 -f lavfi -i sine=r=48000:d=9"
+                + " \(Clips.h264) -vsync passthrough -c:a aac -max_interleave_delta 0")
+        let (files, notices) = try record(source, "mp4")
+        try #require(files.count == 2, "\(notices)")
+        #expect(notices.last?.hasPrefix("a new video track begins (h264 160x120)") == true)
+        #expect(try Probe.frameCount("v", [files[1]]) == 25)
+        #expect(try Probe.frameCount("a", files) == Probe.frameCount("a", [source]))
+    }
+
     @Test func `a program stream whose picture size changes goes on in a new file`() throws {
         let parts = [
             try clips.show("one.mpg", "-c:v mpeg2video -c:a mp2"),

@@ -188,9 +188,10 @@ struct MediaOpener {
             return OpenedInput(source: .list(members))
         }
         let isRemote = scheme != nil && scheme != "file"
-        var reading = demuxing(isLocal: isLocal && kind != .sdp, hasBytes: false)
-        // FFmpeg knows neither byte order marks nor UTF-16, so it is given the text; not of a live playlist, which it
-        // must load again.
+        // A session description leads to the network, and an HLS playlist may do so or may still grow.
+        var reading = demuxing(isLocal: isLocal && kind == .concat, hasBytes: false)
+        // FFmpeg knows neither byte order marks nor UTF-16, so it is given the text; but not of a playlist on a
+        // server, whose address may be redirected.
         var text: MediaBytes? = ReplayedBytes(
             Array((lines.joined(separator: "\n") + "\n").utf8), then: MediaBytes())
         switch kind {
@@ -200,14 +201,15 @@ struct MediaOpener {
         case .concat:
             if isRemote { throw .failure("\(name): a concat list on a server may have only file directives") }
             reading.formatName = "concat"
-            // The user's own list may name any path or URL.
-            reading.settings.insert(("safe", "0"), at: 0)
+            // The user's own list may name any file.
+            reading.settings = [("safe", "0"), ("protocol_whitelist", "file,crypto,data")] + reading.settings
         case .m3u, .pls:
             reading.formatName = "hls"
-            if isRemote || isLocal { text = nil }
+            if isRemote { text = nil }
         }
         let demuxer = try Demuxer(FFmpeg.load(), reading, bytes: text)
-        return OpenedInput(source: .frames(demuxer), isFinite: reading.isLocal, isLocal: reading.isLocal)
+        let isFile = isLocal && kind != .sdp
+        return OpenedInput(source: .frames(demuxer), isFinite: isFile, isLocal: isFile)
     }
 
     /// All of `bytes`, up to the limit for a list.

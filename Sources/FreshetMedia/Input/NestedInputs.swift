@@ -19,6 +19,8 @@ final class NestedInputs {
     /// A copy of the context as it was made, for its own callbacks.
     private let defaults: AVFormatContext
     private var segments: [IO: InputBridge] = [:]
+    /// By playlist, which is known by where it keeps its open segment.
+    private var tables: [UnsafeMutablePointer<IO?>: StablePIDs.Tables] = [:]
 
     /// Takes over the opening of inputs for `context`, which must not outlive this object.
     init(
@@ -58,7 +60,9 @@ final class NestedInputs {
             beginsWithSyncByte(io)
         else { return code }
         let bytes = ProtocolBytes(ffmpeg, owning: io, url: String(cString: url), timeout: timeout)
-        let bridge = InputBridge(ffmpeg, StablePIDs(bytes), timeout: timeout)
+        let known = tables[result] ?? StablePIDs.Tables()
+        tables[result] = known
+        let bridge = InputBridge(ffmpeg, StablePIDs(bytes, tables: known), timeout: timeout)
         guard let wrapped = bridge.context else {
             result.pointee = nil
             return Int32(CFFMPEG_NO_MEMORY)

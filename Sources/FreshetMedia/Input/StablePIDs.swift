@@ -7,17 +7,25 @@ import FreshetWire
 /// would take those for new streams, and hold the last frames of the old ones back until their PID returns. It would
 /// also miss another codec on the same PID. No byte moves. A segment whose PMT spans several packets keeps its PIDs.
 final class StablePIDs: MediaBytes {
+    /// What the last PAT and PMT of a playlist said: a segment need not begin with its own.
+    final class Tables {
+        fileprivate var mapPID: UInt16?
+        fileprivate var pids: [UInt16: UInt16] = [:]
+    }
+
     private let source: MediaBytes
+    private let tables: Tables
     private let storage = UnsafeMutableRawBufferPointer.allocate(byteCount: 32 * 1024, alignment: 64)
     /// How much of `storage` was given, was rewritten, and was read.
     private var givenCount = 0
     private var readyCount = 0
     private var readCount = 0
-    private var mapPID: UInt16?
-    private var pids: [UInt16: UInt16] = [:]
 
     /// The segment in `source`, which begins with a packet.
-    init(_ source: MediaBytes) { self.source = source }
+    init(_ source: MediaBytes, tables: Tables) {
+        self.source = source
+        self.tables = tables
+    }
 
     deinit { storage.deallocate() }
 
@@ -58,15 +66,15 @@ final class StablePIDs: MediaBytes {
 
     private func rewrite(_ bytes: UnsafeMutableRawBufferPointer) {
         guard let packet = TSPacket(parsing: UnsafeRawBufferPointer(bytes).bytes) else { return }
-        if let pid = pids[packet.pid] { return write(pid, to: bytes, at: 1) }
-        guard packet.pid == TSPacket.programAssociationPID || packet.pid == mapPID,
+        if let pid = tables.pids[packet.pid] { return write(pid, to: bytes, at: 1) }
+        guard packet.pid == TSPacket.programAssociationPID || packet.pid == tables.mapPID,
             packet.flags.contains(.startsUnit)
         else { return }
         let payload = UnsafeMutableRawBufferPointer(rebasing: bytes[packet.payloadOffset...])
         let view = UnsafeRawBufferPointer(payload)
         guard let section = TableSection.first(inPayload: view.bytes) else { return }
         if section.tableID == TableSection.programAssociation {
-            mapPID = section.firstProgram?.mapPID
+            tables.mapPID = section.firstProgram?.mapPID
         } else if section.tableID == TableSection.programMap, section.body.byteCount >= 4 {
             let range = payload[(1 + Int(payload[0]))...].prefix(section.bytes.byteCount)
             rewriteMap(UnsafeMutableRawBufferPointer(rebasing: range))
@@ -83,19 +91,21 @@ final class StablePIDs: MediaBytes {
         var counts: [UInt8: UInt16] = [:]
         var chosen: [UInt16: UInt16] = [:]
         var place = 12 + field(10, mask: 0x0FFF)
-        pids = [:]
+        tables.pids = [:]
         while place + 5 <= end {
             let ordinal = counts[section[place], default: 0]
             counts[section[place]] = ordinal + 1
             let pid = 0x1100 + ordinal * 0x100 + UInt16(section[place])
-            guard pid < 0x1F00, pid != mapPID else { return }
+            guard pid < 0x1F00, pid != tables.mapPID else { return }
             chosen[UInt16(field(place + 1, mask: 0x1FFF))] = pid
             places.append(place + 1)
             place += 5 + field(place + 3, mask: 0x0FFF)
         }
-        pids = chosen
+        tables.pids = chosen
         for place in places {
-            if let pid = pids[UInt16(field(place, mask: 0x1FFF))] { write(pid, to: section, at: place) }
+            if let pid = tables.pids[UInt16(field(place, mask: 0x1FFF))] {
+                write(pid, to: section, at: place)
+            }
         }
         let covered = UnsafeRawBufferPointer(rebasing: section[..<end])
         section.storeBytes(

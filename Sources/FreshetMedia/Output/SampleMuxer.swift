@@ -4,7 +4,8 @@ public import FreshetCore
 /// Turns a line of samples into the bytes of a container, in memory.
 ///
 /// The first packet it takes must be the line's format; where a later one changes the tracks, a transport
-/// stream gets a new PMT version and any other container starts again. Bytes are taken away with ``unread`` and ``removeFirst(_:)`` before more samples are given, or the buffer grows.
+/// stream gets a new PMT version and any other container starts again. Bytes are taken away with ``unread`` and
+/// ``removeFirst(_:)`` before more samples are given, or the buffer grows.
 public final class SampleMuxer {
     /// What to make.
     public struct Options: Sendable {

@@ -81,7 +81,16 @@ final class StreamFollower {
         if witnesses.isEmpty { return }
         // The last frame of a stream that was replaced comes only at the end of the input.
         if isDescribing ? !isSuspended : nextExtradata != nil { return try beginAudioTrack(ready: &ready) }
-        hasDamage = true
+        dismissWitnesses(ready: &ready)
+    }
+
+    /// The change was not confirmed. MPEG audio and AC-3 frames describe themselves, and stay in the track.
+    private func dismissWitnesses(ready: inout [TrackFrame]) {
+        if aac == nil, !isDescribing {
+            ready += witnesses.map(label)
+        } else if !isDescribing || isSuspended {
+            hasDamage = true
+        }
         witnesses.removeAll()
     }
 
@@ -123,8 +132,7 @@ final class StreamFollower {
                 AudioHeaders.signature(of: sample.bytes) ?? (witnesses.isEmpty ? signature : nextSignature)
         }
         if let last = witnesses.last, found != nextSignature || (isSuspended && !follows(sample, last)) {
-            if !isDescribing || isSuspended { hasDamage = true }
-            witnesses.removeAll()
+            dismissWitnesses(ready: &ready)
         }
         guard isDescribing || nextExtradata != nil || found != signature else {
             return ready.append(label(sample))
