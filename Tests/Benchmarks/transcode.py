@@ -4,7 +4,8 @@
   --seconds S (length of the input, default 20)   --repeats N (default 3)
 
 Both run unpaced on all cores and write to a file. CPU is user and system seconds for each second of media, memory the peak
-resident set, and speed a multiple of real time. Exit status 1 when Freshet needs over 1.3 times as much of either as ffmpeg.
+resident set, and speed a multiple of real time. Exit status 1 when Freshet needs over 1.3 times as much of either
+as ffmpeg.
 """
 import os
 import statistics
