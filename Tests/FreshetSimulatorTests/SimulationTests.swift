@@ -110,6 +110,76 @@ struct SimulationTests {
         #expect(result.totals.lossCount > 1000)
     }
 
+    /// The built-in scenario with a group and a tree, smaller and shorter.
+    private func hybrid() throws -> Scenario {
+        var hybrid = try Scenario(
+            #require(BuiltInScenarios.text(of: "hybrid")), name: "hybrid", file: "hybrid")
+        hybrid.duration = .seconds(10)
+        hybrid.stream.rate = 500_000
+        hybrid.segments[3].count = 12
+        for index in [1, 2] { hybrid.hosts[index].count = 5 }
+        hybrid.faults[1].times = 2
+        return hybrid
+    }
+
+    @Test("A group and a tree carry one stream, and the same seed gives the same digest")
+    func groupAndTree() throws {
+        let results = try [5, 5, 6].map { Simulation.run(try hybrid(), seed: $0) }
+        #expect(results[0].digest == results[1].digest && results[0].digest != results[2].digest)
+        for result in results {
+            #expect(result.violation == nil, "\(String(describing: result.violation)) \(result.report.table)")
+            // Of 32 viewers, 12 have only the tree and 10 only the group.
+            let totals = result.totals
+            #expect(totals.deliveredCount > totals.packetCount * 28)
+            #expect((totals.packetCount * 9...totals.packetCount * 22).contains(totals.treeCount))
+        }
+    }
+
+    @Test(
+        "The tree bridges an outage of multicast that is longer than the source's history", arguments: [true, false])
+    func outage(hasTree: Bool) throws {
+        var scenario = try hybrid()
+        scenario.faults.removeLast()
+        scenario.hosts.removeLast()
+        if !hasTree { scenario.hosts[2].via = .group }
+        let result = Simulation.run(scenario, seed: 3)
+        #expect(result.violation?.invariant == (hasTree ? nil : .residual), "\(result.report.table)")
+        #expect((result.totals.residualCount == 0) == hasTree)
+    }
+
+    @Test("Viewers that join after the sequence number has wrapped number packets as the source does")
+    func wrap() throws {
+        let text = """
+            { duration: 4, latency: 200, repair: { mode: "group", "group-size": 10 }, coordinator: {},
+              segments: [{ name: "a" }, { name: "b", both: "delay=10ms" }],
+              hosts: [{ name: "source", role: "source", on: "a" },
+                      { name: "member", count: 4, on: "b", via: "group", down: "loss=1%", "joins-within": "3s" },
+                      { name: "viewer", count: 2, on: "b", via: "tree", "joins-within": "3s" }] }
+            """
+        let scenario = try scenario(text)
+        // A seed whose stream wraps in its first 50 packets. Each packet's number is checked against its payload.
+        let seed = try #require(
+            (0..<100_000 as Range<UInt64>).first { seed in
+                var layout = PRNG(seed: seed).split(by: 1)
+                let net = Topology(scenario, random: &layout)
+                return HostBlueprint(scenario, net, random: PRNG(seed: seed).split(by: 4)).firstNumber
+                    > 65_486
+            })
+        let result = Simulation.run(scenario, seed: seed)
+        #expect(result.violation == nil && result.totals.recoveredCount > 10, "\(result.report.table)")
+    }
+
+    @Test(
+        "What needs a tree, or a segment, is refused without",
+        arguments: [
+            (", via: \"tree\"", "", "needs a coordinator"), (", children: 2", "", "needs a coordinator"),
+            ("", "faults: [{ do: \"cut-multicast\", to: \"viewer\" }],", "is for segments"),
+        ])
+    func refusals(host: String, more: String, reason: String) {
+        let error = #expect(throws: TextError.self) { try unicast(more, host: host) }
+        #expect(error?.message.contains(reason) == true)
+    }
+
     @Test("Every built-in scenario can be read, and says what it is")
     func builtIn() throws {
         for (name, text) in BuiltInScenarios.all where !name.hasPrefix("tree-") {

@@ -4,7 +4,7 @@ import FreshetWire
 /// A request of another member, read once for all who hear it: a host with hundreds of members of a group, which all
 /// hear the same datagram, tells each what it says by ``GroupRepair/hear(_:now:)``.
 public struct HeardRequest: Sendable {
-    let ask: Ask
+    var ask: Ask
     let mediaSSRC: UInt32
     let entry: NACKEntry
 

@@ -9,9 +9,9 @@ package struct SenderReports {
     /// Between two reports; receivers learn of a lost tail within it.
     package static let interval = Nanoseconds.milliseconds(500)
     /// Between the first reports of a sender that answers requests: nobody can ask before one of them came.
-    static let openingInterval = Nanoseconds.milliseconds(20)
+    package static let openingInterval = Nanoseconds.milliseconds(20)
     /// How many of those: with one datagram in three lost, all are once in ten thousand starts.
-    static let openingCount = 8
+    package static let openingCount = 8
     /// Between two goodbyes.
     static let goodbyeInterval = Nanoseconds.milliseconds(15)
     /// Between two goodbyes while the sender stays to answer for the end of the stream.

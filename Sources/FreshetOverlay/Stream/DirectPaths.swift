@@ -57,7 +57,9 @@ package struct DirectPaths: ~Copyable {
         (unicast.peek { $0.isActive } ?? false) || indices.contains { paths[$0].isRepairing }
     }
 
-    var takesRuns: Bool { paths.count == 1 && fec == nil && paths[0].isRepairing }
+    var takesRuns: Bool {
+        paths.count == 1 && fec == nil && (paths[0].isRepairing || configuration.repair == .off)
+    }
 
     /// How long the stages downstream are to wait for a missing packet.
     var latencyMilliseconds: UInt16 { UInt16(clamping: (latency.count + 999_999) / 1_000_000) }
@@ -90,8 +92,9 @@ package struct DirectPaths: ~Copyable {
         } else if !paths[path].selector.isChosen(sender, ssrc, arrival) {
             let isValid =
                 (header.payloadType == RTPHeader.transportStreamPayloadType || header.payloadType >= 96)
-                && DirectPaths.isTransportStream(
-                    packet.bytes, header.headerByteCount, header.payloadByteCount)
+                && (configuration.admitsAnyPayload
+                    || DirectPaths.isTransportStream(
+                        packet.bytes, header.headerByteCount, header.payloadByteCount))
                 && mayFollow(ssrc, path, arrival, intake)
             let verdict = paths[path].selector.judge(
                 sender, ssrc, arrival, isValid: isValid, isRepair: header.isRetransmission)

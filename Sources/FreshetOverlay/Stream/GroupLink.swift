@@ -62,6 +62,13 @@ package struct GroupLink: ~Copyable {
         node.read(bytes, from: peer, isLocal: isLocal, isFromSource: isFromSource, now: now)
     }
 
+    /// Does what ``read(_:from:isFromSource:now:)`` does with the datagram from `sender` that `request` was read from.
+    package mutating func hear(_ request: HeardRequest, from sender: PeerAddress, now: Instant) {
+        var request = request
+        request.ask.peer = peer(sender)
+        node.hear(request, now: now)
+    }
+
     /// The number by which the node knows `address`.
     package mutating func peer(_ address: PeerAddress) -> Peer {
         if let number = numbers[address] { return Peer(number) }
@@ -128,7 +135,8 @@ package struct GroupLink: ~Copyable {
         send(kind, packet.bytes, media)
     }
 
-    private func address(of destination: Destination) -> PeerAddress? {
+    /// Where a datagram for `destination` goes.
+    package func address(of destination: Destination) -> PeerAddress? {
         guard case .peer(let peer) = destination else { return control }
         return peer.number < addresses.count ? addresses[Int(peer.number)] : nil
     }

@@ -19,6 +19,8 @@ package struct StreamNode: ~Copyable {
         package var tree: TreePath.Configuration?
         /// False for raw transport stream, which has one direct path and no repair.
         package var isRTP = true
+        /// A sender is admitted even if its RTP payload is no transport stream, as a simulated one's is not.
+        package var admitsAnyPayload = false
         /// Whether the direct paths send NACKs.
         package var repair = RepairMode.auto
         /// How long a packet that a direct path lost is of use.
@@ -293,8 +295,8 @@ package struct StreamNode: ~Copyable {
 
     // MARK: Runs
 
-    /// True while ``passRun(_:byteCount:from:lastArrival:)`` may replace receiving each packet: the node has one group
-    /// path, and no tree and no FEC.
+    /// True while ``passRun(_:byteCount:from:lastArrival:)`` may replace receiving each packet: the node has one path,
+    /// and no tree, no FEC and no unicast repair.
     package var takesRuns: Bool { tree == nil && intake.hasSource && direct.takesRuns }
 
     /// The packets `run`, which are on `shelf` under these extended numbers, came in order behind the highest. They are

@@ -76,7 +76,10 @@ struct Checkers {
     /// Packets up to `last` reached `host`, each right behind the one before.
     mutating func sawRun(_ last: Int64, at host: Int32) { players[Int(host)].highest = last }
 
-    /// A repair reached `count` hosts that miss nothing.
+    /// The tree has brought a receiver a packet that it did not have.
+    mutating func cameByTree() { totals.treeCount += 1 }
+
+    /// A packet reached `count` hosts that have it already.
     mutating func sawAgain(_ count: Int = 1) { totals.surplusCount += count }
 
     private mutating func noteMissed(_ first: Int64, _ end: Int64) {

@@ -30,6 +30,8 @@ public struct Totals: Sendable {
     public var recoveredCount = 0
     /// Those of them that came from the receiver's own segment.
     public var recoveredLocallyCount = 0
+    /// Packets that reached a receiver by the tree first.
+    package var treeCount = 0
     /// Media packets that reached a receiver that had them already.
     public var surplusCount = 0
     /// From the moment a packet was missed to its repair's arrival, nanoseconds.

@@ -1,11 +1,13 @@
 import FreshetCore
 
-/// Which of a node's two ports a datagram goes to.
+/// Which of a node's ports a datagram goes to.
 enum Channel: UInt8 {
     /// RTP.
     case media
     /// RTCP.
     case control
+    /// RTP, RTCP and link messages between neighbours in a tree.
+    case tree
 }
 
 /// A datagram under way.
@@ -20,12 +22,14 @@ struct Cargo: ~Copyable {
     var isLocal: Bool
     /// Bytes on the wire, those that the simulator does not carry included.
     var wireByteCount: Int32
+    /// The media packet that it carries, if any.
+    var media: MediaPacket.Label?
 
     /// The same datagram once more.
     func copy() -> Cargo {
         Cargo(
             packet: packet.share(), sender: sender, receiver: receiver, channel: channel, isLocal: isLocal,
-            wireByteCount: wireByteCount)
+            wireByteCount: wireByteCount, media: media)
     }
 }
 

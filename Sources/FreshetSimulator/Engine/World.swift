@@ -15,6 +15,7 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
     var digest = Digest()
     var faults: FaultSchedule
     var line: HostLine
+    var control: CoordinatorHost
     /// Bytes of a media packet that are counted and not carried.
     let elidedByteCount: Int
     var losers: [Int32] = []
@@ -43,6 +44,7 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
         net = Topology(scenario, random: &layout)
         faults = FaultSchedule(scenario, net, random: chance.split(by: 2))
         random = chance.split(by: 3)
+        control = CoordinatorHost(scenario.coordinator, random: chance.split(by: 5))
         elidedByteCount = max(
             0,
             scenario.stream.packetByteCount - RTPHeader.fixedByteCount - scenario.stream.carriedByteCount)
@@ -53,7 +55,7 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
         line = HostLine(
             hostCount: net.stations.count, carriedByteCount: scenario.stream.carriedByteCount,
             checkers: checkers)
-        hold = Hold(pools: [line.mediaPool, line.controlPool])
+        hold = Hold(pools: [line.outbox.mediaPool, line.outbox.controlPool])
         blueprint = HostBlueprint(scenario, net, random: chance.split(by: 4))
         nodes = .allocate(capacity: max(net.stations.count, 1))
         isThere = .allocate(capacity: max(net.stations.count, 1))
@@ -61,8 +63,9 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
         logs = .allocate(capacity: net.groups.count)
         passings = .allocate(capacity: net.groups.count)
         for index in net.groups.indices {
-            (logs + index).initialize(to: PacketLog(pool: line.mediaPool, heldCount: blueprint.heldCount))
-            (passings + index).initialize(to: PassingLog(pool: line.controlPool))
+            (logs + index).initialize(
+                to: PacketLog(pool: line.outbox.mediaPool, heldCount: blueprint.heldCount))
+            (passings + index).initialize(to: PassingLog(pool: line.outbox.controlPool))
         }
         begin()
     }
@@ -112,7 +115,7 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
             catchUp(Int32(node))
             call(Int32(node)) { $0.finish(&$1) }
             // What is said now arrives after the end.
-            while line.outbox.popFirst() != nil {}
+            line.outbox.datagrams.removeAll()
         }
         line.checkers.finish()
         digest.mix(UInt64(truncatingIfNeeded: line.checkers.totals.deliveredCount))
@@ -137,6 +140,10 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
         case .reachesLine: reachesLine(event.target, hold.take(event.cargo))
         case .reachesClass: reachesClass(event.target, hold.take(event.cargo))
         case .reachesMember: reachesMember(event.target, hold.take(event.cargo))
+        case .connects: connects(event.target, life: event.cargo)
+        case .reachesCoordinator: reachesCoordinator(event.target)
+        case .reachesClient: reachesClient(event.target)
+        case .coordinatorDeadline: coordinatorIsDue()
         case .fault: breaks(Int(event.target))
         case .remedy: mends(Int(event.target), extra: event.extra)
         case .inspection:
@@ -150,10 +157,10 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
 
     /// Creates the node at a place.
     mutating func create(_ index: Int32) {
-        let reading = net.stations[Int(index)].clock.reading(at: now)
         destroy(index)
+        setClock(of: index)
         (nodes + Int(index)).initialize(
-            to: Node(blueprint, host: index, life: net.stations[Int(index)].life, now: reading))
+            to: Node(blueprint, host: index, life: net.stations[Int(index)].life, &line))
         isThere[Int(index)] = true
     }
 
@@ -163,12 +170,17 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
         isThere[Int(index)] = false
     }
 
+    @inline(__always)
+    private mutating func setClock(of index: Int32) {
+        line.now = net.stations[Int(index)].clock.reading(at: now)
+        line.stage.now = line.now
+    }
+
     /// Calls a node, without looking whether it was asleep.
     @inline(__always)
     mutating func call(_ index: Int32, _ body: (inout Node, inout HostLine) -> Void) {
         if !isThere[Int(index)] { return }
-        line.now = net.stations[Int(index)].clock.reading(at: now)
-        line.host = index
+        setClock(of: index)
         body(&(nodes + Int(index)).pointee, &line)
     }
 
@@ -179,14 +191,17 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
         call(index, body)
         drain(index)
         guard isThere[Int(index)] else { return }
-        let standing = (nodes + Int(index)).pointee.standing()
+        let standing = (nodes + Int(index)).pointee.standing(at: line.now)
         if let deadline = standing.deadline { schedule(index, deadline) }
         settle(index, standing)
     }
 
     /// Puts what a node gave on its way.
     mutating func drain(_ index: Int32) {
-        while let outgoing = line.outbox.popFirst() { send(outgoing, from: index) }
+        while let outgoing = line.outbox.datagrams.popFirst() { send(outgoing, from: index) }
+        if line.outbox.messages.isEmpty { return }
+        for message in line.outbox.messages { post(.message(message), from: index) }
+        line.outbox.messages.removeAll()
     }
 
     /// Notes a node's next deadline.

@@ -35,8 +35,8 @@ extension World where Node: ~Copyable {
 
     /// The number of a media packet on its first way; `nil` for every other datagram.
     private func originalNumber(of cargo: borrowing Cargo) -> Int64? {
-        guard cargo.channel == .media, !MediaPacket.isRetransmission(cargo.packet.bytes) else { return nil }
-        return MediaPacket.number(of: cargo.packet.bytes)
+        guard let media = cargo.media, !media.isRetransmission else { return nil }
+        return media.number
     }
 
     /// Members with lines of their own take it each by itself.
@@ -90,7 +90,7 @@ extension World where Node: ~Copyable {
                     line.checkers.lost(number, for: 1)
                     net.groups[group].noteMissed(number..<number + 1)
                 } else if net.groups[group].lostStamp[member] != stamp && attachment.node != cargo.sender {
-                    deliver(cargo.copy(), to: first + Int32(member))
+                    deliver(cargo, to: first + Int32(member))
                 }
             }
         }
@@ -121,7 +121,7 @@ extension World where Node: ~Copyable {
             {
                 continue
             }
-            deliver(cargo.copy(), to: index)
+            deliver(cargo, to: index)
         }
         guard let passing else { return }
         if !isKept { return noteTrifle(passing, cargo, members) }
@@ -143,7 +143,7 @@ extension World where Node: ~Copyable {
         for place in places {
             let node = node(place, members)
             for index in members.passedCount[Int(told[place])]..<log.pointee.end {
-                if case .request(let request) = log.pointee.note(index).content {
+                if case .request(let request, _) = log.pointee.note(index).content {
                     glances &+= (nodes + node).pointee.glance(at: request) ? 1 : 0
                 }
             }
@@ -193,11 +193,16 @@ extension World where Node: ~Copyable {
         of passing: Passing, _ cargo: borrowing Cargo, _ segment: Int32
     ) -> PassingLog.Content {
         if case .repair(let number) = passing { return .repair(number) }
-        let peer = PeerNumber.make(node: cargo.sender, path: net.segments[Int(segment)].path)
-        let isLocal = isLocal(cargo.sender, segment)
-        let request = HeardRequest(
-            cargo.packet.bytes, from: Peer(UInt32(bitPattern: peer)), isLocal: isLocal)
-        return request.map { .request($0) } ?? .control(peer: peer, isLocal: isLocal)
+        let sender = address(from: cargo, on: segment)
+        // Each member puts in its own number for the sender.
+        let request = HeardRequest(cargo.packet.bytes, from: Peer(0), isLocal: isLocal(cargo.sender, segment))
+        return request.map { .request($0, from: sender) } ?? .control(from: sender)
+    }
+
+    /// The address that `cargo` comes from, as seen on `segment`. A retransmission leaves by the media socket.
+    private func address(from cargo: borrowing Cargo, on segment: Int32) -> PeerAddress {
+        let channel = cargo.media != nil && cargo.channel == .control ? .media : cargo.channel
+        return blueprint.address(of: cargo.sender, path: net.segments[Int(segment)].path, channel)
     }
 
     /// True when `sender` is on `segment`.
@@ -211,10 +216,8 @@ extension World where Node: ~Copyable {
     private func passing(_ cargo: borrowing Cargo, _ group: Int) -> Passing? {
         let members = net.groups[group]
         guard repairsInGroup, scenario.collapses, members.last >= 0 else { return nil }
-        if cargo.channel == .media {
-            guard let number = MediaPacket.number(of: cargo.packet.bytes), number <= members.last else {
-                return nil
-            }
+        if let number = cargo.media?.number {
+            guard number <= members.last else { return nil }
             let isOurs = members.isMissed(number) || members.isAsked(number)
             return isOurs ? .repair(number) : .trifle(isRepair: true)
         }
@@ -246,28 +249,10 @@ extension World where Node: ~Copyable {
     }
 
     /// One node is told of one datagram.
-    mutating func deliver(_ cargo: consuming Cargo, to index: Int32) {
+    mutating func deliver(_ cargo: borrowing Cargo, to index: Int32) {
         let attachment = net.attachments[Int(index)]
-        let node = attachment.node
-        let path = net.segments[Int(attachment.segment)].path
-        let peer = PeerNumber.make(node: cargo.sender, path: path)
-        let place = net.stations[Int(cargo.sender)].attachments[path]
-        line.isFromOwnSegment =
-            place >= 0 && net.attachments[Int(place)].segment == attachment.segment
-        let channel = cargo.channel
-        if channel == .control {
-            let packet = cargo.packet
-            touch(node) { $0.read(packet, from: peer, &$1) }
-        } else {
-            enter(node, line.copy(of: cargo.packet), peer)
-        }
-    }
-
-    private mutating func enter(_ node: Int32, _ packet: consuming Packet, _ peer: Int32) {
-        var parcel: Packet? = consume packet
-        touch(node) { host, line in
-            if let packet = parcel.take() { host.receive(packet, from: peer, &line) }
-        }
+        let sender = address(from: cargo, on: attachment.segment)
+        touch(attachment.node) { $0.receive(cargo, from: sender, &$1) }
     }
 
     // MARK: Sleep

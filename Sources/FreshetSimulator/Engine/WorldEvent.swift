@@ -14,6 +14,14 @@ enum WorldEvent: UInt8, BitwiseCopyable {
     case reachesClass
     /// A datagram reaches one member. `target`: the attachment.
     case reachesMember
+    /// A member's connection to the coordinator opens. `target`: the node, `cargo`: the node's life.
+    case connects
+    /// A message reaches the coordinator. `target`: the connection.
+    case reachesCoordinator
+    /// A message of the coordinator reaches a member. `target`: the connection.
+    case reachesClient
+    /// The coordinator's next deadline.
+    case coordinatorDeadline
     /// Something breaks. `target`: the fault.
     case fault
     /// Something that broke works again. `target`: the remedy.

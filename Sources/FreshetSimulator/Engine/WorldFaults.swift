@@ -10,10 +10,13 @@ extension World where Node: ~Copyable {
         switch plan.action {
         case .cut:
             cut(item, plan.direction, true)
+        case .cutMulticast:
+            if item.segment >= 0 { net.segments[Int(item.segment)].isMulticastCut = true }
         case .crash, .leave:
             guard item.station >= 0, net.stations[Int(item.station)].isPresent else { return }
             if plan.action == .leave {
                 touch(item.station) { $0.finish(&$1) }
+                post(.close, from: item.station)
             }
             depart(item.station)
         }
@@ -28,6 +31,7 @@ extension World where Node: ~Copyable {
         let item = faults.items[index]
         switch scenario.faults[item.plan].action {
         case .cut: cut(item, scenario.faults[item.plan].direction, false)
+        case .cutMulticast: if item.segment >= 0 { net.segments[Int(item.segment)].isMulticastCut = false }
         case .crash, .leave: arrive(item.station)
         }
     }
@@ -72,6 +76,7 @@ extension World where Node: ~Copyable {
         }
         create(node)
         touch(node) { $0.advance(&$1) }
+        if blueprint.isInTree(node) { dial(node) }
     }
 
     /// A host is gone.
@@ -86,6 +91,7 @@ extension World where Node: ~Copyable {
             let attachment = net.attachments[Int(place)]
             net.groups[Int(attachment.group)].leave(Int(attachment.member))
         }
+        control.current[node] = nil
         destroy(node)
     }
 }

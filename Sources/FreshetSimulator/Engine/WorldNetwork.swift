@@ -10,9 +10,10 @@ extension World where Node: ~Copyable {
         let channel = outgoing.channel
         let scope = outgoing.scope
         let packet = outgoing.packet
+        let media = MediaPacket.label(of: packet, on: channel)
         // Ethernet, IP and UDP are not counted, neither for media nor for repair.
-        let byteCount = Int32(packet.byteCount + (channel == .media ? elidedByteCount : 0))
-        account(packet, channel, scope, from: sender, byteCount: Int(byteCount))
+        let byteCount = Int32(packet.byteCount + (media != nil ? elidedByteCount : 0))
+        account(packet, media, channel, scope, from: sender, byteCount: Int(byteCount))
         let path: Int
         var receiver: Int32 = -1
         var isLocal = false
@@ -33,7 +34,7 @@ extension World where Node: ~Copyable {
         if place < 0 { return }
         let cargo = Cargo(
             packet: packet, sender: sender, receiver: receiver, channel: channel, isLocal: isLocal,
-            wireByteCount: byteCount)
+            wireByteCount: byteCount, media: media)
         let attachment = net.attachments[Int(place)]
         if attachment.isUpCut { return lose(cargo, for: everybody(on: path)) }
         pass(
@@ -42,11 +43,12 @@ extension World where Node: ~Copyable {
 
     /// Tells the checkers what leaves.
     private mutating func account(
-        _ packet: borrowing Packet, _ channel: Channel, _ scope: Outgoing.Scope, from sender: Int32,
+        _ packet: borrowing Packet, _ media: MediaPacket.Label?, _ channel: Channel, _ scope: Outgoing.Scope,
+        from sender: Int32,
         byteCount: Int
     ) {
         digest.mix(now, UInt64(channel.rawValue) + 1, sender, digestNumber(scope), Int32(byteCount))
-        if channel == .control {
+        guard let media else {
             digest.mix(packet.bytes)
             line.checkers.control(wireByteCount: byteCount)
             var segment: Int32?
@@ -57,11 +59,10 @@ extension World where Node: ~Copyable {
             noteRequests(in: packet.bytes, from: sender, of: segment)
             return
         }
-        guard let number = MediaPacket.number(of: packet.bytes) else { return }
-        if MediaPacket.isRetransmission(packet.bytes) {
-            line.checkers.repaired(number, by: sender, wireByteCount: byteCount)
+        if media.isRetransmission {
+            line.checkers.repaired(media.number, by: sender, wireByteCount: byteCount)
         } else if case .group(let path) = scope, path == firstPath(of: sender) {
-            line.checkers.sent(number, wireByteCount: byteCount)
+            line.checkers.sent(media.number, wireByteCount: byteCount)
         }
     }
 
@@ -95,10 +96,8 @@ extension World where Node: ~Copyable {
 
     /// A datagram is lost for `count` receivers.
     mutating func lose(_ cargo: consuming Cargo, for count: Int) {
-        guard cargo.channel == .media, !MediaPacket.isRetransmission(cargo.packet.bytes),
-            let number = MediaPacket.number(of: cargo.packet.bytes)
-        else { return }
-        line.checkers.lost(number, for: cargo.receiver >= 0 ? 1 : count)
+        guard let media = cargo.media, !media.isRetransmission else { return }
+        line.checkers.lost(media.number, for: cargo.receiver >= 0 ? 1 : count)
     }
 
     /// Sends `cargo` over a line, or on at once where there is none. Lost, it is so for `losing` receivers.
@@ -138,10 +137,10 @@ extension World where Node: ~Copyable {
         } else {
             // Those of this segment hear it as it goes by.
             distribute(cargo.copy(), to: index)
-            if cargo.isLocal { return }
+            if cargo.isLocal || !segment.hasMulticast { return }
         }
         let others = everybody(on: segment.path) - segment.receiverCount
-        if segment.isUpCut { return lose(cargo, for: others) }
+        if segment.isUpCut || segment.isMulticastCut && cargo.receiver < 0 { return lose(cargo, for: others) }
         pass(cargo, over: segment.up, to: .entersCore, attachment, losing: others)
     }
 
@@ -154,13 +153,16 @@ extension World where Node: ~Copyable {
         let path = net.segments[Int(origin)].path
         for place in net.paths[path].indices {
             let segment = net.paths[path][place]
-            if segment != origin { goesDown(cargo.copy(), to: segment) }
+            if segment != origin, net.segments[Int(segment)].hasMulticast {
+                goesDown(cargo.copy(), to: segment)
+            }
         }
     }
 
     private mutating func goesDown(_ cargo: consuming Cargo, to index: Int32) {
         let count = net.segments[Int(index)].receiverCount
-        if net.segments[Int(index)].isDownCut { return lose(cargo, for: count) }
+        let isBlocked = cargo.receiver < 0 && net.segments[Int(index)].isMulticastCut
+        if net.segments[Int(index)].isDownCut || isBlocked { return lose(cargo, for: count) }
         pass(cargo, over: net.segments[Int(index)].down, to: .reachesSegment, index, losing: count)
     }
 

@@ -8,16 +8,16 @@ import FreshetWire
 /// A world is generic over its hosts, so nothing is looked up at run time. Instants are those of the host's
 /// own clock.
 protocol Host: ~Copyable {
-    /// The host at place `host` in its life number `life`, which begins at `now`.
-    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, now: Instant)
-    /// A datagram for the media port.
-    mutating func receive(_ packet: consuming Packet, from peer: Int32, _ line: inout HostLine)
-    /// A datagram for the control port.
-    mutating func read(_ packet: borrowing Packet, from peer: Int32, _ line: inout HostLine)
+    /// The host at place `host` in its life number `life`, which begins at `line.now`.
+    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ line: inout HostLine)
+    /// A datagram came.
+    mutating func receive(_ cargo: borrowing Cargo, from sender: PeerAddress, _ line: inout HostLine)
+    /// Something happened on the connection to the coordinator.
+    mutating func receive(_ event: CoordinatorEvent, _ line: inout HostLine)
     /// The time is `line.now`.
     mutating func advance(_ line: inout HostLine)
     /// Media packets that reached the host in order while it was quiet, and datagrams that it only takes note of: does what
-    /// that many calls of ``receive(_:from:_:)`` and ``read(_:from:_:)``, each at its time, would have done.
+    /// that many calls of ``receive(_:from:_:)``, each at its time, would have done.
     mutating func catchUp(_ slept: Slept, _ line: inout HostLine)
     /// Looks at what ``catchUp(_:_:)`` looks at, of one datagram or beside those: it changes nothing, and what it gives
     /// means nothing.
@@ -26,7 +26,7 @@ protocol Host: ~Copyable {
     /// The end: what is held goes to the player, and a goodbye on the wire.
     mutating func finish(_ line: inout HostLine)
     /// How it stands after what it was told.
-    mutating func standing() -> HostStanding
+    mutating func standing(at now: Instant) -> HostStanding
 }
 
 /// How a host stands.
@@ -73,41 +73,32 @@ struct Outgoing: ~Copyable {
 struct HostLine: ~Copyable {
     /// The host's own time.
     var now = Instant.zero
-    /// Who it is.
-    var host: Int32 = 0
-    /// Where media packets come from: small slots, as most of a payload is not carried.
-    let mediaPool: PacketPool
-    /// Where datagrams of control come from.
-    let controlPool: PacketPool
     /// What goes on the wire after the call.
-    var outbox: FixedRing<Outgoing>
+    let outbox: Outbox
     /// What is counted and checked.
     var checkers: Checkers
-    /// The datagram came from the host's own segment.
-    var isFromOwnSegment = false
-    /// For stages that hosts drive; shared, as each is called by itself.
+    /// For the nodes and stages that hosts drive; shared, as each is called by itself.
     var stage: StageContext
     var input = PacketBatch(capacity: 4)
     var output = PacketBatch(capacity: 512)
-    /// Datagrams that found the outbox full.
-    var droppedCount = 0
 
     /// A line for `hostCount` hosts. Behind one gap each may hold some hundreds of packets; what is not used is not
     /// touched.
     init(hostCount: Int, carriedByteCount: Int, checkers: Checkers) {
-        mediaPool = PacketPool(
+        let mediaPool = PacketPool(
             slotCount: max(1 << 22, hostCount * 320),
             slotByteCount: 16 + RTPHeader.fixedByteCount + max(16, carriedByteCount),
             headroomByteCount: 0)
-        controlPool = PacketPool(slotCount: 1 << 18, slotByteCount: 1536, headroomByteCount: 0)
+        let controlPool = PacketPool(
+            slotCount: 1 << 18, slotByteCount: max(1536, carriedByteCount + 64), headroomByteCount: 0)
         self.checkers = checkers
-        outbox = FixedRing(capacity: 4096)
+        outbox = Outbox(mediaPool: mediaPool, controlPool: controlPool)
         stage = StageContext(pool: mediaPool, random: PRNG(seed: 0))
     }
 
     /// A new media packet; there is room for all that can be under way.
     func allocateMedia() -> Packet {
-        guard let packet = mediaPool.allocate() else {
+        guard let packet = outbox.mediaPool.allocate() else {
             preconditionFailure("the simulated network is full of media")
         }
         return packet
@@ -115,7 +106,7 @@ struct HostLine: ~Copyable {
 
     /// A new datagram of control.
     func allocateControl() -> Packet {
-        guard let packet = controlPool.allocate() else {
+        guard let packet = outbox.controlPool.allocate() else {
             preconditionFailure("the simulated network is full of control")
         }
         return packet
@@ -128,18 +119,9 @@ struct HostLine: ~Copyable {
         copy.info = packet.info
         return copy
     }
-
-    /// Puts `packet` on the wire.
-    mutating func send(_ packet: consuming Packet, _ channel: Channel, to scope: Outgoing.Scope) {
-        if outbox.isFull {
-            droppedCount += 1
-            return
-        }
-        outbox.append(Outgoing(packet: packet, channel: channel, scope: scope))
-    }
 }
 
-/// How a path and a node are one number to the nodes: the edge's table of addresses.
+/// How a path and a node are one number.
 enum PeerNumber {
     static func make(node: Int32, path: Int) -> Int32 { Int32(path) << 24 | node }
     static func node(_ number: Int32) -> Int32 { number & 0xFF_FFFF }

@@ -8,14 +8,8 @@ struct HostBlueprint {
     let scenario: Scenario
     /// The source of the stream, as a node.
     let source: Int32
-    /// What each station is.
-    let roles: [HostPlan.Role]
-    /// Mistakes planted.
-    let flaws: [HostPlan.Flaw]
-    /// How many paths each station has.
-    let pathCounts: [Int]
-    /// The first path of each station.
-    let firstPaths: [Int]
+    /// Each station's index among the scenario's hosts, and its segment on each path.
+    private let stations: [(plan: Int, segments: Places)]
     /// Receivers in all.
     let receiverCount: Int
     /// The stream's SSRC, lowest bit 0.
@@ -33,13 +27,14 @@ struct HostBlueprint {
         var random = random
         self.scenario = scenario
         source = net.source
-        roles = net.stations.map(\.role)
-        flaws = net.stations.map { scenario.hosts[Int($0.plan)].flaw }
-        pathCounts = net.stations.map(\.attachments.count)
-        firstPaths = net.stations.map { station in
-            (0..<station.attachments.count).first { station.attachments[$0] >= 0 } ?? 0
+        stations = net.stations.map { station in
+            var segments = Places()
+            for path in 0..<station.attachments.count where station.attachments[path] >= 0 {
+                segments.set(net.attachments[Int(station.attachments[path])].segment, path: path)
+            }
+            return (Int(station.plan), segments)
         }
-        receiverCount = roles.count { $0 == .receiver }
+        receiverCount = net.stations.count { $0.role == .receiver }
         ssrc = UInt32(truncatingIfNeeded: random.next()) & ~1
         // Anywhere in the 16 bits, so that wraps come at every age.
         firstNumber = Int64(random.below(65_536))
@@ -60,6 +55,21 @@ struct HostBlueprint {
             return hasNeighbours ? min(local, distant) : distant
         }
         self.random = random
+    }
+
+    /// What `host` is.
+    func plan(of host: Int32) -> HostPlan { scenario.hosts[stations[Int(host)].plan] }
+
+    /// The paths that `host` is attached to.
+    func paths(of host: Int32) -> [Int] {
+        let segments = stations[Int(host)].segments
+        return (0..<segments.count).filter { segments[$0] >= 0 }
+    }
+
+    /// The address of `host` on one of its paths.
+    func address(of host: Int32, path: Int, _ channel: Channel) -> PeerAddress {
+        SimulatedAddress.host(
+            PeerNumber.make(node: host, path: path), on: stations[Int(host)].segments[path], channel)
     }
 
     func leastRoundTrip(of station: Int32) -> Nanoseconds { leastRoundTrips[Int(station)] }

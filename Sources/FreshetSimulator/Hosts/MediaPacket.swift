@@ -34,8 +34,21 @@ enum MediaPacket {
         return bytes.uint64(at: 20) == check(number) ? number : nil
     }
 
-    /// True when the packet is marked as a retransmission.
-    static func isRetransmission(_ bytes: RawSpan) -> Bool {
-        bytes.byteCount >= 12 && bytes.uint8(at: 11) & 1 != 0
+    /// Which packet a datagram carries.
+    struct Label {
+        let number: Int64
+        let isRetransmission: Bool
+    }
+
+    /// The packet in `datagram`, be it bare or inside a group's RTCP; `nil` if it carries none.
+    static func label(of datagram: borrowing Packet, on channel: Channel) -> Label? {
+        guard channel == .control else { return label(of: datagram.bytes) }
+        guard let packet = GroupRetransmission.packet(in: datagram.bytes) else { return nil }
+        return label(of: packet)
+    }
+
+    private static func label(of bytes: RawSpan) -> Label? {
+        guard let number = number(of: bytes) else { return nil }
+        return Label(number: number, isRetransmission: bytes.uint8(at: 11) & 1 != 0)
     }
 }

@@ -32,6 +32,6 @@ struct NaiveHistory: ~Copyable {
         }
         if isHeld == nil { return }
         copy.modify { RTPHeader.markRetransmission(true, in: &$0) }
-        line.send(copy, .media, to: .peer(peer))
+        line.outbox.send(copy, .media, to: .peer(peer))
     }
 }

@@ -6,11 +6,16 @@ import FreshetWire
 struct SourceRepair: ~Copyable {
     private var naive: NaiveHistory?
     private var unicast = Berth<RepairSender>()
-    private var group = Berth<GroupRepair>()
+    /// One for each path's group.
+    private var groups = FixedRing<GroupLink>(capacity: Places.limit)
+    private let paths: [Int]
+    private let output: HostOutput
 
-    init(_ blueprint: HostBlueprint, host: Int32, life: Int32) {
+    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, output: HostOutput) {
         let scenario = blueprint.scenario
-        let random = blueprint.random(host: host, life: life)
+        var random = blueprint.random(host: host, life: life)
+        paths = blueprint.paths(of: host)
+        self.output = output
         switch scenario.repair.mode {
         case .off: break
         case .naive: naive = NaiveHistory(ssrc: blueprint.ssrc)
@@ -19,9 +24,15 @@ struct SourceRepair: ~Copyable {
             configuration.budgetFloor = 64 * blueprint.carriedPacketByteCount
             unicast.put(RepairSender(configuration, random: random))
         case .group:
-            group.put(
-                GroupRepair(
-                    blueprint.groupConfiguration(role: .source, ssrc: blueprint.ssrc), random: random))
+            let ssrc = UInt32(truncatingIfNeeded: random.next()) & ~1
+            for path in paths {
+                var link = GroupLink(
+                    blueprint.groupConfiguration(role: .source, ssrc: ssrc),
+                    media: SimulatedAddress.group(path: path, .media),
+                    control: SimulatedAddress.group(path: path, .control), random: &random)
+                link.host = blueprint.address(of: host, path: path, .control)
+                groups.append(link)
+            }
         }
     }
 
@@ -29,34 +40,39 @@ struct SourceRepair: ~Copyable {
     mutating func note(_ packet: borrowing Packet, now: Instant) {
         naive?.note(packet)
         unicast.value?.pointee.note(packet, now: now)
-        group.value?.pointee.note(packet, now: now)
+        for index in 0..<groups.count { groups[index].node.note(packet, now: now) }
     }
 
     /// A datagram of control came.
-    mutating func read(_ packet: borrowing Packet, from peer: Int32, _ line: inout HostLine) {
+    mutating func read(_ packet: borrowing Packet, from sender: PeerAddress, _ line: inout HostLine) {
+        let peer = SimulatedAddress.peer(of: sender)
         naive?.answer(packet.bytes, to: peer, &line)
         let number = Peer(UInt32(bitPattern: peer))
         unicast.value?.pointee.read(packet.bytes, from: number, now: line.now)
-        group.value?.pointee.read(
-            packet.bytes, from: number, isLocal: line.isFromOwnSegment, isFromSource: false, now: line.now)
+        guard !groups.isEmpty, let index = paths.firstIndex(of: PeerNumber.path(peer)) else { return }
+        groups[index].read(packet.bytes, from: sender, isFromSource: false, now: line.now)
     }
 
     mutating func advance(to now: Instant) {
         unicast.value?.pointee.advance(to: now)
-        group.value?.pointee.advance(to: now)
     }
 
     var nextDeadline: Instant? {
         mutating get {
             if unicast.value != nil { return unicast.look { $0.nextDeadline } ?? nil }
-            return group.look { $0.nextDeadline } ?? nil
+            var deadline: Instant?
+            for index in 0..<groups.count { deadline = earliest(deadline, groups[index].deadline) }
+            return deadline
         }
     }
 
     /// Puts what is due on the wire.
     mutating func drain(_ line: inout HostLine) {
         if unicast.value != nil { drainUnicast(&line) }
-        group.drain(&line) { $2.send($0, .control, to: $1) }
+        let output = output
+        for index in 0..<groups.count {
+            groups[index].run(context: &line.stage) { output.send($1, from: .control(index), to: $2) }
+        }
     }
 
     private mutating func drainUnicast(_ line: inout HostLine) {
@@ -69,11 +85,11 @@ struct SourceRepair: ~Copyable {
             }
             guard let transmit else { break }
             packet.removeLast(512 - transmit.byteCount)
-            line.send(packet, .control, to: .peer(Int32(bitPattern: transmit.peer.number)))
+            line.outbox.send(packet, .control, to: .peer(Int32(bitPattern: transmit.peer.number)))
         }
-        while let repair = unicast.value?.pointee.nextRepair(pool: line.mediaPool, now: now) {
+        while let repair = unicast.value?.pointee.nextRepair(pool: line.outbox.mediaPool, now: now) {
             let peer = Int32(bitPattern: repair.peer.number)
-            line.send(repair.takePacket(), .media, to: .peer(peer))
+            line.outbox.send(repair.takePacket(), .media, to: .peer(peer))
         }
     }
 }

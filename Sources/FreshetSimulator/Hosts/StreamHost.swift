@@ -1,51 +1,53 @@
 import FreshetCore
 import FreshetOverlay
+import FreshetWire
 
-/// A source or a receiver of one stream: one of the two is there. (Two berths and not an enum, whose payload
+/// The source of a stream or one of its viewers: one of the two is there. (Two berths and not an enum, whose payload
 /// would be moved out and back at every call.)
 struct StreamHost: Host, ~Copyable {
     private var source = Berth<StreamSource>()
-    private var receiver = Berth<StreamReceiver>()
+    private var viewer = Berth<Viewer>()
 
-    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, now: Instant) {
-        if blueprint.roles[Int(host)] == .source {
-            source.put(StreamSource(blueprint, host: host, life: life, now: now))
+    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ line: inout HostLine) {
+        if blueprint.plan(of: host).role == .source {
+            source.put(StreamSource(blueprint, host: host, life: life, &line))
         } else {
-            receiver.put(StreamReceiver(blueprint, host: host, life: life, now: now))
+            viewer.put(Viewer(blueprint, host: host, life: life, &line))
         }
     }
 
-    mutating func receive(_ packet: consuming Packet, from peer: Int32, _ line: inout HostLine) {
-        receiver.value?.pointee.receive(packet, from: peer, &line)
+    mutating func receive(_ cargo: borrowing Cargo, from sender: PeerAddress, _ line: inout HostLine) {
+        source.value?.pointee.receive(cargo, from: sender, &line)
+        viewer.value?.pointee.receive(cargo, from: sender, &line)
     }
 
-    mutating func read(_ packet: borrowing Packet, from peer: Int32, _ line: inout HostLine) {
-        source.value?.pointee.read(packet, from: peer, &line)
-        receiver.value?.pointee.read(packet, from: peer, &line)
+    mutating func receive(_ event: CoordinatorEvent, _ line: inout HostLine) {
+        source.value?.pointee.receive(event, &line)
+        viewer.value?.pointee.receive(event, &line)
     }
 
     mutating func advance(_ line: inout HostLine) {
         source.value?.pointee.advance(&line)
-        receiver.value?.pointee.advance(&line)
+        viewer.value?.pointee.advance(&line)
     }
 
     mutating func catchUp(_ slept: Slept, _ line: inout HostLine) {
-        receiver.value?.pointee.catchUp(slept, &line)
+        viewer.value?.pointee.catchUp(slept, &line)
     }
 
-    mutating func glance() -> Bool { receiver.value?.pointee.standing().isQuiet ?? false }
+    mutating func glance() -> Bool { viewer.value?.pointee.standing(at: .zero).isQuiet ?? false }
 
     mutating func glance(at request: HeardRequest) -> Bool {
-        receiver.value?.pointee.glance(at: request) ?? false
+        viewer.value?.pointee.glance(at: request) ?? false
     }
 
     mutating func finish(_ line: inout HostLine) {
         source.value?.pointee.finish(&line)
-        receiver.value?.pointee.finish(&line)
+        viewer.value?.pointee.finish(&line)
     }
 
-    mutating func standing() -> HostStanding {
-        if let receiver = receiver.value { return receiver.pointee.standing() }
-        return HostStanding(deadline: source.look { $0.nextDeadline } ?? nil)
+    mutating func standing(at now: Instant) -> HostStanding {
+        if let viewer = viewer.value { return viewer.pointee.standing(at: now) }
+        return HostStanding(deadline: source.look { $0.nextDeadline(at: now) } ?? nil, isQuiet: false)
     }
 }

@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetOverlay
+import FreshetWire
 
 /// Datagrams that passed a class of members and say nothing to those who miss nothing: they are told later, all
 /// together, when something is said to them that does.
@@ -20,10 +21,9 @@ struct PassingLog: ~Copyable {
         /// It repairs this packet.
         case repair(Int64)
         /// It asks for packets; read once, as all in the class hear it.
-        case request(HeardRequest)
-        /// Something else, to be read by each. `peer`: who sent it, as the members know him; `isLocal`: it came from their
-        /// own segment.
-        case control(peer: Int32, isLocal: Bool)
+        case request(HeardRequest, from: PeerAddress)
+        /// Something else, to be read by each.
+        case control(from: PeerAddress)
     }
 
     /// Datagrams that are remembered; members are told before they are forgotten.

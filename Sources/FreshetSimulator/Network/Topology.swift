@@ -17,6 +17,9 @@ struct Segment {
     var down: Int32
     var isUpCut = false
     var isDownCut = false
+    /// Its link carries multicast, unless a fault has cut that.
+    var hasMulticast: Bool
+    var isMulticastCut = false
     /// Its classes of members.
     var classes: [Int32] = []
     /// Receivers among its members.
@@ -97,7 +100,10 @@ struct Topology {
                 let down = addLink(plan.down, &random)
                 while paths.count <= plan.path { paths.append([]) }
                 paths[plan.path].append(Int32(segments.count))
-                segments.append(Segment(name: name, plan: index, path: plan.path, up: up, down: down))
+                segments.append(
+                    Segment(
+                        name: name, plan: index, path: plan.path, up: up, down: down,
+                        hasMulticast: plan.hasMulticast))
             }
         }
         for index in scenario.hosts.indices { addHosts(scenario, index, &random) }

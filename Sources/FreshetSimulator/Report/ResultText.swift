@@ -10,6 +10,7 @@ extension SimulationResult {
             ("simulatedSeconds", "simulated time, s", Self.decimal(span.count, 1_000_000_000, 3)),
             ("packets", "packets sent", "\(totals.packetCount)"),
             ("delivered", "packets delivered", "\(totals.deliveredCount)"),
+            ("deliveredByTree", "  that came by the tree first", "\(totals.treeCount)"),
             ("losses", "copies lost on the way", "\(totals.lossCount)"),
             ("lostPackets", "packets that somebody lost", "\(totals.lostPacketCount)"),
             ("residual", "packets given up", "\(totals.residualCount)"),

@@ -8,6 +8,7 @@ public enum BuiltInScenarios {
             ("implosion", text(PackageResources.implosion_json5)),
             ("island", text(PackageResources.island_json5)),
             ("speed", text(PackageResources.speed_json5)),
+            ("hybrid", text(PackageResources.hybrid_json5)),
             ("tree-churn", text(PackageResources.tree_churn_json5)),
             ("tree-churn-long", text(PackageResources.tree_churn_long_json5)),
             ("tree-prm", text(PackageResources.tree_prm_json5)),

@@ -16,6 +16,8 @@ public struct Scenario: Sendable {
     public var latency = Nanoseconds.milliseconds(100)
     /// How receivers get back what they miss.
     public var repair = RepairPlan()
+    /// The relay tree's coordinator; `nil` if there is no tree.
+    package var coordinator: CoordinatorPlan?
     /// The networks that hosts are attached to.
     public var segments: [SegmentPlan] = []
     /// The hosts.
@@ -79,6 +81,14 @@ public struct RepairPlan: Sendable {
     public init() {}
 }
 
+/// The coordinator of a scenario's relay tree.
+package struct CoordinatorPlan: Sendable {
+    /// The stream's name.
+    static let stream = "show"
+    /// Into how many stripes the stream is split.
+    package var stripeCount = 1
+}
+
 /// A network that hosts are attached to, and its line to the core.
 public struct SegmentPlan: Sendable {
     /// Its name; that of copies ends with a number.
@@ -87,6 +97,8 @@ public struct SegmentPlan: Sendable {
     public var count = 1
     /// Which of the independent networks it belongs to. Hosts with attachments to several use them as paths.
     public var path = 0
+    /// False if its link to the core carries no multicast.
+    package var hasMulticast = true
     /// Towards the core.
     public var up = LinkModel.Configuration()
     /// From the core.
@@ -118,6 +130,20 @@ public struct HostPlan: Sendable {
         case storm
     }
 
+    /// How a receiver gets the stream.
+    package enum Via: String, Sendable, CaseIterable {
+        /// From the source, in its multicast group.
+        case group
+        /// By the relay tree.
+        case tree
+        /// By both at once.
+        case both
+    }
+
+    /// How they get the stream.
+    package var via = Via.group
+    /// How many children each accepts in the tree.
+    package var children = 4
     /// Their name; that of several ends with a number.
     public var name: String
     /// A planted mistake.
@@ -147,6 +173,8 @@ public struct FaultPlan: Sendable {
     public enum Action: String, Sendable, CaseIterable {
         /// A segment's line to the core carries nothing, or a host's to its segment.
         case cut
+        /// A segment's link to the core carries no multicast, in either direction.
+        case cutMulticast = "cut-multicast"
         /// A host is gone without a word, and comes back as new.
         case crash
         /// A host says goodbye, and comes back as new.

@@ -29,12 +29,17 @@ enum ScenarioForm {
                 "how many members the group is believed to have at first"),
         ])
 
+    static let coordinator = form(
+        "coordinator",
+        [StageParameter("stripes", .integer(1...15), default: "1", "how many stripes the relay tree has")])
+
     static let segment = form(
         "a segment",
         [
             StageParameter("name", .text, default: nil, "what hosts and faults call it"),
             StageParameter("count", .integer(1...100_000), default: "1", "how many there are alike"),
             StageParameter("path", .integer(0...7), default: "0", "which independent network it is part of"),
+            StageParameter("multicast", .flag, default: "true", "its link to the core carries multicast"),
         ])
 
     static let host = form(
@@ -50,6 +55,11 @@ enum ScenarioForm {
                 "count", .integer(1...1_000_000), default: "1", "how many on each copy of their segments"),
             StageParameter(
                 "on", .text, default: nil, "its segment, or one for each path, with commas between"),
+            StageParameter(
+                "via", .choice(HostPlan.Via.allCases.map(\.rawValue)), default: "",
+                "how a receiver gets the stream; left out: both with a coordinator, else group"),
+            StageParameter(
+                "children", .integer(0...1000), default: "4", "how many children it accepts in the tree"),
             StageParameter("drift", .integer(0...1000), default: "0", "its clock's error, up to, in ppm"),
             StageParameter(
                 "joins-within", .duration, default: "0", "comes at a moment of its own in this span"),

@@ -7,7 +7,7 @@ extension Scenario {
     public init(_ text: String, name: String, file: String) throws(TextError) {
         self.init(name: name)
         let root = try JSON5Parser.parse(text, file: file)
-        let parts = ["stream", "repair", "segments", "hosts", "faults", "limits"]
+        let parts = ["stream", "repair", "coordinator", "segments", "hosts", "faults", "limits"]
         let form = StageDescriptor(
             name: "a scenario", summary: "", takes: .none, gives: .none,
             parameters: [
@@ -23,6 +23,10 @@ extension Scenario {
         collapses = words.flag("collapse")
         if let value = root["stream"] { try readStream(value) }
         if let value = root["repair"] { try readRepair(value) }
+        if let value = root["coordinator"] {
+            let words = try ScenarioForm.read(value, as: ScenarioForm.coordinator)
+            coordinator = CoordinatorPlan(stripeCount: words.integer("stripes") ?? 1)
+        }
         if let value = root["limits"] { try readLimits(value) }
         for item in try Scenario.items(root, "segments") { segments.append(try Scenario.segment(item)) }
         for item in try Scenario.items(root, "hosts") { hosts.append(try host(item)) }
@@ -84,6 +88,7 @@ extension Scenario {
         var plan = SegmentPlan(name: words.text("name"))
         plan.count = words.integer("count") ?? 1
         plan.path = words.integer("path") ?? 0
+        plan.hasMulticast = words.flag("multicast")
         plan.up = try ScenarioForm.link(value["up"] ?? value["both"])
         plan.down = try ScenarioForm.link(value["down"] ?? value["both"])
         return plan
@@ -96,6 +101,12 @@ extension Scenario {
         plan.flaw = HostPlan.Flaw(rawValue: words.text("flaw")) ?? .none
         plan.count = words.integer("count") ?? 1
         plan.segments = words.text("on").split(separator: ",").map(String.init)
+        plan.via = HostPlan.Via(rawValue: words.text("via")) ?? (coordinator == nil ? .group : .both)
+        plan.children = words.integer("children") ?? plan.children
+        if coordinator == nil, plan.via != .group || words.isGiven("children") {
+            throw TextError(
+                "\(plan.name) is in a tree, so the scenario needs a coordinator: {}", at: value.location)
+        }
         plan.drift = words.integer("drift") ?? 0
         plan.joinsWithin = words.duration("joins-within") ?? .zero
         plan.up = try ScenarioForm.link(value["up"] ?? value["both"])
@@ -127,7 +138,10 @@ extension Scenario {
             guard isSegment || hosts.contains(where: { $0.name == name }) else {
                 throw TextError("there is no segment or host '\(name)'", at: value.location)
             }
-            if isSegment && plan.action != .cut {
+            if !isSegment && plan.action == .cutMulticast {
+                throw TextError("cut-multicast is for segments, and '\(name)' is a host", at: value.location)
+            }
+            if isSegment && plan.action != .cut && plan.action != .cutMulticast {
                 throw TextError("a segment can only be cut, '\(name)' is one", at: value.location)
             }
         }
@@ -141,6 +155,11 @@ extension Scenario {
         }
         if sources[0].joinsWithin != .zero {
             throw TextError("the source is there from the start", at: location)
+        }
+        for host in hosts
+        where coordinator != nil && host.via != .group && firstPath(host) != firstPath(sources[0]) {
+            throw TextError(
+                "\(host.name) is in the tree, so its first path must be the source's", at: location)
         }
         guard hosts.contains(where: { $0.role == .receiver }) else {
             throw TextError("a scenario has a receiver at least", at: location)
@@ -169,6 +188,10 @@ extension Scenario {
                 segments[index].count = max(1, count / hosts[largest].count)
             }
         }
+    }
+
+    private func firstPath(_ host: HostPlan) -> Int? {
+        segments.filter { host.segments.contains($0.name) }.map(\.path).min()
     }
 
     private func copies(of host: HostPlan) -> Int {

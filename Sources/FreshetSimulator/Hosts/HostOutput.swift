@@ -1,0 +1,91 @@
+import FreshetCore
+import FreshetOverlay
+import FreshetWire
+
+/// What the host that is being called sends. The world empties it after each call.
+final class Outbox {
+    /// Datagrams for the network.
+    var datagrams = FixedRing<Outgoing>(capacity: 4096)
+    /// Messages for the coordinator.
+    var messages: [ControlMessage] = []
+    /// Where media packets come from: small slots, as most of a payload is not carried.
+    let mediaPool: PacketPool
+    /// Where other datagrams come from.
+    let controlPool: PacketPool
+
+    init(mediaPool: PacketPool, controlPool: PacketPool) {
+        self.mediaPool = mediaPool
+        self.controlPool = controlPool
+    }
+
+    deinit { datagrams.removeAll() }
+
+    /// Sends `packet`; false if the host has sent too much in one call, as with a full socket.
+    @discardableResult
+    func send(_ packet: consuming Packet, _ channel: Channel, to scope: Outgoing.Scope) -> Bool {
+        if datagrams.isFull { return false }
+        datagrams.append(Outgoing(packet: packet, channel: channel, scope: scope))
+        return true
+    }
+
+    /// A packet of `bytes`.
+    func packet(of bytes: RawSpan) -> Packet {
+        let pool = bytes.byteCount <= mediaPool.slotByteCount ? mediaPool : controlPool
+        guard var packet = pool.allocate() else { preconditionFailure("the simulated network is full") }
+        packet.append(bytes)
+        return packet
+    }
+}
+
+/// A host's sockets: puts what its ``StreamNode`` sends on the simulated network.
+final class HostOutput: NodeOutput {
+    private let outbox: Outbox
+    /// How often each RTCP datagram is sent: once, unless the host has that flaw.
+    private let controlCopies: Int
+    /// By stripe.
+    private var children: [[PeerAddress]] = []
+
+    init(_ outbox: Outbox, flaw: HostPlan.Flaw) {
+        self.outbox = outbox
+        controlCopies = flaw == .storm ? 40 : 1
+    }
+
+    /// Sends `packet` as it is.
+    @discardableResult
+    func send(_ packet: consuming Packet, _ channel: Channel, to scope: Outgoing.Scope) -> Bool {
+        for _ in 1..<(channel == .control ? controlCopies : 1) {
+            outbox.send(packet.share(), channel, to: scope)
+        }
+        return outbox.send(packet, channel, to: scope)
+    }
+
+    @discardableResult
+    func send(_ bytes: RawSpan, from port: NodePort, to address: PeerAddress) -> Bool {
+        let isLocal = if case .segment = port { true } else { false }
+        guard let route = SimulatedAddress.route(to: address, isLocal: isLocal) else { return true }
+        return send(outbox.packet(of: bytes), route.channel, to: route.scope)
+    }
+
+    func setChildren(_ children: [PeerAddress], stripe: Int, now: Instant) {
+        while self.children.count <= stripe { self.children.append([]) }
+        self.children[stripe] = children
+    }
+
+    func forward(_ packet: borrowing Packet, stripe: Int, now: Instant) {
+        guard stripe < children.count else { return }
+        for child in children[stripe] {
+            outbox.send(packet.share(), .tree, to: .peer(SimulatedAddress.peer(of: child)))
+        }
+    }
+
+    func tell(_ message: ControlMessage) { outbox.messages.append(message) }
+
+    func describe(_ address: PeerAddress) -> String { address.description }
+
+    // Nothing waits in a simulated socket: a congested link drops packets without the sender's knowing. Memberships do
+    // not expire, and the world opens a connection again by itself.
+    func flush(now: Instant) {}
+    func takeDropped(_ body: (PeerAddress, Int) -> Void) {}
+    func rejoin(path: Int) {}
+    func reconnect() -> Bool { true }
+}

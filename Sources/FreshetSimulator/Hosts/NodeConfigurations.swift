@@ -1,0 +1,65 @@
+import FreshetCore
+import FreshetOverlay
+import FreshetWire
+
+/// How the nodes of a scenario are configured.
+extension HostBlueprint {
+    /// The paths on which `host` listens to the source itself; none for a viewer of the tree alone.
+    func directPaths(of host: Int32) -> [Int] { plan(of: host).via == .tree ? [] : paths(of: host) }
+
+    /// True if `host` is a member of the tree.
+    func isInTree(_ host: Int32) -> Bool {
+        scenario.coordinator != nil && (host == source || plan(of: host).via != .group)
+    }
+
+    /// The node of viewer `host`.
+    func viewerConfiguration(_ host: Int32, random: inout PRNG) -> StreamNode.Configuration {
+        var configuration = nodeConfiguration(host)
+        let mode = scenario.repair.mode
+        configuration.repair = mode == .unicast || mode == .group ? .on : .off
+        let ssrc = UInt32(truncatingIfNeeded: random.next())
+        for path in directPaths(of: host) {
+            // Only a viewer with an address of its own sends its NACKs to the source alone.
+            var direct = DirectPath.Configuration(
+                address: mode == .unicast
+                    ? address(of: host, path: path, .media) : SimulatedAddress.group(path: path, .media))
+            if mode == .group {
+                direct.group = GroupPath.Configuration(control: SimulatedAddress.group(path: path, .control))
+                direct.group?.repair = groupConfiguration(role: .member, ssrc: ssrc)
+            }
+            configuration.paths.append(direct)
+        }
+        return configuration
+    }
+
+    /// The node by which the source feeds the tree; `nil` if there is no tree.
+    var sourceConfiguration: StreamNode.Configuration? {
+        guard isInTree(source) else { return nil }
+        var configuration = nodeConfiguration(source)
+        configuration.delivers = false
+        configuration.tree?.node.join.role = .source
+        configuration.tree?.node.join.epoch = ssrc
+        return configuration
+    }
+
+    private func nodeConfiguration(_ host: Int32) -> StreamNode.Configuration {
+        var configuration = StreamNode.Configuration()
+        configuration.admitsAnyPayload = true
+        configuration.decodesFEC = false
+        configuration.latency = scenario.latency
+        // It is emptied after each datagram.
+        configuration.queueLimit = 4
+        guard isInTree(host) else { return configuration }
+        let children = plan(of: host).children
+        var tree = TreePath.Configuration()
+        tree.node.join.stream = CoordinatorPlan.stream
+        tree.node.join.addresses = [address(of: host, path: paths(of: host)[0], .tree)]
+        tree.node.join.childLimit = UInt32(children)
+        tree.node.join.forwards = children > 0
+        tree.repair.latency = scenario.latency
+        // The defaults reserve memory for a thousand children.
+        tree.repair.childLimit = 32 + children * 8 * (scenario.coordinator?.stripeCount ?? 1)
+        configuration.tree = tree
+        return configuration
+    }
+}

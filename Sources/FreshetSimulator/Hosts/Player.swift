@@ -1,0 +1,138 @@
+import FreshetCore
+import FreshetStages
+
+/// What a viewer's node delivers goes through the shipping reorder stage to the checkers.
+struct Player: ~Copyable {
+    private let host: Int32
+    private let heldLimit: Int
+    private let flaw: HostPlan.Flaw
+    private var reorder: ReorderStage
+    /// Packets in order right behind all that the reorder stage holds: they leave it after those, and need not enter.
+    private var waiting: PacketRun?
+
+    /// `backlog` is how much of the stream may come at once on joining.
+    init(_ scenario: Scenario, host: Int32, flaw: HostPlan.Flaw, backlog: Nanoseconds) {
+        self.host = host
+        self.flaw = flaw
+        // Twice the latency's worth of packets, for those that come in one go after a stall.
+        let perLatency = Int(scenario.latency.count / max(1, scenario.stream.interval.count))
+        heldLimit = perLatency * 2 + 64 + Int(backlog.count / max(1, scenario.stream.interval.count))
+        reorder = ReorderStage(
+            latency: flaw == .deadline ? scenario.latency * 2 : scenario.latency, capacity: heldLimit)
+    }
+
+    /// When a gap is given up.
+    var nextDeadline: Instant? {
+        mutating get { reorder.standing().nextDeadline }
+    }
+
+    /// The node has delivered `packet`, which the source sent as `number`.
+    mutating func take(_ packet: consuming Packet, number: Int64, _ line: inout HostLine) {
+        if flaw == .order { line.checkers.deliver(number, at: host) }
+        let isRepair = packet.info.flags.contains(.isRetransmission)
+        if !isWaiting(number, isRepair: isRepair, &line) { line.input.append(packet) }
+        play(&line)
+    }
+
+    /// Many packets came in order, and the node has passed them under the source's numbers.
+    mutating func take(_ run: PacketRun, _ line: inout HostLine) {
+        let prospect = reorder.standing().prospect
+        if waiting == nil, prospect == .pass {
+            reorder.passRun(through: run.last, count: run.count, lastArrival: run.arrival(of: run.last))
+            return line.checkers.passed(run.first, count: run.count, at: host)
+        }
+        // Behind a gap, or at the beginning: the packets wait for order, each from its own arrival on.
+        if waiting != nil {
+            waiting?.count += run.count
+        } else {
+            waiting = run
+            if prospect != .wait { enter(&line) }
+        }
+        noteHeld(&line)
+        line.checkers.sawRun(run.last, at: host)
+    }
+
+    /// Runs the reorder stage until it has nothing more to give.
+    mutating func play(_ line: inout HostLine) {
+        sort(&line)
+        if waiting != nil { release(&line) }
+        noteHeld(&line)
+    }
+
+    private mutating func noteHeld(_ line: inout HostLine) {
+        let count = reorder.standing().heldCount + (waiting?.count ?? 0)
+        line.checkers.holds(count, at: host, limit: heldLimit)
+    }
+
+    private mutating func sort(_ line: inout HostLine) {
+        line.stage.now = line.now
+        repeat {
+            try? reorder.process(&line.input, into: &line.output, context: &line.stage)
+            deliver(&line)
+        } while !line.input.isEmpty
+    }
+
+    // MARK: Packets that wait outside the stage
+
+    /// True when packet `number` waits, or is to wait now, behind those that the stage holds.
+    private mutating func isWaiting(_ number: Int64, isRepair: Bool, _ line: inout HostLine) -> Bool {
+        guard let run = waiting else { return false }
+        if number <= run.last { return number >= run.first }
+        if number == run.last + 1, !isRepair {
+            waiting?.count += 1
+            return true
+        }
+        enter(&line)
+        return false
+    }
+
+    /// The gaps before the packets that wait may be filled or given up: then they go to the player.
+    private mutating func release(_ line: inout HostLine) {
+        let prospect = reorder.standing().prospect
+        if prospect == .wait { return }
+        guard prospect == .pass, let run = waiting else { return enter(&line) }
+        waiting = nil
+        reorder.passRun(through: run.last, count: run.count, lastArrival: run.arrival(of: run.last))
+        line.checkers.waited(line.now - run.arrival(of: run.first), at: host)
+        line.checkers.passed(run.first, count: run.count, at: host)
+    }
+
+    /// The packets that wait enter the stage after all.
+    private mutating func enter(_ line: inout HostLine) {
+        guard let run = waiting else { return }
+        waiting = nil
+        let now = line.now
+        for number in run.first...run.last { enter(number, of: run, &line) }
+        line.now = now
+    }
+
+    private mutating func enter(_ number: Int64, of run: PacketRun, _ line: inout HostLine) {
+        guard let packet = run.copy(of: number, line) else { return }
+        line.now = run.arrival(of: number)
+        packet.info.arrival = line.now
+        line.input.append(packet)
+        sort(&line)
+    }
+
+    private mutating func deliver(_ line: inout HostLine) {
+        while let packet = line.output.popFirst() {
+            line.checkers.waited(line.now - packet.info.arrival, at: host)
+            guard let number = MediaPacket.number(of: packet.bytes),
+                UInt16(truncatingIfNeeded: number)
+                    == UInt16(truncatingIfNeeded: packet.info.extendedSequence)
+            else {
+                line.checkers.wrongContent(packet.info.extendedSequence, at: host)
+                continue
+            }
+            if flaw != .order { line.checkers.deliver(number, at: host) }
+        }
+    }
+
+    /// Plays all that is held.
+    mutating func finish(_ line: inout HostLine) {
+        enter(&line)
+        line.stage.now = line.now
+        _ = try? reorder.finish(into: &line.output, context: &line.stage)
+        deliver(&line)
+    }
+}
