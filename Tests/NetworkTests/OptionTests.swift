@@ -114,6 +114,16 @@ struct OptionTests {
         }
     }
 
+    @Test("An interface that a unicast destination does not use is reported", arguments: ["x0", "lo"])
+    func unusedInterface(name: String) async throws {
+        let (input, network) = (try await TestMedia.generated("single.ts"), try await Namespace())
+        let making = "ip link add x0 type veth peer name x1 && ip link set x0 up"
+        try #require(try await network.start("sh", ["-c", making]).end().status == 0)
+        let words = ["send", input, "--to", Place.local().url("udp"), "--interface", name, "--pace", "off"]
+        let sent = try await network.start(Freshet.path, words).end()
+        #expect(sent.status == 0 && sent.errors.contains("is not used") == (name == "x0"), "\(sent)")
+    }
+
     @Test("--no-overwrite reaches the stages of any pipeline")
     func noOverwrite() async throws {
         let scratch = try Scratch()

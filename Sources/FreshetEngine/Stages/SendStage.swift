@@ -83,10 +83,26 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
             requests, sendBufferByteCount: bufferByteCount, history: history, fec: fec,
             random: &context.random)
         if let trouble = sender?.trouble { context.report(.notice(trouble)) }
+        if let notice = unusedInterfaceNotice { context.report(.notice(notice)) }
         if let descriptionFile {
             let text = try StreamSender.description(of: requests)
             if let notice = try TextOutput(descriptionFile).write(text) { context.report(.notice(notice)) }
         }
+    }
+
+    /// An interface is chosen for multicast only. Says so when it serves no group, and a host is reached by another.
+    private var unusedInterfaceNotice: String? {
+        let groups = requests.filter { $0.url.address.isMulticast || $0.url.address.isLimitedBroadcast }
+        var checked = Set(groups.compactMap(\.interface))
+        for request in requests {
+            guard let name = request.interface, checked.insert(name).inserted,
+                let routed = NetworkInterface.sending(to: request.url.address),
+                (try? NetworkInterface.named(name))?.index != routed.index
+            else { continue }
+            return "interface \(name) is not used: it applies to multicast, and the routing table sends to "
+                + "\(request.url.address.host) by \(routed.name)"
+        }
+        return nil
     }
 
     mutating func process(
