@@ -25,7 +25,8 @@ enum RunCommand {
             sections: [
                 HelpSection(paragraphs: [
                     "'freshet run FILE --help' lists the file's own parameters, and 'freshet stages' the stages. A "
-                        + "pipeline has at most \(PipelineLimits.byteCount >> 20) MiB and \(PipelineLimits.stageCount) stages."
+                        + "pipeline has at most \(PipelineLimits.byteCount >> 20) MiB and "
+                        + "\(PipelineLimits.stageCount) stages."
                 ])
             ],
             examples: [
