@@ -20,7 +20,7 @@ struct OptionTests {
         ("send a.ts --to URL --pace of", "did you mean off?"),
         ("watch 127.0.0.1:9", "no scheme"), ("record URL", "needs OUTPUT"),
         ("send a.ts --to URL --sdp --loop", "--sdp needs a value"),
-        ("watch URL --latency 1 --latency 2", "given twice"), ("watch URL --quiet=perhaps", "true or false"),
+        ("watch URL --quiet=perhaps", "true or false"),
         ("send a.ts --name x --sdp a.sdp", "--sdp needs"),
         ("send a.ts --name x --token=", "--token is empty"),
         ("coordinate --token=", "--token is empty"), ("coordinate --strpes 2", "did you mean --stripes?"),
@@ -36,6 +36,18 @@ struct OptionTests {
             let ended = try await Running(Freshet.path, words).end(within: 30)
             #expect(
                 ended.status == 2 && ended.errorLines.count == 1 && ended.errors.contains(hint), "\(ended)")
+        }
+    }
+
+    @Test("What is overridden or has no effect is told")
+    func told() async throws {
+        let ended = try await Freshet.run(
+            "record", "udp://127.0.0.1:\(Place.local().port)?interface=lo", "/dev/null", "--timeout", "1h",
+            "--timeout", "0.2")
+        for words in [
+            "--timeout is given twice; the last value counts", "interface has no effect", "within 200 ms",
+        ] {
+            #expect(ended.errors.contains(words), "\(ended)")
         }
     }
 

@@ -36,6 +36,10 @@ final class NodeSockets: NodeOutput {
                     "the receive buffer is \(byteCount) bytes, not \(options.bufferByteCount); "
                         + "raise net.core.rmem_max if packets are lost"))
         }
+        if !url.address.isMulticast, url.interface ?? options.interface != nil {
+            context.report(
+                .notice("interface has no effect: \(url.address.host) is not a multicast group"))
+        }
         var configuration = DirectPath.Configuration(address: url.address.peerAddress)
         configuration.isRIST = url.scheme == .rist
         configuration.hasControl = false

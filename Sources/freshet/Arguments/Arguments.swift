@@ -88,7 +88,9 @@ struct Arguments {
         if option.joinsValues {
             values[option.name] = [earlier + "," + text]
         } else if (try? ParameterReader.read(earlier, as: parameter, of: syntax.name)) != value {
-            throw .usage("\(syntax.name): \(parameter.name) is given twice, with different values")
+            // Scripts override their defaults this way.
+            Terminal.error("freshet: \(syntax.name): \(parameter.name) is given twice; the last value counts")
+            values[option.name] = [text]
         }
     }
 
