@@ -97,6 +97,17 @@ struct SimulationTests {
         #expect(result.violation?.invariant == .healing)
     }
 
+    @Test("A source that comes back goes on with the stream", arguments: ["crash", "leave"])
+    func sourceReturns(action: String) throws {
+        let fault = "faults: [{ do: \"\(action)\", to: \"source\", at: \"1s\", for: \"2500ms\" }],"
+        let scenario = try unicast(fault)
+        let result = Simulation.run(scenario, seed: 2)
+        #expect(result.violation == nil, "\(String(describing: result.violation))")
+        let expected = Int(Nanoseconds.milliseconds(2500).count / scenario.stream.interval.count)
+        #expect(
+            abs(result.totals.packetCount - expected) <= 2 && result.totals.deliveredCount > expected - 50)
+    }
+
     @Test("Either of two paths may die at any moment, and nothing is lost or comes twice")
     func twoPaths() throws {
         var paths = try Scenario(
@@ -136,7 +147,8 @@ struct SimulationTests {
     }
 
     @Test(
-        "The tree bridges an outage of multicast that is longer than the source's history", arguments: [true, false])
+        "The tree bridges an outage of multicast that is longer than the source's history",
+        arguments: [true, false])
     func outage(hasTree: Bool) throws {
         var scenario = try hybrid()
         scenario.faults.removeLast()

@@ -8,7 +8,9 @@ struct StreamSource: ~Copyable {
     private let blueprint: HostBlueprint
     private let paths: [Int]
     private let start: Instant
-    private var sentCount: Int64 = 0
+    private var sentCount: Int64
+    /// How many packets will have been sent at the end.
+    private let total: Int64
     private var nextBeat: Instant
     /// Heartbeats that are still to follow closely: a unicast receiver sends no NACK before it has had one.
     private var openingCount: Int
@@ -19,7 +21,12 @@ struct StreamSource: ~Copyable {
     init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ line: inout HostLine) {
         self.blueprint = blueprint
         paths = blueprint.paths(of: host)
-        start = line.now
+        // A source that comes back after a fault numbers on, and ends when the stream was to end.
+        let interval = blueprint.scenario.stream.interval
+        let rest = max(.zero, Instant.zero + blueprint.scenario.duration - line.checkers.now)
+        sentCount = Int64(line.checkers.totals.packetCount)
+        total = sentCount + rest.count / max(1, interval.count)
+        start = line.now - interval * sentCount
         nextBeat = line.now
         openingCount = blueprint.scenario.repair.mode == .unicast ? SenderReports.openingCount : 0
         let output = HostOutput(line.outbox, flaw: .none)
@@ -28,12 +35,8 @@ struct StreamSource: ~Copyable {
         line.stage.random = blueprint.random(host: host, life: life).split(by: 1)
         tree.put(StreamNode(configuration, output: output, context: &line.stage))
         var first = PacketInfo()
-        first.extendedSequence = blueprint.firstNumber
+        first.extendedSequence = blueprint.firstNumber + sentCount
         tree.value?.pointee.tree?.begin(with: first)
-    }
-
-    private var total: Int64 {
-        blueprint.scenario.duration.count / max(1, blueprint.scenario.stream.interval.count)
     }
 
     private var nextSend: Instant? {
