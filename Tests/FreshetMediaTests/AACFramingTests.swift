@@ -35,6 +35,22 @@ import Testing
         #expect(bench.notices().allSatisfy { $0.contains("h264") })
     }
 
+    @Test func `ADTS headers beside a configuration are not doubled`() throws {
+        let plain = try clips.show("a.flv")
+        var flv = try FLV(plain)
+        let configuration = try #require(AudioSpecificConfig([0x11, 0x90]))
+        flv.tags = try flv.tags.map { tag in
+            guard FLV.isAudio(tag), !FLV.isHeader(tag) else { return tag }
+            let frame = try #require(Array(tag[13..<tag.count - 4]).withUnsafeBytes(configuration.adtsFrame))
+            func bytes(_ size: Int) -> [UInt8] { withUnsafeBytes(of: UInt32(size).bigEndian, Array.init) }
+            return [
+                [8], Array(bytes(frame.count + 2)[1...]), Array(tag[4..<13]), frame, bytes(frame.count + 13),
+            ].flatMap { $0 }
+        }
+        let stream = try Bench().transportStream(.init(location: try clips.write("b.flv", flv.bytes)))
+        #expect(try Contents(clips.write("a.ts", stream)).audio == Contents(plain).audio)
+    }
+
     @Test func `a receiver that joins late learns a layout that is not standard`() throws {
         let stream = try Bench().transportStream(.init(location: try clips.show("a.mp4", Self.sideSpeakers)))
         let out = clips.path("out.mp4")

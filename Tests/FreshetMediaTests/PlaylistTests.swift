@@ -45,6 +45,7 @@ import Testing
                 Array("[playlist]\nFile2=sub/it's é 2.mkv\nTitle2=x\nfile1 = one.mp4\nVersion=2\n".utf8)
             ),
             ("list.txt", Array("# two\nfile '\(one)'\nfile 'sub/it'\\''s é 2.mkv'\n".utf8)),
+            ("plain.txt", Array("file one.mp4\nfile sub/it\\'s\\ é\\ 2.mkv\n".utf8)),
             ("nested.m3u", Array("a.m3u\n".utf8)),
         ]
         let expected = try Probe.pictures([one, two])
@@ -72,6 +73,13 @@ import Testing
         let list = try clips.write("a.m3u", text: "one.mp4\none.mp4\n")
         try Bench().recordFrames(.init(location: list), .init(path: clips.path("out.mkv")))
         #expect(try clips.recording("out", "mkv").map { try Probe.frameCount("v", [$0]) } == [40])
+    }
+
+    @Test func `FLAC files of different lengths are recorded to one file`() throws {
+        var options = MediaInput.Options(location: try clips.make("a.flac", Clips.audio))
+        options.furtherLocations = [try clips.make("b.flac", "\(Clips.audio) -t 0.5")]
+        try Bench().recordFrames(options, .init(path: clips.path("out.mka")))
+        #expect(clips.recording("out", "mka").count == 1)
     }
 
     @Test func `a member that cannot be played is skipped, and the list fails at its end`() throws {

@@ -202,6 +202,33 @@ import Testing
         #expect(abs(Double(last.ticks - first.ticks) / 27e6 - 3 * 4.17) < 0.3)
     }
 
+    @Test(arguments: ["aac", "ts"]) func `AAC keeps its pace where its sample rate changes`(ending: String)
+        throws
+    {
+        let parts = try [48000, 22050, 48000].enumerated().map {
+            try clips.make(
+                "\($0).\(ending)",
+                "-f lavfi -i sine=r=\($1):d=2 -c:a aac -output_ts_offset \(1 + 2.2 * Double($0))")
+        }
+        let (files, _) = try record(try clips.join("in.\(ending)", parts[0], parts[1], parts[2]), "mka")
+        try #require(files.count == 3)
+        for (file, rate) in zip(files, [48000.0, 22050, 48000]) {
+            let times = try Contents.times(file, 0).map(\.presentation)
+            #expect(
+                zip(times, times.dropFirst()).allSatisfy { abs($1 - $0 - 1024 / rate) < 0.002 }, "\(times)")
+        }
+    }
+
+    @Test func `a track that begins where the clock restarts stays with its video`() throws {
+        let one = try clips.show("one.mpg", seconds: 3, "-c:v mpeg2video -c:a mp2")
+        let two = try clips.show("two.mpg", "-c:v mpeg2video -c:a ac3")
+        let sent = try clips.write(
+            "sent.ts", try Bench().transportStream(.init(location: clips.join("in.mpg", one, two))))
+        let ends = try (0...2).map { try #require(Contents.times(sent, $0).map(\.presentation).max()) }
+            .sorted()
+        #expect(abs(ends[2] - ends[1]) < 0.2 && ends[1] - ends[0] > 1.5, "\(ends)")
+    }
+
     @Test func `one damaged audio header starts no new file`() throws {
         var bytes = try Clips.read(try clips.make("a.aac", "-f lavfi -i sine=r=48000:d=2 -ac 2"))
         var place = 0

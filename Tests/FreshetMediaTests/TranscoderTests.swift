@@ -95,6 +95,43 @@ import Testing
         #expect(starts.count == 2 && abs(starts[0] - starts[1]) < 0.14, "\(starts)")
     }
 
+    @Test func `a chained Ogg stream keeps its length where its sample rate changes`() throws {
+        let links = try [48000, 22050].map {
+            try clips.make("\($0).ogg", "-f lavfi -i sine=r=\($0):d=2 -c:a libvorbis")
+        }
+        let source = try clips.join("a.ogg", links[0], links[1])
+        do {
+            let seconds = try audioSeconds(send(.init(location: source)).path)
+            #expect(abs(seconds - 4) < 0.15)
+        } catch let error as StageError {
+            // Later versions of libavformat refuse such a chain.
+            #expect(error.message == "\(source) broke off: FFmpeg does not support this")
+        }
+    }
+
+    @Test func `sources that fit no encoder setting are converted, and that is told`() throws {
+        let wide = try clips.make("a.wav", "-f lavfi -i aevalsrc=0|0|0|0|0|0|0|0|0|0|0|0|0:d=0.5")
+        #expect(
+            try send(.init(location: wide)).notices.last?.hasSuffix("only the first two are kept") == true)
+        let sizes = try ["160x120", "120x160"].map {
+            try clips.make("\($0).mjpeg", "\(Clips.video) -s \($0)")
+        }
+        let (out, notices) = try send(.init(location: try clips.join("a.mjpeg", sizes[0], sizes[1])))
+        #expect(try notices.last?.contains("changes its size") == true && Probe.frameCount("v", [out]) == 60)
+    }
+
+    @Test(arguments: [
+        ("a.mp3", "\(Clips.audio) -ar 8000", "mp4", "aac"),
+        ("a.avi", "\(Clips.video) -c:v rawvideo -pix_fmt bgr24", "mkv", "h264"),
+    ])
+    func `what a muxer would refuse is re-encoded`(
+        name: String, coding: String, ending: String, codec: String
+    ) throws {
+        let out = clips.path("out.\(ending)")
+        try Bench().recordFrames(.init(location: try clips.make(name, coding)), .init(path: out))
+        #expect(try Probe.lines(out, "stream=codec_name") == [codec])
+    }
+
     @Test func `what can be copied is copied`() throws {
         let source = try clips.make("a.mkv", "\(Self.both) \(Clips.h264) -c:a pcm_mulaw -ar 8000")
         #expect(try Contents(send(.init(location: source)).path).pictures == Contents(source).pictures)

@@ -22,10 +22,12 @@ enum Playlist {
         if first.hasPrefix("#EXTM3U") { return .m3u }
         if first == "v=0" { return .sdp }
         if first.lowercased() == "[playlist]" { return .pls }
-        if first.hasPrefix("ffconcat version") || first.hasPrefix("file '") { return .concat }
+
         let name = (location.contains("://") ? location.prefix { $0 != "?" } : location[...]).lowercased()
         let isText = !first.unicodeScalars.contains { $0.value < 9 }
-        return isText && (name.hasSuffix(".m3u") || name.hasSuffix(".m3u8")) ? .m3u : nil
+        guard isText else { return nil }
+        if name.hasSuffix(".m3u") || name.hasSuffix(".m3u8") { return .m3u }
+        return ["ffconcat version", "file ", "file\t"].contains(where: first.hasPrefix) ? .concat : nil
     }
 
     /// The names in a list, in the order of playing; `nil` for a list that only FFmpeg can play: HLS, and a concat list

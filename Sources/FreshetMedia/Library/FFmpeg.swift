@@ -29,7 +29,8 @@ struct FFmpeg: @unchecked Sendable {
         cffmpeg_take_log(&buffer, buffer.count)
         let logged = FFmpeg.withoutAdvice(FFmpeg.text(buffer))
         _ = calls.av_strerror(code, &buffer, buffer.count)
-        let words = FFmpeg.text(buffer)
+        let words =
+            code == Int32(CFFMPEG_PATCH_WELCOME) ? "FFmpeg does not support this" : FFmpeg.text(buffer)
         return logged.isEmpty || logged == words ? words : "\(words): \(logged)"
     }
 

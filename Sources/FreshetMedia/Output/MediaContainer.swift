@@ -100,6 +100,10 @@ struct MediaContainer {
         if isTransportStream { return MediaContainer.transportStreamCodecs.contains(codec.rawValue) }
         if let own = MediaContainer.audioCodecs[muxerName] { return own.contains(codec.rawValue) }
         if MediaContainer.refusedCodecs[muxerName]?.contains(codec.rawValue) == true { return false }
+        // MP4 has no object type for MPEG-2.5 audio.
+        if muxerName == "mp4", codec == AV_CODEC_ID_MP3, track.parameters.pointee.sample_rate < 16000 {
+            return false
+        }
         let muxer = track.ffmpeg.calls.av_guess_format(muxerName, nil, nil)
         return track.ffmpeg.calls.avformat_query_codec(muxer, codec, -1) == 1
     }
@@ -107,6 +111,11 @@ struct MediaContainer {
     /// What `avformat_query_codec` accepts, and the muxer then refuses.
     private static let refusedCodecs: [String: Set<UInt32>] = [
         "mp4": [AV_CODEC_ID_TRUEHD.rawValue],
+        "matroska": Set(
+            [
+                AV_CODEC_ID_RAWVIDEO, AV_CODEC_ID_ATRAC3, AV_CODEC_ID_COOK, AV_CODEC_ID_RA_288,
+                AV_CODEC_ID_SIPR, AV_CODEC_ID_RV10, AV_CODEC_ID_RV20, AV_CODEC_ID_RV30,
+            ].map(\.rawValue)),
         "mov": Set(
             [
                 AV_CODEC_ID_VP8, AV_CODEC_ID_VP9, AV_CODEC_ID_AV1, AV_CODEC_ID_FLAC, AV_CODEC_ID_OPUS,

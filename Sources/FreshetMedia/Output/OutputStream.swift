@@ -95,6 +95,11 @@ final class OutputStream {
     /// "try again" says that nothing is left of it.
     func prepare(_ sample: Sample, from base: AVRational) throws(StageError) -> Int32 {
         let packet = sample.packet
+        // Some encoders leave ADTS headers in a container that has the configuration in front.
+        if track.codec == AV_CODEC_ID_AAC, sample.bytes.first == 0xFF, track.aacFraming == nil {
+            var framing = AACFraming(.adts)
+            if let payload = framing.payload(of: sample.bytes) { try sample.setBytes(payload, ffmpeg) }
+        }
         if unwrapping != nil {
             guard let payload = unwrapping?.payload(of: sample.bytes) else {
                 return Int32(CFFMPEG_INVALID_DATA)

@@ -19,11 +19,15 @@ struct TimestampLine {
     static let jumpLimit: Int64 = 10_000_000
     /// A step back of more than this many microseconds is a jump too: decoding times rise.
     static let backwardLimit: Int64 = 1_000_000
+    /// For so long the line is starting, and a track that begins after that may be so far behind.
+    private static let startLimit: Int64 = 2_000_000
     /// 142 years in microseconds: no stream gets there, but damaged times can add up to it. Jumps go no further.
     private static let end: Int64 = 1 << 52
 
     private var tracks: [Track]
     private var forwardLimit: Int64
+    /// The first decoding time.
+    private var start: Int64?
     /// Microseconds added to all that follows each jump; the first is 0.
     private var shifts: [Int64] = [0]
 
@@ -50,6 +54,7 @@ struct TimestampLine {
     /// `decode` and which lasts `span`; both in microseconds as they came.
     mutating func shift(track index: Int, decode: Int64, span: Int64) -> Int64 {
         var track = tracks[index]
+        start = start ?? decode
         let furthest = tracks.lazy.compactMap { track in track.lastDecode.map { $0 + track.lastSpan } }.max()
         if let furthest {
             // The track's own place; a track that is silent for long (subtitles) is where the others are.
@@ -79,8 +84,10 @@ struct TimestampLine {
         var best: (index: Int, distance: Int64)?
         for candidate in stride(from: shifts.count - 1, through: track.shiftIndex, by: -1) {
             let place = decode + shifts[candidate]
-            // A track that begins may begin behind the others.
-            let back = track.lastDecode == nil ? TimestampLine.jumpLimit : TimestampLine.backwardLimit
+            // A track that begins may begin behind the others, by much only at the start: later the clock has restarted.
+            let isStarting = furthest - (start ?? furthest) < TimestampLine.startLimit
+            let behind = isStarting ? TimestampLine.jumpLimit : TimestampLine.startLimit
+            let back = track.lastDecode == nil ? behind : TimestampLine.backwardLimit
             let isInPlace = place - expected >= -back && place - expected <= forwardLimit
             let isWithOthers = place >= expected && abs(place - furthest) <= TimestampLine.jumpLimit
             guard isInPlace || isWithOthers else { continue }

@@ -124,13 +124,20 @@ final class MediaTrack: @unchecked Sendable {
         return angle.isFinite ? (360 - Int(angle.rounded())) % 360 : 0
     }
 
+    /// The part of the extradata that a decoder needs. FLAC's STREAMINFO also has the file's length and checksum.
+    private var configuration: [UInt8] {
+        let bytes = extradata
+        guard codec == AV_CODEC_ID_FLAC, bytes.count == 34 else { return bytes }
+        return Array(bytes[..<4] + bytes[10..<13]) + [bytes[13] & 0xF0]
+    }
+
     /// True when a container's header for `other` describes this track too.
     func isCoded(like other: MediaTrack) -> Bool {
         if self === other { return true }
         let (one, two) = (parameters.pointee, other.parameters.pointee)
         return one.codec_type == two.codec_type && one.codec_id == two.codec_id && one.width == two.width
             && one.height == two.height && one.sample_rate == two.sample_rate
-            && one.ch_layout.nb_channels == two.ch_layout.nb_channels && extradata == other.extradata
+            && one.ch_layout.nb_channels == two.ch_layout.nb_channels && configuration == other.configuration
             && inBandConfiguration == other.inBandConfiguration && rotation == other.rotation
     }
 

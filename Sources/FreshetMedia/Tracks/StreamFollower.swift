@@ -32,6 +32,8 @@ final class StreamFollower {
     private var isSuspended = false
     private var video: VideoHeaders?
     private var aac: AACFraming?
+    /// Runs once the sample rate of AAC is not the one that libavformat has probed.
+    private var clock: AudioClock?
     /// The in-band header of ``track``.
     private var signature: [UInt8]?
     /// The configuration that the container has given for the next track.
@@ -135,6 +137,7 @@ final class StreamFollower {
             dismissWitnesses(ready: &ready)
         }
         guard isDescribing || nextExtradata != nil || found != signature else {
+            clock?.correct(sample, of: track)
             return ready.append(label(sample))
         }
         witnesses.append(sample)
@@ -162,7 +165,11 @@ final class StreamFollower {
         next.inBandConfiguration = nextConfiguration
         _ = describe(next, by: witnesses)
         if next.isKnown {
+            if aac != nil, next.parameters.pointee.sample_rate != track.parameters.pointee.sample_rate {
+                clock = clock ?? AudioClock()
+            }
             adopt(next)
+            for sample in witnesses { clock?.correct(sample, of: track) }
             signature = nextSignature
             ready += witnesses.map(label)
         }

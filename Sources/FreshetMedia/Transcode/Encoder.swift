@@ -6,6 +6,8 @@ final class Encoder {
     let encoding: Encoding
     /// The track that it makes.
     let track: MediaTrack
+    /// What the last filters do to a source that does not fit, for the user.
+    private(set) var notice: String?
     private let ffmpeg: FFmpeg
     private let context: UnsafeMutablePointer<AVCodecContext>
     /// The filters, and what they were made for.
@@ -14,6 +16,8 @@ final class Encoder {
     /// Where the last decoded frame ends, in microseconds; and the last time given to the encoder.
     private var expectedTime: Int64?
     private var lastTime = Int64.min
+    /// A source whose times count samples, and have lost their meaning since its sample rate has changed (chained Ogg).
+    private var untimedSource: MediaTrack?
 
     /// An encoder for the frames of `source`.
     init(_ encoding: Encoding, of source: MediaTrack) throws(StageError) {
@@ -68,8 +72,12 @@ final class Encoder {
         _ frame: UnsafeMutablePointer<AVFrame>, of source: MediaTrack, ready: inout [Sample]
     ) throws(StageError) {
         let shown = frame.pointee.best_effort_timestamp
+        let sourceRate = source.parameters.pointee.sample_rate
+        if !encoding.isVideo, frame.pointee.sample_rate != sourceRate, source.timeBase.den == sourceRate {
+            untimedSource = source
+        }
         let time =
-            ffmpeg.isClockTime(shown, in: source.timeBase)
+            source !== untimedSource && ffmpeg.isClockTime(shown, in: source.timeBase)
             ? ffmpeg.calls.av_rescale_q(shown, source.timeBase, .microseconds) : expectedTime ?? 0
         let rate = max(1, frame.pointee.sample_rate)
         let base = encoding.isVideo ? .microseconds : AVRational(num: 1, den: rate)
@@ -107,12 +115,24 @@ final class Encoder {
     private func videoFilters(_ frame: AVFrame, _ source: MediaTrack) -> [String] {
         let isInterlaced = ![AV_FIELD_UNKNOWN, AV_FIELD_PROGRESSIVE].contains(
             source.parameters.pointee.field_order)
+        let size = "\(encoding.width):\(encoding.height)"
+        // VP8, VP9, AV1 and MJPEG may change their size at any keyframe, without a new track.
+        let isResized =
+            frame.width != source.parameters.pointee.width || frame.height != source.parameters.pointee.height
+        if isResized {
+            notice = "the video changes its size; it is scaled to fit \(encoding.width)x\(encoding.height)"
+        }
         let turns = [90: ["transpose=clock"], 180: ["hflip", "vflip"], 270: ["transpose=cclock"]]
         return [
             "buffer=video_size=\(frame.width)x\(frame.height):pix_fmt=\(frame.format):time_base=1/1000000"
         ]
             + (isInterlaced ? ["yadif=deint=interlaced"] : []) + (turns[source.rotation] ?? [])
-            + ["scale=\(encoding.width):\(encoding.height):out_range=tv", "format=yuv420p", "buffersink"]
+            + (isResized
+                ? [
+                    "scale=\(size):out_range=tv:force_original_aspect_ratio=decrease:force_divisible_by=2",
+                    "pad=\(size):-1:-1",
+                ] : ["scale=\(size):out_range=tv"])
+            + ["format=yuv420p", "buffersink"]
     }
 
     private func audioFilters(_ frame: AVFrame) -> [String] {
@@ -122,9 +142,16 @@ final class Encoder {
             return "'\(FFmpeg.text(text))'"
         }
         let size = context.pointee.frame_size
+        let hasLayout = frame.ch_layout.order != AV_CHANNEL_ORDER_UNSPEC
+        if !hasLayout {
+            notice =
+                "the audio's \(frame.ch_layout.nb_channels) channels have no known layout: only the first two are kept"
+        }
         return [
             "abuffer=sample_rate=\(frame.sample_rate):sample_fmt=\(frame.format):time_base=1/\(frame.sample_rate)"
-                + ":channel_layout=\(name(frame.ch_layout))",
+                + (hasLayout
+                    ? ":channel_layout=\(name(frame.ch_layout))"
+                    : ":channels=\(frame.ch_layout.nb_channels),pan=stereo|c0=c0|c1=c1"),
             "aresample=\(encoding.sampleRate):async=1",
             "aformat=sample_fmts=\(encoding.sampleFormat.name):channel_layouts=\(name(context.pointee.ch_layout))",
         ] + (size > 0 ? ["asetnsamples=n=\(size):p=1"] : []) + ["abuffersink"]

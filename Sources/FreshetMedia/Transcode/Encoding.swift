@@ -90,7 +90,8 @@ struct Encoding: Equatable {
         sampleRate = rates.contains(source.sample_rate) ? source.sample_rate : 48000
         // Layouts that every player knows: mono, stereo and 5.1.
         let count = source.ch_layout.nb_channels
-        channelCount = count <= 2 ? max(1, count) : ["libmp3lame", "mp2"].contains(encoder) ? 2 : 6
+        channelCount =
+            count <= 2 ? max(1, count) : count > 8 || ["libmp3lame", "mp2"].contains(encoder) ? 2 : 6
         let perChannel =
             ["mp2", "ac3", "libmp3lame"].contains(encoder) && channelCount <= 2 ? 96_000 : 64_000
         bitRate = rate ?? min(perChannel, 4 * Int(sampleRate)) * Int(channelCount)

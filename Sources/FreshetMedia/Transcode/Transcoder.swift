@@ -117,6 +117,7 @@ final class Transcoder: FrameWriter {
         }
         if endsEncoder { try job.encoder.finish(ready: &ready) }
         if !isIntact { try tell("\(job.source.name) frames that cannot be decoded are left out") }
+        if let notice = job.encoder.notice { try tell(notice) }
         for sample in ready {
             sample.track = track
             try give(.frame(sample))
