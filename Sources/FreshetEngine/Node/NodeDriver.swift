@@ -43,6 +43,8 @@ final class NodeDriver {
     /// Places of the output that stay free. A stage with a full output is not called, and a tree's member must be.
     private let reserve: Int
     @exclusivity(unchecked) private var readDeadline = Instant.zero
+    /// Only the packets that wait are left to deliver: the node runs no more.
+    @exclusivity(unchecked) private var isDraining = false
     /// Since when the output has had no room.
     @exclusivity(unchecked) private var fullSince: Instant?
     /// Finds the routers towards the coordinator during the TLS handshake, which takes longer.
@@ -105,6 +107,7 @@ final class NodeDriver {
 
     /// When ``run(into:context:)`` is due if nothing comes.
     var nextDeadline: Instant? {
+        if isDraining { return nil }
         var deadline = earliest(node.nextDeadline, sockets.retryDeadline)
         if let fullSince, !isStalled { deadline = earliest(deadline, fullSince + NodeDriver.stallLimit) }
         return batch > .zero ? earliest(deadline, readDeadline) : deadline
@@ -141,6 +144,7 @@ final class NodeDriver {
     /// True when the node is done.
     func finish(into output: inout PacketBatch, context: inout StageContext) throws(StageError) -> Bool {
         guard node.tree != nil else {
+            isDraining = true
             deliver(into: &output)
             return !node.hasPacket
         }
@@ -150,6 +154,7 @@ final class NodeDriver {
         }
         guard !node.hasPacket || isStalled else { return false }
         guard node.tree?.isDone(now: context.now) == true || node.tree?.hasLeft == true else { return false }
+        while let packet = node.nextPacket() { context.drop(packet, .queueFull) }
         sockets.channel?.close()
         return true
     }

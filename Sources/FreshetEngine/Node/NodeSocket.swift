@@ -46,10 +46,11 @@ final class NodeSocket {
                 context.counters.add(.poolExhausted)
                 return nil
             }
-            context.counters.add(.kernelDrops, reader.takeOverflowCount())
+            if port.carriesMedia { context.counters.add(.kernelDrops, reader.takeOverflowCount()) }
             packet.info.arrival = reader.arrival
             if !reader.isForOthers, !reader.isOversized { return packet }
-            context.drop(packet, reader.isForOthers ? .foreign : .oversized)
+            // These counters describe the stream, not its RTCP and FEC.
+            if port.carriesMedia { context.drop(packet, reader.isForOthers ? .foreign : .oversized) }
         }
     }
 

@@ -226,8 +226,9 @@ package struct StreamNode: ~Copyable {
 
     private mutating func takeRecoveredByTree(context: inout StageContext) {
         while let packet = tree?.parity?.next(pool: context.pool) {
-            context.counters.add(.recoveredByFEC)
+            let duplicateCount = context.counters[.duplicates]
             acceptRecovered(packet, context: &context)
+            if context.counters[.duplicates] == duplicateCount { context.counters.add(.recoveredByFEC) }
         }
     }
 

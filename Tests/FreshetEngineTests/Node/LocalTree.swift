@@ -244,6 +244,7 @@ final class LocalMember {
         _ = driver.sockets.send(bytes.span.bytes, from: .tree, to: other.address.peerAddress)
     }
 
+    func finish() throws -> Bool { try driver.finish(into: &output, context: &context) }
     func end() { driver.node.tree?.end() }
     func leave() {
         context.now = clock.now

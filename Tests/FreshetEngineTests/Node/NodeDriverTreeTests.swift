@@ -42,6 +42,18 @@ import Testing
         for member in tree.members { #expect(member.missing(through: last).isEmpty) }
     }
 
+    @Test func `what a paused player has not taken at the end is counted`() throws {
+        let tree = try LocalTree(children: 1)
+        let member = try tree.join(children: 1)
+        tree.run(.milliseconds(300))
+        member.isPaused = true
+        tree.run(.milliseconds(600))
+        #expect(member.count(.queueDrops) == 0)
+        tree.source.end()
+        #expect(tree.run(.seconds(3), isSending: false) { member.isDone })
+        #expect(try member.finish() && member.count(.queueDrops) > 0)
+    }
+
     @Test func `without coordinator and warm backups a cold backup takes over, and nothing is missing`()
         throws
     {
