@@ -56,9 +56,7 @@ extension StageContext {
 
     /// Waits until this source's ``Stage/pollDescriptor`` has more to read, and sets `now`. False at `deadline`, and when
     /// anything else has come: the stage must then return.
-    @available(
-        *, deprecated, message: "return from the stage; it is called when its pollDescriptor is readable"
-    )
+    @available(*, deprecated, message: "return from the stage; it is called when there is more to read")
     public mutating func awaitMore(until deadline: Instant) -> Bool {
         guard let time = napper?.takeUnretainedValue().awaitSource(until: deadline) else { return false }
         now = time

@@ -37,7 +37,9 @@ struct Viewer: ~Copyable {
         line.stage.random = blueprint.random(host: host, life: life)
         let configuration = blueprint.viewerConfiguration(host, random: &line.stage.random)
         // A parent starts a child from its history.
-        player = Player(scenario, host: host, flaw: plan.flaw, backlog: configuration.tree?.repair.historyDuration ?? .zero)
+        player = Player(
+            scenario, host: host, flaw: plan.flaw,
+            backlog: configuration.tree?.repair.historyDuration ?? .zero)
         node = StreamNode(configuration, output: output, context: &line.stage)
         for (index, path) in paths.enumerated() {
             node.setHost(blueprint.address(of: host, path: path, .control), own: [], path: index)

@@ -4,6 +4,8 @@ import FreshetWire
 
 /// A relay tree in virtual time: the shipping coordinator and a shipping node per viewer on a simulated
 /// internet, one queue, one source of chance: a seed gives the same run on every machine.
+///
+/// It is frozen as the model for up to 100,000 viewers. New protocol work is simulated in ``World``.
 struct TreeSimulation: ~Copyable {
     let scenario: TreeScenario
     let map: TreeMap

@@ -55,7 +55,7 @@ import Testing
 
     @Test(arguments: [
         ("{ ports: [{ tap: 't0', up: { los: '5%' } }] }", "net.json5:1:35: link has no parameter 'los'"),
-        ("{ ports: [{ tap: 't0', up: { loss: 'x' } }] }", "loss must be a share"),
+        ("{ ports: [{ tap: 't0', up: { loss: 'x' } }] }", "loss must be a ratio"),
         ("{ ports: [{ tap: 't0', up: 'worse' }] }", "or the name of one in links, not 'worse'"),
         ("{ ports: [{ up: 'loss=5%' }] }", "the key 'tap' is missing"),
         ("{ ports: [{ tap: 't0', speed: 1 }] }", "unknown key 'speed' in a port; the keys are tap, in"),
