@@ -82,10 +82,7 @@ final class Encoder {
         let rate = max(1, frame.pointee.sample_rate)
         let base = encoding.isVideo ? .microseconds : AVRational(num: 1, den: rate)
         frame.pointee.pts = ffmpeg.calls.av_rescale_q(time, .microseconds, base)
-        if !encoding.isVideo, frame.pointee.ch_layout.order == AV_CHANNEL_ORDER_UNSPEC {
-            ffmpeg.calls.av_channel_layout_default(
-                &frame.pointee.ch_layout, frame.pointee.ch_layout.nb_channels)
-        }
+        let order = encoding.isVideo ? [] : standardiseLayout(of: frame)
         let known = frame.pointee
         let input = [
             known.format, known.width, known.height, rate, known.ch_layout.nb_channels,
@@ -95,7 +92,7 @@ final class Encoder {
         if input != graphInput || (!encoding.isVideo && abs(time - (expectedTime ?? time)) > 1_000_000) {
             try filter(nil, ready: &ready)
             graph = try FilterGraph(
-                ffmpeg, encoding.isVideo ? videoFilters(known, source) : audioFilters(known))
+                ffmpeg, encoding.isVideo ? videoFilters(known, source) : audioFilters(known, order: order))
             graphInput = input
         }
         expectedTime =
@@ -135,7 +132,30 @@ final class Encoder {
             + ["format=yuv420p", "buffersink"]
     }
 
-    private func audioFilters(_ frame: AVFrame) -> [String] {
+    /// Gives `frame` a layout that the resampler takes: the usual one where it has none, and its channels in standard order.
+    /// Returns where each of them is in the frame if that is another order.
+    private func standardiseLayout(of frame: UnsafeMutablePointer<AVFrame>) -> [Int] {
+        var layout = frame.pointee.ch_layout
+        var order: [Int] = []
+        if layout.order == AV_CHANNEL_ORDER_UNSPEC {
+            ffmpeg.calls.av_channel_layout_default(&layout, layout.nb_channels)
+        } else if layout.order == AV_CHANNEL_ORDER_CUSTOM {
+            let channels = (0..<Int(layout.nb_channels)).map { layout.u.map[$0].id.rawValue }
+            let mask = channels.reduce(UInt64(0)) { $0 | 1 << $1 }
+            layout = AVChannelLayout()
+            ffmpeg.calls.av_channel_layout_default(&layout, Int32(channels.count))
+            if mask.nonzeroBitCount == channels.count {
+                (layout.order, layout.u.mask) = (AV_CHANNEL_ORDER_NATIVE, mask)
+                order = channels.indices.sorted { channels[$0] < channels[$1] }
+            }
+        } else {
+            return []
+        }
+        _ = ffmpeg.calls.av_channel_layout_copy(&frame.pointee.ch_layout, &layout)
+        return order
+    }
+
+    private func audioFilters(_ frame: AVFrame, order: [Int]) -> [String] {
         func name(_ layout: AVChannelLayout) -> String {
             var (layout, text) = (layout, [CChar](repeating: 0, count: 512))
             _ = ffmpeg.calls.av_channel_layout_describe(&layout, &text, text.count)
@@ -147,14 +167,22 @@ final class Encoder {
             notice =
                 "the audio's \(frame.ch_layout.nb_channels) channels have no known layout: only the first two are kept"
         }
-        return [
-            "abuffer=sample_rate=\(frame.sample_rate):sample_fmt=\(frame.format):time_base=1/\(frame.sample_rate)"
-                + (hasLayout
-                    ? ":channel_layout=\(name(frame.ch_layout))"
-                    : ":channels=\(frame.ch_layout.nb_channels),pan=stereo|c0=c0|c1=c1"),
+        let (rate, layout) = (frame.sample_rate, name(frame.ch_layout))
+        let source = "abuffer=sample_rate=\(rate):sample_fmt=\(frame.format):time_base=1/\(rate)"
+        var filters =
+            hasLayout
+            ? ["\(source):channel_layout=\(layout)"]
+            : ["\(source):channels=\(frame.ch_layout.nb_channels)", "pan=stereo|c0=c0|c1=c1"]
+        if !order.isEmpty {
+            filters.append(
+                "channelmap=map=\(order.map(String.init).joined(separator: "|")):channel_layout=\(layout)")
+        }
+        filters += [
             "aresample=\(encoding.sampleRate):async=1",
             "aformat=sample_fmts=\(encoding.sampleFormat.name):channel_layouts=\(name(context.pointee.ch_layout))",
-        ] + (size > 0 ? ["asetnsamples=n=\(size):p=1"] : []) + ["abuffersink"]
+        ]
+        if size > 0 { filters.append("asetnsamples=n=\(size):p=1") }
+        return filters + ["abuffersink"]
     }
 
     private func filter(_ frame: UnsafeMutablePointer<AVFrame>?, ready: inout [Sample]) throws(StageError) {
