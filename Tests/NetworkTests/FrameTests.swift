@@ -75,11 +75,12 @@ struct FrameTests {
     }
 
     @Test(
-        "What a transport stream does not carry is refused in one sentence",
+        "Without transcoding, what a transport stream does not carry is refused in one sentence",
         arguments: ["vp9-opus.webm", "av1-opus.mkv"])
     func refusal(name: String) async throws {
         let input = try await TestMedia.generated(name)
-        let sent = try await Freshet.run("send", input, "--to", Place.group().url(), within: 15)
+        let sent = try await Freshet.run(
+            "send", input, "--transcode", "off", "--to", Place.group().url(), within: 15)
         #expect(sent.status == 1, "\(sent)")
         #expect(sent.errorLines.count == 1, "\(sent)")
         let codec = name.hasPrefix("vp9") ? "vp9" : "av1"
