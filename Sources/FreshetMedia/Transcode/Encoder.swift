@@ -132,7 +132,7 @@ final class Encoder {
             + ["format=yuv420p", "buffersink"]
     }
 
-    /// Gives `frame` a layout that the resampler takes: the usual one where it has none, and its channels in standard order.
+    /// Gives `frame` a layout that the resampler takes: the usual one where it has none, and the standard order.
     /// Returns where each of them is in the frame if that is another order.
     private func standardiseLayout(of frame: UnsafeMutablePointer<AVFrame>) -> [Int] {
         var layout = frame.pointee.ch_layout
