@@ -127,9 +127,10 @@ final class LocalChannel: MemberChannel {
 final class LocalMember {
     let driver: NodeDriver
     let channel: LocalChannel
-    private let pool = PacketPool(slotCount: 8192)
     @exclusivity(unchecked) private var context: StageContext
     @exclusivity(unchecked) private var output = PacketBatch(capacity: 64)
+    /// Declared after the output, so that it outlives the packets of a paused player.
+    private let pool = PacketPool(slotCount: 8192)
     /// The first payload byte of every packet that came, by its number.
     private(set) var received: [Int64: UInt8] = [:]
     private(set) var failure: String?
