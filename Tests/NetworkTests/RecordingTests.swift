@@ -28,7 +28,7 @@ struct RecordingTests {
             let (sender, recorder) = try await begin(scratch, name, seconds: 4)
             let ended = try await recorder.stop(SIGINT)
             #expect(ended.status == 0, "\(ended)")
-            #expect(ended.seconds < 8, "\(ended)")
+            #expect(!sender.hasEnded, "the recorder waited for the end of the stream: \(ended)")
             let stopped = try await sender.stop(SIGTERM)
             #expect(stopped.status == 0, "\(stopped)")
             let length = try await duration(of: scratch.file(name))
