@@ -56,6 +56,8 @@ public struct JoinMessage: Equatable, Sendable {
     public var epoch: UInt32 = 0
     /// The stream's rate, kilobits a second: told by the source.
     public var streamKilobits: UInt32 = 0
+    /// What the member understands.
+    package var features: Features = []
 
     /// A viewer of nothing yet.
     public init() {}
@@ -87,6 +89,7 @@ public struct JoinMessage: Equatable, Sendable {
         }
         epoch = try fields.integer("epoch", in: 0...UInt32.max, default: 0)
         streamKilobits = try fields.integer("rate", in: 0...100_000_000, default: 0)
+        features = try Features(fields)
     }
 
     /// What only `member` and the coordinator can say: a tag over its number under the key of the tickets for it.
@@ -119,6 +122,7 @@ public struct JoinMessage: Equatable, Sendable {
         }
         if epoch != 0 { writer.member("epoch", epoch) }
         if streamKilobits != 0 { writer.member("rate", streamKilobits) }
+        features.write(into: &writer)
     }
 }
 
@@ -146,6 +150,8 @@ public struct WelcomeMessage: Equatable, Sendable {
     public var mirrorPorts: [UInt16] = []
     /// What they are asked with.
     public var mirrorNonce: UInt64 = 0
+    /// What the coordinator understands.
+    package var features: Features = []
 
     /// A welcome that says nothing yet.
     public init() {}
@@ -166,6 +172,7 @@ public struct WelcomeMessage: Equatable, Sendable {
         ticketKey = SipKey(low: low, high: high)
         mirrorPorts = try fields.integers("mirrors", of: UInt16.self, countLimit: 4)
         if !mirrorPorts.isEmpty { mirrorNonce = try fields.word("nonce") }
+        features = try Features(fields)
     }
 
     func write(into writer: inout JSONWriter) {
@@ -182,6 +189,7 @@ public struct WelcomeMessage: Equatable, Sendable {
             writer.member("mirrors", mirrorPorts)
             writer.member("nonce", word: mirrorNonce)
         }
+        features.write(into: &writer)
     }
 }
 
