@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetEngine
 import FreshetNet
+import FreshetWire
 
 /// Shows a run to people (a progress line, reports) and to programs (`--stats`).
 struct Reporter {
@@ -29,16 +30,25 @@ struct Reporter {
         let now = MonotonicClock.now
         guard now >= nextReport else { return }
         nextReport = now + .seconds(1)
-        let totals = Totals(engine.counters())
+        let totals = RunTotals(engine.counters())
         let rate = bitRate(totals, now)
-        statistics?.write(totals.json(elapsed: now - start, bitRate: rate, isFinal: false))
+        writeStatistics(totals, elapsed: now - start, bitRate: rate, isFinal: false)
         if Terminal.hasPerson && !options.isQuiet {
             hasProgressLine = true
-            Terminal.progress(totals.progress(elapsed: now - start, bitRate: rate))
+            Terminal.progress(ProgressText.line(totals, elapsed: now - start, bitRate: rate))
         }
     }
 
-    private mutating func bitRate(_ totals: Totals, _ now: Instant) -> Int {
+    private mutating func writeStatistics(
+        _ totals: RunTotals, elapsed: Nanoseconds, bitRate: Int, isFinal: Bool
+    ) {
+        guard statistics != nil else { return }
+        var writer = JSONWriter()
+        writer.object { totals.write(elapsed: elapsed, bitRate: bitRate, isFinal: isFinal, into: &$0) }
+        statistics?.write(String(decoding: writer.bytes, as: UTF8.self))
+    }
+
+    private mutating func bitRate(_ totals: RunTotals, _ now: Instant) -> Int {
         defer { last = (now, totals.byteCount) }
         let span = max(1, (now - last.at).count)
         return Int(Int128(totals.byteCount - last.byteCount) * 8_000_000_000 / Int128(span))
@@ -75,15 +85,15 @@ struct Reporter {
         show(engine.takeEvents())
         endProgressLine()
         let stages = engine.counters()
-        let totals = Totals(stages)
+        let totals = RunTotals(stages)
         let elapsed = MonotonicClock.now - start
         let rate = Int(Int128(totals.byteCount) * 8_000_000_000 / Int128(max(1, elapsed.count)))
-        statistics?.write(totals.json(elapsed: elapsed, bitRate: rate, isFinal: true))
+        writeStatistics(totals, elapsed: elapsed, bitRate: rate, isFinal: true)
         if options.isVerbose {
-            for stage in stages { Terminal.error(Totals.line(stage)) }
+            for stage in stages { Terminal.error(ProgressText.line(stage)) }
         }
         if Terminal.hasPerson && !options.isQuiet {
-            Terminal.error(totals.progress(elapsed: elapsed, bitRate: rate))
+            Terminal.error(ProgressText.line(totals, elapsed: elapsed, bitRate: rate))
         }
     }
 }

@@ -93,9 +93,12 @@ public enum DropReason: Sendable {
 /// The counters of one stage: plain integers, written by the loop's own thread only.
 public struct Counters: Sendable {
     @usableFromInline var values = InlineArray<48, Int>(repeating: 0)
+    private var details = InlineArray<24, Int>(repeating: 0)
 
     /// All zero.
-    public init() { precondition(Counter.allCases.count <= values.count) }
+    public init() {
+        precondition(Counter.allCases.count <= values.count && DetailCounter.allCases.count <= details.count)
+    }
 
     /// The value of one counter.
     @inlinable public subscript(counter: Counter) -> Int {
@@ -106,5 +109,16 @@ public struct Counters: Sendable {
     /// Adds `amount` (1 if not given).
     @inlinable public mutating func add(_ counter: Counter, _ amount: Int = 1) {
         values[counter.rawValue] &+= amount
+    }
+
+    /// The value of one of Freshet's own counters.
+    package subscript(counter: DetailCounter) -> Int {
+        get { details[counter.rawValue] }
+        set { details[counter.rawValue] = newValue }
+    }
+
+    /// Adds `amount` (1 if not given) to one of Freshet's own counters.
+    package mutating func add(_ counter: DetailCounter, _ amount: Int = 1) {
+        details[counter.rawValue] &+= amount
     }
 }

@@ -13,8 +13,10 @@ public struct JSONWriter: ~Copyable {
         needsComma = true
     }
 
-    private mutating func name(_ name: StaticString) {
-        quote(name.description)
+    private mutating func name(_ name: StaticString) { self.name(text: name.description) }
+
+    private mutating func name(text: String) {
+        quote(text)
         bytes.append(UInt8(ascii: ":"))
     }
 
@@ -89,6 +91,32 @@ public struct JSONWriter: ~Copyable {
         separate()
         self.name(name)
         append(Int64(truncatingIfNeeded: number))
+    }
+
+    /// A whole number under a name that is known only at run time.
+    package mutating func member(named name: String, _ number: Int) {
+        separate()
+        self.name(text: name)
+        append(Int64(number))
+    }
+
+    /// The member `name`, a number with three decimal places.
+    package mutating func member(_ name: StaticString, thousandths: Int) {
+        separate()
+        self.name(name)
+        if thousandths < 0 { bytes.append(UInt8(ascii: "-")) }
+        append(Int64(thousandths.magnitude / 1000))
+        bytes.append(UInt8(ascii: "."))
+        bytes.append(contentsOf: String(1000 + thousandths.magnitude % 1000).utf8.dropFirst())
+    }
+
+    /// The member `name`, an object; `body` writes its members.
+    package mutating func object(_ name: StaticString, _ body: (inout JSONWriter) -> Void) {
+        separate()
+        self.name(name)
+        open("{")
+        body(&self)
+        close("}")
     }
 
     /// The member `name`, a truth value.

@@ -1,0 +1,25 @@
+/// What Freshet's own stages count beside ``Counter``, which is public API and cannot gain a case. The name of a case is
+/// its key in the statistics.
+package enum DetailCounter: Int, CaseIterable, Sendable {
+    /// New packets that came from a tree parent, from the source's group, and from an island's group.
+    case receivedByTree, receivedByGroup, receivedByIsland
+    /// Packets that this host sent to an island's group as its bridge.
+    case bridgedOut
+    /// Times the tree took over from a group.
+    case multicastFallbacks
+    /// Seconds in which the line was congested.
+    case congestedSeconds
+    /// Signatures verified. A packet that matches a hash link needs none.
+    case signatureChecks
+    /// Packets dropped because they had no signature, an invalid one, or were replayed.
+    case unsigned, forged, replayed
+    /// Packets written to the cache, and packets that it could not take.
+    case cached, cacheDrops
+    /// Packets served to peers from the cache, fetched from peers, and of those, fetched to fill a gap.
+    case served, fetched, healed
+    /// Gauge: the path that feeds this host.
+    case feedPath
+
+    /// True for a value that is set rather than added to.
+    package var isGauge: Bool { rawValue >= DetailCounter.feedPath.rawValue }
+}

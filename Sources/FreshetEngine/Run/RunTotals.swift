@@ -1,0 +1,63 @@
+package import FreshetCore
+package import FreshetWire
+
+/// The counters of all stages of a pipeline together, as the statistics name them.
+package struct RunTotals: Sendable {
+    /// The sums, and each gauge's last value that is not zero.
+    package private(set) var counters: Counters
+    /// Bytes of media that went through: out of the network where it is received, into it where it is only sent (a
+    /// file is read ahead of what is sent), else what the busiest stage had.
+    package private(set) var byteCount = 0
+    /// Nothing is received here, and something sent.
+    package let isSender: Bool
+
+    /// The counters that the statistics always list.
+    package static let listed: [Counter] = [
+        .received, .lost, .recovered, .recoveredByFEC, .recoveredByNeighbour, .recoveredByPath, .duplicates,
+        .reordered, .late, .malformed, .foreign, .oversized, .kernelDrops, .queueDrops, .sendErrors,
+        .impaired, .discontinuities, .continuityErrors, .sourceChanges, .poolExhausted, .requestsOut,
+        .requestsIn, .requestsRefused, .repairsOut, .repairBytesOut, .parityOut, .parityIn,
+    ]
+
+    /// The totals of `stages`.
+    package init(_ stages: [StageReport]) {
+        let receivers = stages.filter { $0.name.hasSuffix("-receive") }
+        let senders = stages.filter { $0.name.hasSuffix("-send") }
+        isSender = receivers.isEmpty && !senders.isEmpty
+        counters = Counters(totalOf: stages)
+        for stage in !receivers.isEmpty ? receivers : isSender ? senders : stages {
+            byteCount = max(byteCount, stage.counters[.bytesIn], stage.counters[.bytesOut])
+        }
+        for stage in stages {
+            for counter in Counter.allCases where counter.isGauge && stage.counters[counter] != 0 {
+                counters[counter] = stage.counters[counter]
+            }
+            for counter in DetailCounter.allCases where stage.counters[counter] != 0 {
+                counters[counter] = stage.counters[counter] + (counter.isGauge ? 0 : counters[counter])
+            }
+        }
+    }
+
+    /// Writes the members of one statistics object.
+    package func write(elapsed: Nanoseconds, bitRate: Int, isFinal: Bool, into writer: inout JSONWriter) {
+        writer.member("seconds", thousandths: Int(elapsed.count / 1_000_000))
+        if isFinal { writer.member("final", true) }
+        writer.member("bytes", byteCount)
+        writer.member("bitsPerSecond", bitRate)
+        for counter in RunTotals.listed { writer.member(named: "\(counter)", counters[counter]) }
+        for counter in DetailCounter.allCases where !counter.isGauge {
+            writer.member(named: "\(counter)", counters[counter])
+        }
+        writer.member("latencyMs", thousandths: counters[.latencyNanoseconds] / 1000)
+        writer.member("roundTripMs", thousandths: counters[.roundTripNanoseconds] / 1000)
+        writer.member("jitterMs", thousandths: counters[.jitterNanoseconds] / 1000)
+        writer.member("driftPpm", thousandths: counters[.clockDriftPartsPerBillion])
+        // Only members of a tree have these.
+        if counters[.firstPacketNanoseconds] != 0 {
+            writer.member("firstPacketMs", thousandths: counters[.firstPacketNanoseconds] / 1000)
+        }
+        if counters[.firstFrameNanoseconds] != 0 {
+            writer.member("firstFrameMs", thousandths: counters[.firstFrameNanoseconds] / 1000)
+        }
+    }
+}
