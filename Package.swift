@@ -32,6 +32,7 @@ let package = Package(
         .target(name: "CFFmpeg", path: "Sources/System/CFFmpeg"),
         .target(name: "CWebSockets", path: "Sources/System/CWebSockets"),
         .target(name: "CISAL", path: "Sources/System/CISAL"),
+        .target(name: "CSodium", path: "Sources/System/CSodium"),
         .systemLibrary(name: "CPrefetch", path: "Sources/System/CPrefetch"),
 
         // Pure rooms: bytes, packets and instants; no clock, socket, thread, file or randomness of their own.
@@ -46,6 +47,11 @@ let package = Package(
             name: "FreshetOverlay",
             dependencies: ["FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages"],
             swiftSettings: pure),
+
+        // Keys, signatures, encryption and tokens.
+        .target(
+            name: "FreshetTrust", dependencies: ["FreshetCore", "FreshetWire", "CSodium"],
+            swiftSettings: house),
 
         // Edge rooms: Linux and FFmpeg; no protocol.
         .target(
@@ -87,7 +93,7 @@ let package = Package(
             name: "FreshetEngine",
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay",
-                "FreshetNet", "FreshetMedia",
+                "FreshetNet", "FreshetMedia", "FreshetTrust",
                 "CLinux",
             ],
             swiftSettings: house),
@@ -105,7 +111,7 @@ let package = Package(
             name: "freshet",
             dependencies: [
                 "FreshetEngine", "FreshetPipelines", "FreshetSimulator", "FreshetNet", "FreshetOverlay",
-                "FreshetWire",
+                "FreshetWire", "FreshetTrust",
             ],
             swiftSettings: house,
             // One file that runs where Swift is not installed, in 5 MB less memory.
@@ -143,6 +149,9 @@ let package = Package(
         .testTarget(
             name: "FreshetSimulatorTests",
             dependencies: ["FreshetCore", "FreshetWire", "FreshetStages", "FreshetSimulator"],
+            swiftSettings: house),
+        .testTarget(
+            name: "FreshetTrustTests", dependencies: ["FreshetCore", "FreshetWire", "FreshetTrust"],
             swiftSettings: house),
         .testTarget(
             name: "FreshetNetTests", dependencies: ["FreshetCore", "FreshetNet", "TestSupport"],

@@ -9,7 +9,7 @@ enum RoomRules {
         "FreshetCoding": ["FreshetCore", "FreshetWire", "CISAL"],
         "FreshetStages": ["FreshetCore", "FreshetWire"],
         "FreshetOverlay": ["FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages"],
-        "FreshetTrust": ["FreshetCore", "FreshetWire", "CSodium", "CSRTP"],
+        "FreshetTrust": ["FreshetCore", "FreshetWire", "CSodium"],
         "FreshetNet": ["FreshetCore", "CLinux", "CWebSockets"],
         "FreshetMedia": ["FreshetCore", "FreshetWire", "CFFmpeg", "CLinux"],
         "FreshetSimulator": [
