@@ -18,6 +18,10 @@ final class NodeDriver {
         var delivers = true
         /// The stream ends after so long without a packet; zero: never.
         var timeout = Nanoseconds.zero
+        /// The node waits for the next stream when one ends.
+        var stays = false
+        /// The node that this one replaces.
+        var predecessor: StreamNode.Predecessor?
         /// How often media is read; zero: whenever it comes.
         var batch = Nanoseconds.zero
     }
@@ -57,6 +61,8 @@ final class NodeDriver {
         var configuration = plan.direct?.configuration ?? StreamNode.Configuration()
         configuration.delivers = plan.delivers
         configuration.timeout = plan.timeout
+        configuration.stays = plan.stays
+        configuration.predecessor = plan.predecessor
         configuration.isReadAtIntervals = plan.batch > .zero
         batch = plan.batch
         reserve = plan.tree == nil ? 0 : 1
@@ -135,7 +141,9 @@ final class NodeDriver {
         }
         try node.advance(isDrained: !context.isReadable, context: &context)
         deliver(into: &output)
-        if node.hasEnded, !node.hasPacket || isStalled, node.tree?.node.isSource != true {
+        if node.hasEnded, !node.awaitsNextStream, !node.hasPacket || isStalled,
+            node.tree?.node.isSource != true
+        {
             context.finishSource()
         }
     }

@@ -16,6 +16,7 @@ struct ReceiveOptions {
     var interface: String?
     var source: SocketAddress?
     var timeout: Nanoseconds
+    var stays: Bool
     var batch: Nanoseconds
     var bufferByteCount: Int
     var hasControl: Bool
@@ -26,11 +27,15 @@ struct ReceiveOptions {
     /// How long they wait follows from how long repairs take, and is said with each packet.
     var hasAutomaticLatency: Bool
 
+    static let stayParameter = StageParameter(
+        "stay", .flag, default: "false", "when the source ends its stream, wait for the next")
+
     static let parameters = [
         StageParameter("interface", .text, default: "", "interface to listen on, by name or address"),
         StageParameter(
             "source", .text, default: "", "the sender's address, for source-specific multicast"),
         StageParameter("timeout", .seconds, default: "0", "end after this long without a packet; 0: never"),
+        stayParameter,
         StageParameter(
             "batch", .duration, default: "0", "read the socket only this often: fewer wake-ups, more delay"),
         StageParameter(
@@ -104,6 +109,7 @@ struct ReceiveOptions {
         }
         timeout = arguments.duration("timeout") ?? .zero
         if timeout == .zero { timeout = urls.compactMap(\.timeout).max() ?? .zero }
+        stays = arguments.flag("stay")
         batch = arguments.duration("batch") ?? .zero
         bufferByteCount = max(arguments.integer("buffer") ?? 0, urls.compactMap(\.bufferByteCount).max() ?? 0)
         hasControl = arguments.flag("control")

@@ -30,7 +30,8 @@ struct ReceiveStage<Place: ReceivePlace>: Stage, ~Copyable {
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
-        let plan = NodeDriver.Plan(direct: options, timeout: options.timeout, batch: options.batch)
+        let plan = NodeDriver.Plan(
+            direct: options, timeout: options.timeout, stays: options.stays, batch: options.batch)
         driver = try NodeDriver(plan, context: &context)
     }
 

@@ -32,6 +32,7 @@ struct TreeReceiveStage: Stage, ~Copyable {
                     "read and forward packets only this often: less CPU, more delay"),
                 StageParameter(
                     "timeout", .seconds, default: "0", "end after this long without a packet; 0: never"),
+                ReceiveOptions.stayParameter,
             ] + TreeOptions.parameters,
             example:
                 "tree-receive url=freshet://192.0.2.7:7400/show ! reorder latency=500 ! depacketize ! record output=show.ts"
@@ -45,6 +46,8 @@ struct TreeReceiveStage: Stage, ~Copyable {
     private let arguments: StageArguments
     private let url: ControlURL
     private var driver: NodeDriver?
+    /// With `stay`.
+    private var rejoin: TreeRejoin?
 
     /// Reads the parameters; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
@@ -55,6 +58,11 @@ struct TreeReceiveStage: Stage, ~Copyable {
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
+        if arguments.flag("stay") { rejoin = try TreeRejoin() }
+        try join(context: &context)
+    }
+
+    private mutating func join(context: inout StageContext) throws(StageError) {
         guard let coordinator = SocketAddress.resolve(url.host, port: url.port) else {
             throw .usage("'\(url.host)' is neither an address nor the name of a host")
         }
@@ -65,16 +73,27 @@ struct TreeReceiveStage: Stage, ~Copyable {
         options.member.node.join.role = arguments.flag("standby") ? .standby : delivers ? .viewer : .relay
         if arguments.flag("no-forward") { options.member.node.join.forwards = false }
         options.coordinator = coordinator
-        let plan = NodeDriver.Plan(
+        var plan = NodeDriver.Plan(
             tree: (options, try CoordinatorChannel(url, random: &context.random)), delivers: delivers,
             timeout: arguments.duration("timeout") ?? .zero, batch: arguments.duration("batch") ?? .zero)
-        driver = try NodeDriver(plan, context: &context)
+        plan.stays = arguments.flag("stay")
+        plan.predecessor = rejoin?.predecessor
+        let driver = try NodeDriver(plan, context: &context)
+        try rejoin?.watch(driver, context: &context)
+        self.driver = driver
     }
 
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        try driver?.run(into: &output, context: &context)
+        if let due = rejoin?.deadline, due <= context.now {
+            do { try join(context: &context) } catch { try rejoin?.retry(after: error, context: &context) }
+        }
+        guard let driver else { return }
+        guard let goesOn = try rejoin?.run(driver, into: &output, context: &context) else {
+            return try driver.run(into: &output, context: &context)
+        }
+        if !goesOn { self.driver = nil }
     }
 
     mutating func finish(
@@ -83,11 +102,11 @@ struct TreeReceiveStage: Stage, ~Copyable {
         try driver?.finish(into: &output, context: &context) ?? true
     }
 
-    var nextDeadline: Instant? { driver?.nextDeadline }
+    var nextDeadline: Instant? { driver?.nextDeadline ?? rejoin.peek { $0.deadline } ?? nil }
     /// The neighbours.
-    var pollDescriptor: Int32 { driver?.pollDescriptor ?? -1 }
+    var pollDescriptor: Int32 { rejoin.peek { $0.pollDescriptor } ?? driver?.pollDescriptor ?? -1 }
     /// The coordinator.
-    var controlDescriptor: Int32 { driver?.controlDescriptor ?? -1 }
+    var controlDescriptor: Int32 { rejoin.peek { $0.controlDescriptor } ?? driver?.controlDescriptor ?? -1 }
 }
 
 @section("freshet_stages") @used

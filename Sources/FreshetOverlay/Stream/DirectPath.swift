@@ -52,6 +52,13 @@ package struct DirectPath: ~Copyable {
         return !isOver && now - lastArrival < .seconds(1)
     }
 
+    /// Its source has gone.
+    mutating func forgetSource() {
+        selector = SourceSelector()
+        sourceControl = nil
+        goodbyeAt = nil
+    }
+
     /// See ``StreamNode/passRun(_:byteCount:from:lastArrival:)``.
     mutating func pass(
         _ run: ClosedRange<Int64>, byteCount: Int, from shelf: PacketShelf, lastArrival: Instant

@@ -16,6 +16,9 @@ package struct DirectPaths: ~Copyable {
     /// How often it is checked whether the stream goes on after a BYE.
     private static let goodbyeDelay = Nanoseconds.milliseconds(50)
 
+    /// What a node that stays says at the end of a stream.
+    static let awaitingNextStream = StageEvent.notice("the source has ended the stream; waiting for the next")
+
     /// The paths, in the order of their configurations.
     package var paths: FixedRing<DirectPath>
     var fec: FECReceiver?
@@ -29,6 +32,8 @@ package struct DirectPaths: ~Copyable {
     private var realigner = TSRealigner()
     private var misfit = MisfitNotice()
     private var ending = StreamEnding()
+    /// The source has ended its stream, and the next has not begun.
+    private var isBetweenStreams = false
     private var hasReportedSilence = false
     private var rejoinDeadline: Instant
     /// Neither silence nor the end is decided before this.
@@ -146,6 +151,7 @@ package struct DirectPaths: ~Copyable {
         }
         packet.info.epoch = intake.epoch
         intake.count(payloadByteCount: packet.byteCount, arrival: arrival, counters: &context.counters)
+        intake.noteProgress(arrival)
         resume(context: &context)
         return realigner.realign(packet, context: &context)
     }
@@ -205,7 +211,8 @@ package struct DirectPaths: ~Copyable {
     ) -> PacketFlags {
         let isReplacement = intake.hasSource
         // The current stream comes by one more path.
-        if isMerged, isReplacement, ssrc == intake.ssrc { return [] }
+        if isMerged, isReplacement, ssrc == intake.ssrc, !isBetweenStreams { return [] }
+        isBetweenStreams = false
         countLostTail(intake, counters: &context.counters)
         intake.begin(ssrc, near: nil, at: arrival, name: output.describe(sender), context: &context)
         restart(ssrc: ssrc)
@@ -376,10 +383,22 @@ package struct DirectPaths: ~Copyable {
         }
         // A designated receiver that has everything stays for those who miss the last packets: they ask nobody else.
         let isNeeded = configuration.repair == .designated && indices.contains { paths[$0].group != nil }
-        return ending.isOver(
+        let isOver = ending.isOver(
             received: intake.receivedCount, highest: intake.highest,
             isInOrder: intake.isInOrder && !isMerged && !isNeeded,
             isWhole: !isNeeded && unicast?.isWhole == true, now: now)
+        if isOver, configuration.stays { awaitNextStream(intake, context: &context) }
+        return isOver && !configuration.stays
+    }
+
+    /// Forgets the source that has ended its stream, so that the next is followed at once.
+    private mutating func awaitNextStream(_ intake: borrowing Intake, context: inout StageContext) {
+        countLostTail(intake, counters: &context.counters)
+        context.report(DirectPaths.awaitingNextStream)
+        restart(ssrc: intake.ssrc)
+        for index in indices { paths[index].forgetSource() }
+        isBetweenStreams = true
+        hasReportedSilence = true
     }
 
     /// Reports a path that is silent while the stream comes by another, and joins its group again.

@@ -17,10 +17,12 @@ struct Intake: ~Copyable {
     private(set) var ssrc: UInt32 = 0
     private(set) var hasSource = false
     /// Counts the sources; the first is 0.
-    private(set) var epoch: UInt32 = 0
+    private(set) var epoch: UInt32
     private(set) var epochStart = Instant.zero
     /// When the last packet came; before the first, when the node was made.
     private(set) var lastArrival: Instant
+    /// The same of packets that were no duplicates.
+    private(set) var lastProgress: Instant
     /// Packets of this epoch, duplicates included.
     private(set) var receivedCount = 0
     /// In this epoch no packet came twice or behind a later one.
@@ -33,7 +35,11 @@ struct Intake: ~Copyable {
     /// A number far ahead that waits for confirmation.
     private var suspect: Int64?
 
-    init(now: Instant) { lastArrival = now }
+    init(now: Instant, after predecessor: StreamNode.Predecessor? = nil) {
+        lastArrival = now
+        lastProgress = predecessor?.lastProgress ?? now
+        epoch = predecessor?.nextEpoch ?? 0
+    }
 
     /// The highest extended sequence number so far.
     var highest: Int64? { sequence.highest }
@@ -79,6 +85,10 @@ struct Intake: ~Copyable {
         counters.add(.received)
         counters.add(.bytesIn, payloadByteCount)
     }
+
+    /// A packet that is no duplicate came at `arrival`.
+    @inline(__always)
+    mutating func noteProgress(_ arrival: Instant) { lastProgress = max(lastProgress, arrival) }
 
     /// Fills in the info of an RTP packet of the source.
     @inline(__always)
@@ -141,5 +151,6 @@ struct Intake: ~Copyable {
         receivedCount &+= run.count
         self.lastArrival = max(self.lastArrival, lastArrival)
         lastNew = lastArrival
+        noteProgress(lastArrival)
     }
 }

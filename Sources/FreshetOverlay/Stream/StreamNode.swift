@@ -31,6 +31,10 @@ package struct StreamNode: ~Copyable {
         package var decodesFEC = true
         /// The stream ends after so long without a packet; zero: never.
         package var timeout = Nanoseconds.zero
+        /// The end of a stream is not the node's: it waits for the next, until the timeout if there is one.
+        package var stays = false
+        /// The node that received the stream before, for the same pipeline.
+        package var predecessor: Predecessor?
         /// False for a node that only forwards: ``StreamNode/nextPacket()`` gives nothing.
         package var delivers = true
         /// Packets that wait for ``StreamNode/nextPacket()`` at most; more are dropped and counted.
@@ -40,6 +44,12 @@ package struct StreamNode: ~Copyable {
 
         /// A node without paths.
         package init() {}
+    }
+
+    /// What a node continues of the one that it replaces: the count of epochs, and the timeout.
+    package struct Predecessor {
+        var nextEpoch: UInt32
+        var lastProgress: Instant
     }
 
     /// The unicast and group paths.
@@ -56,7 +66,7 @@ package struct StreamNode: ~Copyable {
     /// A node that has received nothing.
     package init(_ configuration: Configuration, output: any NodeOutput, context: inout StageContext) {
         self.configuration = configuration
-        intake = Intake(now: context.now)
+        intake = Intake(now: context.now, after: configuration.predecessor)
         queue = PacketBatch(capacity: configuration.queueLimit)
         direct = DirectPaths(configuration, output: output, context: &context)
         if let path = configuration.tree { tree = TreePath(path, output: output, context: &context) }
@@ -215,6 +225,7 @@ package struct StreamNode: ~Copyable {
             tree?.note(packet, from: link, now: context.now)
             ?? intake.insert(info.extendedSequence, arrival: info.arrival)
         direct.note(packet, isNew: isNew, from: path, port, context: &context)
+        if isNew { intake.noteProgress(info.arrival) }
         if isNew { deliver(packet, context: &context) } else { context.drop(packet, .duplicate) }
     }
 
@@ -268,7 +279,7 @@ package struct StreamNode: ~Copyable {
             end(.endOfStream, context: &context)
         } else if isDrained, let deadline = timeoutDeadline, deadline <= context.now {
             let milliseconds = configuration.timeout.count / 1_000_000
-            guard intake.hasSource else {
+            guard intake.hasSource || intake.epoch > 0 else {
                 throw .failure(
                     "no stream came within \(milliseconds) ms; does its source send to this address?")
             }
@@ -279,11 +290,23 @@ package struct StreamNode: ~Copyable {
     private mutating func end(_ event: StageEvent, context: inout StageContext) {
         hasEnded = true
         direct.countLostTail(intake, counters: &context.counters)
-        if tree?.node.isSource != true { context.report(event) }
+        if awaitsNextStream {
+            if intake.hasSource { context.report(DirectPaths.awaitingNextStream) }
+        } else if tree?.node.isSource != true {
+            context.report(event)
+        }
+    }
+
+    /// The tree's stream is complete, and a new node is to join for the next.
+    package var awaitsNextStream: Bool { configuration.stays && tree.peek { $0.isComplete } == true }
+
+    /// What the node that replaces this one continues.
+    package var asPredecessor: Predecessor {
+        Predecessor(nextEpoch: intake.epoch &+ (intake.hasSource ? 1 : 0), lastProgress: intake.lastProgress)
     }
 
     private var timeoutDeadline: Instant? {
-        configuration.timeout > .zero ? intake.lastArrival + configuration.timeout : nil
+        configuration.timeout > .zero ? intake.lastProgress + configuration.timeout : nil
     }
 
     /// When ``advance(isDrained:context:)`` is due if nothing comes.
