@@ -1,6 +1,7 @@
 internal import FreshetCore
 internal import FreshetNet
 internal import FreshetOverlay
+internal import FreshetTrust
 internal import FreshetWire
 internal import Synchronization
 
@@ -82,6 +83,7 @@ final class CoordinatorLoop {
 
     private let start: CoordinatorStart
     private let server: ControlServer
+    private let access: AccessControl
     private let mirrorPorts: [UInt16]
     private var random: PRNG
     private var streams: [String: CoordinatedStream] = [:]
@@ -101,6 +103,7 @@ final class CoordinatorLoop {
         self.start = start
         mirrorPorts = mirrors.map(\.port)
         server = start.server
+        access = AccessControl(start.options, start.certificate, now: MonotonicClock.now)
         random = PRNG(seed: start.options.seed)
     }
 
@@ -160,13 +163,12 @@ final class CoordinatorLoop {
             stream.coordinator.receive(message, from: number, observed: connection.address, now: now)
             return drain(stream)
         }
-        guard case .join(let join) = message else {
+        guard case .join(var join) = message else {
             return refuse(number, "the first message of a connection is 'join' or 'inspect'")
         }
-        guard start.options.token.isEmpty || join.token == start.options.token else {
-            return refuse(number, "the token is wrong")
-        }
-        guard let stream = streams[join.stream] ?? newStream(named: join.stream) else {
+        let found = streams[join.stream] ?? newStream(named: join.stream)
+        if let reason = access.refusal(of: &join, to: found, now: now) { return refuse(number, reason) }
+        guard let stream = found else {
             return refuse(number, "there is no stream '\(join.stream)' here")
         }
         connections[number]?.stream = stream
@@ -175,7 +177,7 @@ final class CoordinatorLoop {
         // Who is on this host knows better than we by which address others reach it.
         var observed = connection.address
         if observed.isLoopback, !join.addresses.isEmpty { observed = PeerAddress(high: 0, low: 0, port: 0) }
-        stream.coordinator.receive(message, from: number, observed: observed, now: now)
+        stream.coordinator.receive(.join(join), from: number, observed: observed, now: now)
         // A stream begins with the first who is let in: those who are refused leave nothing behind.
         if streams[stream.name] == nil, !stream.coordinator.isDeserted {
             guard makeRoom(for: join.role) else {
@@ -278,8 +280,8 @@ final class CoordinatorLoop {
     // MARK: Looking at it
 
     private func inspect(_ request: InspectMessage, _ number: UInt32, _ now: Instant) {
-        guard start.options.token.isEmpty || request.token == start.options.token else {
-            return refuse(number, "the token is wrong")
+        if let reason = access.refusal(of: request.token, stream: request.stream, role: .inspect) {
+            return refuse(number, reason)
         }
         connections[number]?.deadline = now + .seconds(30)
         unjoined.append((number, now + .seconds(30)))
@@ -288,14 +290,14 @@ final class CoordinatorLoop {
 
     private func page(_ path: String, _ query: String, _ now: Instant) -> (status: Int, body: [UInt8]) {
         let token = query.split(separator: "&").first { $0.hasPrefix("token=") }?.dropFirst(6) ?? ""
-        guard start.options.token.isEmpty || ControlURL.plain(token) == start.options.token else {
-            return (403, StreamPage.error("the token is wrong; ask for the page with ?token=…"))
+        let name = String(path.dropFirst("/streams/".count))
+        if let reason = access.refusal(of: ControlURL.plain(token) ?? "", stream: name, role: .inspect) {
+            return (403, StreamPage.error("\(reason); ask for the page with ?token=…"))
         }
         if path == "/streams" { return (200, StreamPage.list(streams.values.sorted { $0.name < $1.name })) }
         guard path.hasPrefix("/streams/") else {
             return (404, StreamPage.error("there are /streams and /streams/NAME here"))
         }
-        let name = String(path.dropFirst("/streams/".count))
         guard let stream = streams[name] else {
             return (404, StreamPage.error("there is no stream '\(name)' here"))
         }

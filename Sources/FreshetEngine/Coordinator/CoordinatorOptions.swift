@@ -8,6 +8,8 @@ public struct CoordinatorOptions: Sendable {
     public var listen = ":\(ControlURL.defaultPort)"
     /// What members must show; empty lets everybody in.
     public var token = ""
+    /// Without ``token`` too, members must show one of `freshet token`.
+    package var requiresToken = false
     /// What sources must show beside it; empty: a token per stream name that follows from the certificate's key, or one for
     /// all where ``streamNames`` names none.
     public var sourceToken = ""

@@ -1,5 +1,6 @@
 internal import FreshetCore
 public import FreshetNet
+internal import FreshetTrust
 internal import Synchronization
 
 /// A coordinator at work: ``FreshetOverlay``'s ``Coordinator`` state machines, one per stream, behind a TLS port, on a
@@ -22,6 +23,7 @@ public final class CoordinatorService: Sendable {
 
     private init(_ options: CoordinatorOptions) throws(ControlError) {
         self.options = options
+        if options.requiresToken { do { _ = try Sodium() } catch { throw .failure(error.message) } }
         let certificate = try options.certificate()
         do throws(SystemCallError) { wakeup = try Wakeup() } catch { throw .failure(error.message) }
         server = try ControlServer(

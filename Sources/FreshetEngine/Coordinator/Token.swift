@@ -23,7 +23,12 @@ package enum Token {
         environment: (String) -> String? = { getenv($0).map { String(cString: $0) } }
     ) throws(StageError) -> String {
         var tokens = given.filter { !$0.isEmpty }.map { (text: $0, origin: "the \(name)") }
-        if !file.isEmpty { tokens.append((try read(file), "the \(name) in \(file)")) }
+        if !file.isEmpty {
+            guard let text = try read(file, kind: "token") else {
+                throw .usage("the token file \(file) is not UTF-8 text")
+            }
+            tokens.append((text, "the \(name) in \(file)"))
+        }
         let variable = "FRESHET_" + String(name.uppercased().map { $0 == "-" ? "_" : $0 })
         if tokens.isEmpty, let text = environment(variable) { tokens.append((trimmed(text), variable)) }
         for (text, origin) in tokens {
@@ -46,25 +51,21 @@ package enum Token {
         .usage("\(origin) is empty; give it a value, or leave it out if the stream is open to everybody")
     }
 
-    /// The token in the file or pipe at `path`.
-    private static func read(_ path: String) throws(StageError) -> String {
-        guard let file = fopen(path, "re") else { throw unreadable(path) }
+    /// The short text in the file or pipe at `path`, which holds a `kind` of secret; `nil` unless it is UTF-8.
+    static func read(_ path: String, kind: String) throws(StageError) -> String? {
+        guard let file = fopen(path, "re") else { throw unreadable(path, kind) }
         defer { fclose(file) }
         FileInUse.keep(path: path)
         var bytes = [UInt8](repeating: 0, count: 4 * ControlURL.tokenByteCountLimit)
         let count = Int(fread(&bytes, 1, bytes.count, file))
-        if ferror(file) != 0 { throw unreadable(path) }
-        guard
-            let text = String(validating: bytes[..<count].trimmingPrefix([0xEF, 0xBB, 0xBF]), as: UTF8.self)
-        else {
-            throw .usage("the token file \(path) is not UTF-8 text")
-        }
-        return trimmed(text)
+        if ferror(file) != 0 { throw unreadable(path, kind) }
+        return String(validating: bytes[..<count].trimmingPrefix([0xEF, 0xBB, 0xBF]), as: UTF8.self).map(
+            trimmed)
     }
 
-    private static func unreadable(_ path: String) -> StageError {
+    private static func unreadable(_ path: String, _ kind: String) -> StageError {
         let reason = String(cString: strerror(errno))
-        return .failure("cannot read the token file \(path): \(reason)")
+        return .failure("cannot read the \(kind) file \(path): \(reason)")
     }
 
     /// `text` without the spaces and line ends around it.

@@ -1,6 +1,7 @@
 internal import FreshetCore
 internal import FreshetNet
 internal import FreshetOverlay
+internal import FreshetTrust
 internal import FreshetWire
 
 /// Where a source's coordinator is: one of its own in this process, or another's.
@@ -25,6 +26,10 @@ final class TreeHost {
         let place = arguments.text("coordinator")
         isOwn = place.isEmpty
         if !isOwn {
+            if arguments.flag("require-token") {
+                throw .usage(
+                    "tree-send: require-token is for a coordinator of its own; give it to freshet coordinate")
+            }
             do { url = try ControlURL(place) } catch { throw .usage("\(error)") }
             url = try url.withToken(arguments)
             sourceToken = try Token.find("source-token", given: [url.sourceToken])
@@ -50,6 +55,8 @@ final class TreeHost {
     /// Opens the coordinator, and says where it is.
     func open(context: inout StageContext) throws(StageError) {
         guard isOwn else { return }
+        let keyPath = arguments.text("key-file")
+        let signer = keyPath.isEmpty ? nil : try KeyFiles.signer(at: keyPath)
         var options = CoordinatorOptions()
         // It goes with its source.
         options.tree.awaitsNextStream = false
@@ -60,6 +67,7 @@ final class TreeHost {
             options.publicHost = outside.host
         }
         options.token = url.token
+        options.requiresToken = arguments.flag("require-token")
         options.streamNames = [url.name]
         options.seed = context.random.next()
         options.tree.stripeCount = arguments.integer("stripes") ?? 1
@@ -69,6 +77,7 @@ final class TreeHost {
             let service = try CoordinatorService.start(options)
             address = address.with(port: UInt16(clamping: service.port))
             url = service.joinURL(name: url.name)
+            url.signer = signer?.text
             sourceToken = try service.sourceURL(name: url.name).sourceToken
             self.service = service
         } catch { throw error.isUsage ? .usage(error.message) : .failure(error.message) }

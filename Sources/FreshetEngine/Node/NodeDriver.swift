@@ -59,6 +59,7 @@ final class NodeDriver {
     /// Opens the sockets and joins the groups.
     init(_ plan: Plan, context: inout StageContext) throws(StageError) {
         var configuration = plan.direct?.configuration ?? StreamNode.Configuration()
+        configuration.authentication = plan.tree?.options.authentication ?? configuration.authentication
         configuration.delivers = plan.delivers
         configuration.timeout = plan.timeout
         configuration.stays = plan.stays

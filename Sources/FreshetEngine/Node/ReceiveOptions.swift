@@ -26,6 +26,7 @@ struct ReceiveOptions {
     var latency: Nanoseconds
     /// How long they wait follows from how long repairs take, and is said with each packet.
     var hasAutomaticLatency: Bool
+    private let authentication: Authenticator.Configuration?
 
     static let stayParameter = StageParameter(
         "stay", .flag, default: "false", "when the source ends its stream, wait for the next")
@@ -83,6 +84,7 @@ struct ReceiveOptions {
     var configuration: StreamNode.Configuration {
         var node = StreamNode.Configuration()
         node.isRTP = urls[0].scheme != .udp
+        node.authentication = authentication
         node.repair = repair
         node.latency = latency
         node.hasAutomaticLatency = hasAutomaticLatency
@@ -93,6 +95,7 @@ struct ReceiveOptions {
 
     init(_ urls: [StreamURL], _ arguments: StageArguments) throws(StageError) {
         self.urls = urls
+        authentication = try Authenticator.Configuration(urls)
         let name = arguments.text("interface")
         interface = name.isEmpty ? nil : name
         source = nil

@@ -11,6 +11,8 @@ struct TreeOptions {
     var address = SocketAddress.any(.ipv4, port: 0)
     /// The coordinator, if the member is to learn its NAT-mapped address and its routers from there.
     var coordinator: SocketAddress?
+    /// Set for a signed stream.
+    var authentication: Authenticator.Configuration?
 
     static let parameters = [
         StageParameter(

@@ -35,6 +35,8 @@ indirect enum ValueTest: Sendable {
         case address
         /// It is a URL whose host is a multicast address, or a name that may stand for one.
         case multicast
+        /// It is a stream URL with `signer=`.
+        case signed
     }
 
     /// It is one of these, compared by the parameter's kind: `1s` is `1000ms`, and `yes` is `true`.
@@ -56,6 +58,7 @@ indirect enum ValueTest: Sendable {
             try budget.spend(schemes.count)
             return URLParts.scheme(of: value.text).map(schemes.contains) ?? false
         case .form(.url): return URLParts.scheme(of: value.text) != nil
+        case .form(.signed): return URLParts.hasSigner(value.text)
         case .form(.address): return URLParts.isBareAddress(value.text)
         case .form(.multicast):
             return StreamURL.split(list: value.text).contains(where: ValueTest.mayBeMulticast)
@@ -79,6 +82,7 @@ indirect enum ValueTest: Sendable {
             "\(["rtp", "http", "https"].contains(schemes.first) ? "an" : "a") "
                 + "\(ValueTest.either(schemes.map { $0 + "://" })) URL"
         case .form(.url): "a URL"
+        case .form(.signed): "a URL with signer="
         case .form(.address): "an address"
         case .form(.multicast): "a multicast group"
         case .not(let test): "something other than " + test.text

@@ -1,5 +1,6 @@
 public import FreshetCore
 import FreshetMedia
+import FreshetNet
 
 /// `demux`: opens a medium (a file, standard input, a server, a device) and gives its transport stream
 /// untouched, or its coded frames.
@@ -59,6 +60,10 @@ public struct DemuxStage: Stage, ~Copyable {
     public init(arguments: StageArguments) throws(StageError) {
         var options = MediaInput.Options(location: arguments.text("input"))
         let locations = arguments.list("input")
+        if locations.contains(where: URLParts.hasSigner) {
+            throw .usage(
+                "demux cannot check signer=; receive a signed stream with freshet watch, record or relay")
+        }
         options.furtherLocations = Array(locations.dropFirst())
         options.caFile = arguments.text("ca-file")
         options.verifiesTLS = !arguments.flag("insecure")

@@ -59,16 +59,19 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
     private let fec: FECPlan
     private let history: HistoryOptions
     private var sender: StreamSender?
+    private var destinations: DestinationCheck
 
     /// Reads the destinations; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
         let requests = try Place.requests(arguments)
+        let destinations = try DestinationCheck(requests.map(\.url))
         let (path, policy) = (
             arguments.text("sdp"), OutputReservation.Policy(noOverwrite: arguments.flag("no-overwrite"))
         )
         let file = path.isEmpty ? nil : try OutputReservation(path: path, policy: policy)
         fec = try FECPlan(arguments.text("fec"))
         self.requests = requests
+        self.destinations = destinations
         bufferByteCount = max(
             arguments.integer("buffer") ?? 0, requests.compactMap(\.url.bufferByteCount).max() ?? 0)
         descriptionFile = file
@@ -108,6 +111,7 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
+        try destinations.check(input, context: &context)
         try sender?.process(&input, context: &context)
     }
 

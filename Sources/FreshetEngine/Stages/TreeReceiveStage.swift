@@ -73,6 +73,7 @@ struct TreeReceiveStage: Stage, ~Copyable {
         options.member.node.join.role = arguments.flag("standby") ? .standby : delivers ? .viewer : .relay
         if arguments.flag("no-forward") { options.member.node.join.forwards = false }
         options.coordinator = coordinator
+        options.authentication = try Authenticator.Configuration(url)
         var plan = NodeDriver.Plan(
             tree: (options, try CoordinatorChannel(url, random: &context.random)), delivers: delivers,
             timeout: arguments.duration("timeout") ?? .zero, batch: arguments.duration("batch") ?? .zero)

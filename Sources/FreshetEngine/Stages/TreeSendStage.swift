@@ -19,6 +19,12 @@ struct TreeSendStage: Stage, ~Copyable {
                     "join the coordinator at freshet://HOST:PORT/NAME instead of having one"),
                 StageParameter("token", .text, default: "", "the token that members need to join"),
                 StageParameter(
+                    "require-token", .flag, default: "false",
+                    "admit only members with a token of freshet token"),
+                StageParameter(
+                    "key-file", .text, default: "",
+                    "the .key file of the sign stage, for signer= in the join URL"),
+                StageParameter(
                     "wait-viewers", .integer(0...100_000), default: "0",
                     "start when this many viewers have joined"),
                 StageParameter(
@@ -51,6 +57,7 @@ struct TreeSendStage: Stage, ~Copyable {
     private let passes: Bool
     private let host: TreeHost
     private var driver: NodeDriver?
+    private var destination: DestinationCheck
     private var isWaiting: Bool
     private var waitDeadline: Instant?
     /// Watches the driver, which is made with the first packet.
@@ -65,7 +72,9 @@ struct TreeSendStage: Stage, ~Copyable {
         self.arguments = arguments
         passes = arguments.flag("pass")
         isWaiting = (arguments.integer("wait-viewers") ?? 0) > 0
-        host = try TreeHost(arguments)
+        let host = try TreeHost(arguments)
+        destination = try DestinationCheck(signer: host.url.signer)
+        self.host = host
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
@@ -78,6 +87,7 @@ struct TreeSendStage: Stage, ~Copyable {
     ) throws(StageError) {
         // What nobody has waited for goes nowhere.
         if context.isStopping, !isAdmitted { return input.removeAll() }
+        try destination.check(input, context: &context)
         // Until then the stream has no SSRC, and there is nothing to join for.
         guard driver != nil || !input.isEmpty else { return }
         if isWaiting, !hasEnough(context.now) { return }

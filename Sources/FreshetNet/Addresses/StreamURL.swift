@@ -42,6 +42,11 @@ public struct StreamURL: Equatable, Sendable, CustomStringConvertible {
     /// FFmpeg's `buffer_size=` and `fifo_size=`: the socket's buffer holds at least this many bytes.
     package var bufferByteCount: Int?
 
+    /// `signer=`: the public key that the stream is signed with.
+    package var signer: String?
+    /// `max-age=`: signed packets that are older are dropped; zero: no limit.
+    package var maximumAge: Nanoseconds?
+
     /// A URL without options.
     public init(scheme: Scheme, address: SocketAddress) {
         self.scheme = scheme
@@ -71,6 +76,10 @@ public struct StreamURL: Equatable, Sendable, CustomStringConvertible {
             try setSource((try? URLParts(String(user)))?.host ?? String(user), parts)
         }
         for (key, value) in try StreamURLOptions.read(parts) { try apply(key, value, parts) }
+        if signer != nil, scheme == .udp {
+            throw parts.error("signer= needs rtp:// or rist://: the signature is in the RTP header")
+        }
+        if maximumAge != nil, signer == nil { throw parts.error("max-age= needs signer=") }
         if source != nil, !address.isMulticast {
             throw parts.error("a source can be chosen only in a multicast group, and \(address.host) is none")
         }
@@ -122,6 +131,8 @@ public struct StreamURL: Equatable, Sendable, CustomStringConvertible {
         case "latency": latency = value == "auto" ? nil : try StreamURL.duration(value, key, parts)
         case "hello": hello = try StreamURL.duration(value, key, parts)
         case "timeout": timeout = try StreamURL.duration(value, key, parts)
+        case "signer": signer = try parts.signer(value)
+        case "max-age": maximumAge = try StreamURL.seconds(value, key, parts)
         case "control": hasControl = try StreamURL.flag(value, key, parts)
         case "loopback": hasLoopback = try StreamURL.flag(value, key, parts)
         case "socket-buffer": bufferByteCount = min(1 << 30, max(bufferByteCount ?? 0, Int(value) ?? 0))
@@ -136,6 +147,16 @@ public struct StreamURL: Equatable, Sendable, CustomStringConvertible {
         guard let span = ParameterReader.duration(value) else {
             let other = key == "latency" ? ", or auto" : ""
             throw parts.error("\(key) must be a time such as 200ms or 1.5s\(other), not '\(value)'")
+        }
+        return span
+    }
+
+    private static func seconds(_ value: String, _ key: String, _ parts: URLParts) throws(StageError)
+        -> Nanoseconds
+    {
+        let parameter = StageParameter(key, .seconds, default: nil, "")
+        guard case .duration(let span)? = try? ParameterReader.read(value, as: parameter, of: "") else {
+            throw parts.error("\(key) must be a time such as 30s or 1h, not '\(value)'")
         }
         return span
     }

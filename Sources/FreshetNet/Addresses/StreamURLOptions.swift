@@ -10,6 +10,8 @@ package enum StreamURLOptions {
         ("ttl", "N", "time to live (hop limit) of packets sent"),
         ("latency", "DURATION", "receiver: as --latency; sender: keep packets this long for retransmission"),
         ("control", "on|off", "RTCP on the next port (default on)"),
+        ("signer", "KEY", "receiver: accept only packets signed with this key, which freshet keys prints"),
+        ("max-age", "DURATION", "with signer=: drop packets signed longer ago (default 5min; 0: no limit)"),
         ("dscp", "N", "sender: DSCP mark, 0 to 63"),
         ("loopback", "on|off", "sender: deliver multicast to this host too (default on)"),
         ("hello", "DURATION", "rist:// sender: how long to wait for the receiver before starting"),

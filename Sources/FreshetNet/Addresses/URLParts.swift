@@ -74,6 +74,25 @@ package struct URLParts: Sendable {
         return options
     }
 
+    /// `value` as the value of `signer=`.
+    func signer(_ value: String) throws(StageError) -> String {
+        guard Base64URL.decode(value[...])?.count == 32 else {
+            throw error("signer= has 43 letters, digits, - and _; copy it whole from 'freshet keys'")
+        }
+        return value
+    }
+
+    /// True when `text` is a stream's URL, or a list of them, with `signer=`.
+    package static func hasSigner(_ text: String) -> Bool {
+        StreamURL.split(list: text).contains { url in
+            guard let parts = try? URLParts(url), ["rtp", "rist", "udp", "freshet"].contains(parts.scheme)
+            else {
+                return false
+            }
+            return (try? parts.options(separatedBy: "&?"))?.contains { $0.key == "signer" } ?? false
+        }
+    }
+
     /// A usage error about this URL.
     package func error(_ message: String) -> StageError { .usage("'\(text)': \(message)") }
 

@@ -17,6 +17,8 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
     public var token: String
     /// What lets one be the stream's source; empty in the URLs of viewers.
     public var sourceToken: String
+    /// `signer=`: the public key that the stream is signed with.
+    package var signer: String?
 
     /// The port that is meant when none is given.
     public static let defaultPort: UInt16 = 7400
@@ -41,6 +43,7 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
     /// The options of the query, for help and messages.
     package static let options: [(key: String, value: String, help: String)] = [
         ("pin", "FINGERPRINT", "the coordinator's public-key fingerprint, as it prints it"),
+        ("signer", "KEY", "accept only packets signed with this key, which freshet keys prints"),
         ("token", "TOKEN", "access token, if the stream needs one"),
         ("source", "TOKEN", "the source's token; only in the URL for the sender"),
     ]
@@ -95,6 +98,7 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
                     "the fingerprint (pin=) has 43 letters, digits, - and _; this one was not copied whole")
             }
             pin = bytes
+        case "signer": signer = try parts.signer(String(value))
         case "token": token = try ControlURL.unescapeToken(value, parts)
         case "source": sourceToken = try ControlURL.unescapeToken(value, parts)
         default: throw parts.unknownOption(key, known: ControlURL.options.map(\.key))
@@ -133,6 +137,7 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
         let shown = host.contains(":") ? "[\(host)]" : host
         var query: [String] = []
         if pin != nil { query.append("pin=\(pinText)") }
+        if let signer { query.append("signer=\(signer)") }
         if !token.isEmpty { query.append("token=\(PercentText.encode(token))") }
         if !sourceToken.isEmpty { query.append("source=\(PercentText.encode(sourceToken))") }
         let text = "freshet://\(shown):\(port)/\(PercentText.encode(name))"

@@ -1,5 +1,5 @@
 import FreshetCore
-import FreshetWire
+package import FreshetWire
 
 /// Signing up a new client (figure 4) and beginning with many at once (figure 5).
 extension Coordinator {
@@ -10,9 +10,7 @@ extension Coordinator {
         }
         var join = join
         // A number is known to neighbours: who comes back with one that is not its own is new.
-        if join.resuming != .none,
-            join.proof != JoinMessage.proof(of: join.resuming, under: ticketKey(of: join.resuming))
-        {
+        if join.resuming != .none, !isResuming(join) {
             join.resuming = .none
             join.places = []
         }
@@ -39,6 +37,12 @@ extension Coordinator {
             placeEverywhere(index)
         }
         adoptClaims(of: index)
+    }
+
+    /// True when `join` proves that it comes from a former member.
+    package func isResuming(_ join: JoinMessage) -> Bool {
+        join.resuming != .none
+            && join.proof == JoinMessage.proof(of: join.resuming, under: ticketKey(of: join.resuming))
     }
 
     /// `member` is given its parents when the stream begins.

@@ -97,7 +97,7 @@ package struct DirectPaths: ~Copyable {
         } else if !paths[path].selector.isChosen(sender, ssrc, arrival) {
             let isValid =
                 (header.payloadType == RTPHeader.transportStreamPayloadType || header.payloadType >= 96)
-                && (configuration.admitsAnyPayload
+                && (configuration.admitsAnyPayload || SignatureExtension(parsing: packet.bytes) != nil
                     || DirectPaths.isTransportStream(
                         packet.bytes, header.headerByteCount, header.payloadByteCount))
                 && mayFollow(ssrc, path, arrival, intake)

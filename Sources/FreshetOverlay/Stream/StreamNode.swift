@@ -21,6 +21,8 @@ package struct StreamNode: ~Copyable {
         package var isRTP = true
         /// A sender is admitted even if its RTP payload is no transport stream, as a simulated one's is not.
         package var admitsAnyPayload = false
+        /// Set for a signed stream: no other packet is noted, forwarded or delivered.
+        package var authentication: Authenticator.Configuration?
         /// Whether the direct paths send NACKs.
         package var repair = RepairMode.auto
         /// How long a packet that a direct path lost is of use.
@@ -61,12 +63,15 @@ package struct StreamNode: ~Copyable {
     /// The parameters, as given.
     package let configuration: Configuration
     private var intake: Intake
+    private let authenticator: Authenticator?
     private var queue: PacketBatch
 
     /// A node that has received nothing.
     package init(_ configuration: Configuration, output: any NodeOutput, context: inout StageContext) {
         self.configuration = configuration
         intake = Intake(now: context.now, after: configuration.predecessor)
+        let latency = configuration.tree?.repair.latency ?? configuration.latency
+        authenticator = configuration.authentication.map { Authenticator($0, latency: latency) }
         queue = PacketBatch(capacity: configuration.queueLimit)
         direct = DirectPaths(configuration, output: output, context: &context)
         if let path = configuration.tree { tree = TreePath(path, output: output, context: &context) }
@@ -91,6 +96,7 @@ package struct StreamNode: ~Copyable {
 
     /// Something happened on the connection to the coordinator.
     package mutating func receive(_ event: CoordinatorEvent, context: inout StageContext) {
+        authenticator?.receive(event)
         tree?.receive(event, context: &context)
     }
 
@@ -110,6 +116,9 @@ package struct StreamNode: ~Copyable {
         guard let header = RTPHeader(parsing: packet.bytes), header.payloadByteCount > 0 else {
             return direct.dropMalformed(packet, path, sender, context: &context)
         }
+        if authenticator?.admits(packet.bytes, header, path, sender, direct, context: &context) == false {
+            return
+        }
         guard tree == nil || followsTree(header, context: &context) else {
             return context.drop(packet, .foreign)
         }
@@ -122,6 +131,7 @@ package struct StreamNode: ~Copyable {
     private mutating func receiveRaw(
         _ packet: consuming Packet, _ sender: PeerAddress, context: inout StageContext
     ) {
+        guard authenticator == nil else { return context.counters.add(.unsigned) }
         guard packet.byteCount > 0 else { return context.drop(packet, .malformed) }
         guard let whole = direct.admitRaw(packet, sender, &intake, context: &context) else { return }
         // A datagram may complete no transport packet.
@@ -133,8 +143,12 @@ package struct StreamNode: ~Copyable {
         _ packet: borrowing Packet, _ path: Int, _ sender: PeerAddress, context: inout StageContext
     ) {
         guard let bytes = GroupRetransmission.packet(in: packet.bytes) else {
-            return direct.readControl(packet, path, sender, &intake, context: &context)
+            guard let proven = authenticator?.proven(packet, from: sender, now: context.now) else {
+                return direct.readControl(packet, path, sender, &intake, context: &context)
+            }
+            return direct.readControl(proven, path, sender, &intake, context: &context)
         }
+        if authenticator?.admits(bytes, from: sender, as: .peer, context: &context) == false { return }
         // Without a free packet the gap stays open, and is requested again.
         guard let header = RTPHeader(parsing: bytes), header.payloadByteCount > 0,
             let flags = direct.admitRetransmission(header, path, sender, intake, context: &context),
@@ -151,6 +165,11 @@ package struct StreamNode: ~Copyable {
         // One byte opens a NAT mapping and means nothing.
         if packet.byteCount < 2 { return }
         guard TreePath.isRTP(packet.bytes) else {
+            if let authenticator, tree?.upstreamLink(to: sender) != nil,
+                !authenticator.ending.isProven(packet.bytes, from: sender, now: context.now)
+            {
+                return
+            }
             tree?.read(packet, from: sender, context: &context)
             if let known = tree?.sequenceAfterOutage(intake, now: context.now) { intake.realign(near: known) }
             return
@@ -158,10 +177,15 @@ package struct StreamNode: ~Copyable {
         guard let header = RTPHeader(parsing: packet.bytes), header.payloadByteCount > 0 else {
             return context.drop(packet, .malformed)
         }
-        guard let link = tree?.upstreamLink(to: sender), followsTree(header, context: &context) else {
-            return context.drop(packet, .foreign)
+        guard let link = tree?.upstreamLink(to: sender) else { return context.drop(packet, .foreign) }
+        let isParity = RLCRepairHeader.isCarried(by: header) && tree?.node.hasParityStripe == true
+        if !isParity,
+            authenticator?.admits(packet.bytes, from: sender, as: .parent, context: &context) == false
+        {
+            return
         }
-        if RLCRepairHeader.isCarried(by: header), tree?.node.hasParityStripe == true {
+        guard followsTree(header, context: &context) else { return context.drop(packet, .foreign) }
+        if isParity {
             tree?.takeParity(packet, from: link, context: &context)
         } else {
             let flags: PacketFlags = header.isRetransmission ? .isRetransmission : []
@@ -199,8 +223,9 @@ package struct StreamNode: ~Copyable {
         _ packet: consuming Packet, _ header: RTPHeader, _ flags: PacketFlags, from origin: Origin,
         context: inout StageContext
     ) {
+        if authenticator != nil { intake.follow(signed: packet.bytes, isInTree: tree != nil) }
         // A tree would forward a forged jump to everybody below.
-        if let highest = tree?.node.highestSequence,
+        if authenticator == nil, let highest = tree?.node.highestSequence,
             !intake.isConfirmed(intake.peek(header.sequenceNumber), after: highest)
         {
             return context.drop(packet, .foreign)
@@ -221,9 +246,11 @@ package struct StreamNode: ~Copyable {
         if configuration.hasAutomaticLatency { packet.info.latencyMilliseconds = direct.latencyMilliseconds }
         // A tree keeps the record of what has come itself, since duplicates too show that a parent is alive.
         let info = packet.info
-        let isNew =
+        var isNew =
             tree?.note(packet, from: link, now: context.now)
             ?? intake.insert(info.extendedSequence, arrival: info.arrival)
+        // A new epoch forgets what has come, but a signed packet is delivered once.
+        if authenticator?.note(packet.bytes, now: context.now) == false { isNew = false }
         direct.note(packet, isNew: isNew, from: path, port, context: &context)
         if isNew { intake.noteProgress(info.arrival) }
         if isNew { deliver(packet, context: &context) } else { context.drop(packet, .duplicate) }
@@ -237,6 +264,7 @@ package struct StreamNode: ~Copyable {
 
     private mutating func takeRecoveredByTree(context: inout StageContext) {
         while let packet = tree?.parity?.next(pool: context.pool) {
+            guard isAuthentic(recovered: packet, context: &context) else { continue }
             let duplicateCount = context.counters[.duplicates]
             acceptRecovered(packet, context: &context)
             if context.counters[.duplicates] == duplicateCount { context.counters.add(.recoveredByFEC) }
@@ -245,8 +273,16 @@ package struct StreamNode: ~Copyable {
 
     private mutating func takeRecoveredByDirectPaths(context: inout StageContext) {
         while !queue.isFull, let packet = direct.fec?.next(context: &context) {
-            acceptRecovered(packet, context: &context)
+            if isAuthentic(recovered: packet, context: &context) {
+                acceptRecovered(packet, context: &context)
+            }
         }
+    }
+
+    /// FEC is not signed, so what it recovers may be forged.
+    private func isAuthentic(recovered packet: borrowing Packet, context: inout StageContext) -> Bool {
+        guard let authenticator else { return true }
+        return authenticator.admits(packet.bytes, from: nil, as: .source, context: &context)
     }
 
     private mutating func acceptRecovered(_ packet: consuming Packet, context: inout StageContext) {
@@ -272,10 +308,11 @@ package struct StreamNode: ~Copyable {
         direct.readEarlyControl(&intake, context: &context)
         takeRecoveredByDirectPaths(context: &context)
         direct.transmit(context: &context)
+        let hasSignedEnd = authenticator?.advance(&tree, isDrained: isDrained, context: &context) == true
         try tree?.advance(context: &context)
         if hasEnded { return }
         let isOver = direct.judge(&intake, isDrained: isDrained, context: &context)
-        if isOver || tree?.isComplete == true {
+        if isOver || hasSignedEnd && !configuration.stays || tree?.isComplete == true {
             end(.endOfStream, context: &context)
         } else if isDrained, let deadline = timeoutDeadline, deadline <= context.now {
             let milliseconds = configuration.timeout.count / 1_000_000
@@ -313,7 +350,7 @@ package struct StreamNode: ~Copyable {
     package var nextDeadline: Instant? {
         let isReadAtIntervals = configuration.isReadAtIntervals
         let ofTree = tree.peek { $0.nextDeadline(isReadAtIntervals: isReadAtIntervals) } ?? nil
-        let deadline = earliest(direct.repairDeadline, ofTree)
+        let deadline = earliest(earliest(direct.repairDeadline, ofTree), authenticator?.ending.deadline)
         return hasEnded ? deadline : earliest(deadline, direct.judgingDeadline(intake, or: timeoutDeadline))
     }
 

@@ -18,6 +18,9 @@ struct StreamStart {
     /// Looks at an RTP packet of transport stream, whose payload begins at `offset`. In order, more or less.
     @inline(__always)
     mutating func note(_ bytes: RawSpan, from offset: Int, sequence: Int64) {
+        if offset == SignatureExtension.headerByteCount, let signed = SignatureExtension(parsing: bytes) {
+            return note(signed.flags, sequence)
+        }
         var place = offset
         while place &+ TSPacket.byteCount <= bytes.byteCount {
             let head = bytes.uint32(at: place)
@@ -36,9 +39,21 @@ struct StreamStart {
         let isVideo =
             packet.payloadByteCount >= 4
             && bytes.uint32(at: place &+ packet.payloadOffset) & 0xFFFF_FFF0 == 0x0000_01E0
+        note(sequence, isVideo: isVideo, isRandomAccess: packet.flags.contains(.isRandomAccess))
+    }
+
+    /// A signed packet tells the same by its flags, since its payload may be encrypted.
+    private mutating func note(_ flags: SignatureExtension.Flags, _ sequence: Int64) {
+        if flags.contains(.hasTable) { lastTable = max(lastTable ?? sequence, sequence) }
+        note(
+            sequence, isVideo: flags.contains(.beginsPicture), isRandomAccess: flags.contains(.beginsKeyframe)
+        )
+    }
+
+    private mutating func note(_ sequence: Int64, isVideo: Bool, isRandomAccess: Bool) {
         if isVideo { hasVideo = true }
         if isVideo, let firstKeyframe, sequence > firstKeyframe { hasWholeFrame = true }
-        guard packet.flags.contains(.isRandomAccess), isVideo || !hasVideo else { return }
+        guard isRandomAccess, isVideo || !hasVideo else { return }
         if isVideo, firstKeyframe == nil { firstKeyframe = sequence }
         var start = sequence
         if let table = lastTable, table <= sequence, sequence &- table < StreamStart.tableReach {

@@ -180,6 +180,9 @@ package struct TreePath: ~Copyable {
         handleEvents(context: &context)
     }
 
+    /// Leaves the parent at `address`, which sends forged packets; false when it feeds no stripe.
+    mutating func distrust(_ address: PeerAddress, now: Instant) -> Bool { node.distrust(address, now: now) }
+
     mutating func receive(_ event: CoordinatorEvent, context: inout StageContext) {
         // The coordinator hangs up on a member that leaves, which must not join again.
         if case .connected = event, isLeaving { return }

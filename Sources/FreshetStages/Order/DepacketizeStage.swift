@@ -7,7 +7,7 @@ import FreshetWire
 /// the sync byte 0x47 (ISO/IEC 13818-1 §2.4.3.2). Most, not all: a source that is damaged in places passes
 /// bit-exact, damage included. A sender whose packets have been a transport stream may send bytes that are in
 /// no packet between and behind them (payload type 33, same epoch); they pass too. A datagram of anything else
-/// is dropped as `malformed`.
+/// is dropped as `malformed`. The end packets of a signed stream are no part of it, and an encrypted stream is refused.
 public struct DepacketizeStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
@@ -16,6 +16,11 @@ public struct DepacketizeStage: Stage, ~Copyable {
             takes: [.rtp, .transportStream], gives: .transportStream,
             mayRunLate: true,
             example: "multicast-receive group=239.77.1.1:5004 ! reorder ! depacketize ! stdout")
+    }
+
+    /// What an encrypted stream causes where there is no secret.
+    package static var missingSecret: StageError {
+        .failure("the stream is encrypted; give its secret with --secret FILE, or to a decrypt stage")
     }
 
     /// The epoch whose packets have been a transport stream.
@@ -32,6 +37,16 @@ public struct DepacketizeStage: Stage, ~Copyable {
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         while !input.isEmpty && !output.isFull {
+            if let flags = DepacketizeStage.signedFlags(of: input[0]) {
+                if flags.contains(.isEnd) {
+                    _ = input.popFirst()
+                    continue
+                }
+                // Within a plain stream, one such packet is damage.
+                if flags.contains(.isEncrypted), knownEpoch != input[0].info.epoch {
+                    throw DepacketizeStage.missingSecret
+                }
+            }
             guard let range = accepted(input[0]) else {
                 if let packet = input.popFirst() { context.drop(packet, .malformed) }
                 continue
@@ -64,6 +79,12 @@ public struct DepacketizeStage: Stage, ~Copyable {
         guard isRTP, knownEpoch == info.epoch else { return nil }
         let payloadType = packet.bytes.uint8(at: 1) & 0x7F
         return payloadType == RTPHeader.transportStreamPayloadType ? range : nil
+    }
+
+    @inline(__always)
+    private static func signedFlags(of packet: borrowing Packet) -> SignatureExtension.Flags? {
+        guard packet.info.headerByteCount == SignatureExtension.headerByteCount else { return nil }
+        return SignatureExtension(parsing: packet.bytes)?.flags
     }
 
     private static func markBare(_ packet: borrowing Packet) {

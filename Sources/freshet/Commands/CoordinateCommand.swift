@@ -57,6 +57,8 @@ struct CoordinateCommand {
             )
             .with(\.allowsEmpty, false),
             Option(
+                "require-token", .flag, "admit only those with a token of 'freshet token', or with --token"),
+            Option(
                 "source-token", .text, value: "TOKEN",
                 "second token, for a stream's sender (default: derived from the key, and from the name with --stream)"
             ).with(\.allowsEmpty, false),
@@ -122,6 +124,7 @@ struct CoordinateCommand {
         }
         options.token = try given.token("token", beside: given.text("token"))
         options.sourceToken = try given.token("source-token", beside: given.text("source-token"))
+        options.requiresToken = given.flag("require-token")
         options.certificatePath = given.text("certificate")
         options.keyPath = given.text("key")
         options.tree.depthLimit = given.integer("depth") ?? options.tree.depthLimit

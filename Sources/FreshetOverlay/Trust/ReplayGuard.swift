@@ -1,0 +1,63 @@
+internal import FreshetCore
+internal import FreshetWire
+
+/// Tells the current packets of a signed stream from old ones that somebody sends again.
+///
+/// It goes by the signed SSRC, number and clock alone, so no change of sender or epoch makes it forget.
+struct ReplayGuard: ~Copyable {
+    /// Half the range of the 16-bit numbers: an older packet could be taken for a future one.
+    private static let windowCount = 32_768
+    /// Copies of a packet come soon after it. Later, in a pause, one would look like a restart of the source.
+    private static let copyLimit = Nanoseconds.seconds(1)
+
+    /// The stream whose packets are delivered.
+    private(set) var ssrc: UInt32?
+    /// The stream that a coordinator has named, and how far that had come.
+    var announced: (ssrc: UInt32, highest: Int64)?
+    private var window = ReceivedWindow(packetCount: ReplayGuard.windowCount)
+    private var newestClock: UInt32 = 0
+    private var lastNew = Instant.zero
+
+    /// True when a packet with `signed` must not be taken from a sender in `role`.
+    func isReplay(_ signed: SignatureExtension, role: Authenticator.Role, now: Instant) -> Bool {
+        if let announced, announced.ssrc == signed.ssrc, isTooOld(signed, behind: announced.highest) {
+            return true
+        }
+        guard signed.ssrc == ssrc, let highest = window.highest else {
+            return announced == nil && signed.clock < newestClock
+        }
+        if signed.sequence > highest { return signed.clock < newestClock }
+        if isRestart(signed) { return false }
+        return role == .stranger || isTooOld(signed, behind: highest)
+            || role != .parent && contains(signed) && now - lastNew >= ReplayGuard.copyLimit
+    }
+
+    /// True when the packet with `signed` has been delivered.
+    func contains(_ signed: SignatureExtension) -> Bool {
+        signed.ssrc == ssrc && !isRestart(signed) && window.contains(signed.sequence)
+    }
+
+    /// True when the packet with `signed` is the first of another run of a source.
+    func beginsStream(_ signed: SignatureExtension) -> Bool { signed.ssrc != ssrc || isRestart(signed) }
+
+    /// Remembers an authentic packet; false when it has come before.
+    mutating func insert(_ signed: SignatureExtension, now: Instant) -> Bool {
+        if beginsStream(signed) {
+            window.removeAll()
+            (ssrc, newestClock) = (signed.ssrc, signed.clock)
+        }
+        guard window.insert(signed.sequence) else { return false }
+        newestClock = max(newestClock, signed.clock)
+        lastNew = now
+        return true
+    }
+
+    /// Within a stream a later clock never has an earlier number: this source has a fixed SSRC, and has restarted.
+    private func isRestart(_ signed: SignatureExtension) -> Bool {
+        signed.clock > newestClock && signed.sequence <= window.highest ?? .min
+    }
+
+    private func isTooOld(_ signed: SignatureExtension, behind highest: Int64) -> Bool {
+        signed.sequence <= highest &- Int64(ReplayGuard.windowCount)
+    }
+}
