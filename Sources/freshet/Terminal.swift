@@ -10,7 +10,13 @@ enum Terminal {
         case nothing = ""
         case line = "\r\u{1B}[K"
         case screen = "\u{1B}[H\u{1B}[2J"
+        /// To the alternate screen without a cursor, and back.
+        case enterScreen = "\u{1B}[?1049h\u{1B}[?25l"
+        case leaveScreen = "\u{1B}[?25h\u{1B}[?1049l"
     }
+
+    /// Writes an escape sequence to standard output.
+    static func send(_ sequence: Erase) { send(sequence.rawValue, to: STDOUT_FILENO) }
 
     /// Writes lines to standard output.
     static func print(_ text: String) { write(text + "\n", to: STDOUT_FILENO) }

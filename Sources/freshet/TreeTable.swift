@@ -3,33 +3,163 @@ import FreshetWire
 
 /// A stream's page as a table for people: every member below its parent of the first stripe.
 struct TreeTable {
-    private struct Row {
-        var member: Int64
-        var parent: Int64?
-        var cells: [String]
+    private struct Column {
+        var title: String
+        /// Where the terminal is too narrow, the columns with the lowest priority are left out.
+        var priority: Int
+        /// An optional column is left out while no member has a value for it.
+        var isOptional = false
+        /// The cell of a member of the page; `nil` where it has no value.
+        var cell: (JSONValue) -> String?
     }
 
-    private var rows: [Int64: Row] = [:]
-    private var order: [Int64] = []
-    private var head = ""
-    private static let titles = [
-        "ROLE", "DEPTH", "MBIT/S", "IN TIME", "LOST", "REPAIRED", "LATENCY", "CHILDREN", "UPLINK", "REACH",
-        "ADDRESS",
-    ]
+    /// The columns after MEMBER. STATE, MBIT/S, IN TIME, LOST, ADDRESS and two columns of six fit 80 characters.
+    private static var columns: [Column] {
+        [
+            Column(title: "ROLE", priority: 5, cell: role),
+            Column(title: "STATE", priority: 20, cell: state),
+            Column(title: "DEPTH", priority: 2) { isSource($0) ? "0" : number(place($0)?["depth"]) },
+            Column(title: "MBIT/S", priority: 18) { megabits($0["rate"]) },
+            Column(title: "IN TIME", priority: 17, cell: inTime),
+            Column(title: "LOST", priority: 15) { number($0["lost"]) },
+            Column(title: "REPAIRED", priority: 6) { number($0["repaired"]) },
+            Column(title: "LATENCY", priority: 1) {
+                integer($0["latency"]).flatMap { $0 > 0 ? "\($0) ms" : nil }
+            },
+            Column(title: "CHILDREN", priority: 7) {
+                "\(number($0["children"]) ?? "-")/\(number($0["slots"]) ?? "-")"
+            },
+            // As the member said, or about as much as it measured.
+            Column(title: "UPLINK", priority: 4) {
+                megabits($0["uplink"]) ?? megabits($0["measured"]).map { "~" + $0 }
+            },
+            Column(title: "REACH", priority: 3) { isSource($0) ? nil : string($0["reach"]) },
+            Column(title: "PATH", priority: 14, isOptional: true) { string($0["fed"]) },
+            Column(title: "ADDRESS", priority: 16) { string($0["address"]) },
+        ]
+    }
+
+    /// Levels beyond this are not indented further.
+    private static let indentLimit = 10
+
+    /// The stream's state and counts, in two lines.
+    let summary: [String]
+    /// The columns that are shown where there is room, each with its title as the first cell.
+    private var shown: [(priority: Int, width: Int, cells: [String])] = []
+    /// How many members there are.
+    let rowCount: Int
 
     /// The table of `page`.
     init(_ page: JSONValue) {
-        head = TreeTable.head(page)
-        guard case .array(let members)? = page["tree"] else { return }
-        for member in members {
-            guard let number = TreeTable.integer(member["member"]) else { continue }
-            var first: JSONValue?
-            if case .array(let places)? = member["places"] { first = places.first }
-            rows[number] = Row(
-                member: number, parent: TreeTable.integer(first?["parent"]),
-                cells: TreeTable.cells(member, depth: TreeTable.integer(first?["depth"])))
-            order.append(number)
+        var members: [JSONValue] = []
+        if case .array(let found)? = page["tree"] { members = found }
+        let rows = TreeTable.rows(members)
+        rowCount = rows.count
+        summary = TreeTable.summary(page, members)
+        let names = rows.map { row in
+            String(repeating: " ", count: min(row.indent, TreeTable.indentLimit))
+                + (TreeTable.number(row.member["member"]) ?? "-")
         }
+        add("MEMBER", priority: .max, names)
+        for column in TreeTable.columns {
+            let cells = rows.map { column.cell($0.member) }
+            if column.isOptional, cells.allSatisfy({ $0 == nil }) { continue }
+            add(column.title, priority: column.priority, cells.map { $0 ?? "-" })
+        }
+    }
+
+    private mutating func add(_ title: String, priority: Int, _ cells: [String]) {
+        shown.append((priority, cells.reduce(title.count) { max($0, $1.count) }, [title] + cells))
+    }
+
+    /// The titles and the rows of `range`, in the columns that fit `width`; in all of them without one.
+    func lines(_ range: Range<Int>, width: Int?) -> [String] {
+        let gap = (width ?? .max) < 120 ? 1 : 2
+        var room = (width ?? .max - gap) + gap
+        var chosen: [Int] = []
+        for index in shown.indices.sorted(by: { shown[$0].priority > shown[$1].priority })
+        where chosen.isEmpty || shown[index].width + gap <= room {
+            room -= shown[index].width + gap
+            chosen.append(index)
+        }
+        chosen.sort()
+        return ([0] + range.map { $0 + 1 }).map { row in
+            chosen.map { index in
+                let cell = shown[index].cells[row]
+                return index == chosen.last ? cell : HelpText.padded(cell, shown[index].width + gap)
+            }.joined()
+        }
+    }
+
+    /// The whole table.
+    func text(width: Int?) -> String {
+        let head = width == nil ? [summary.joined(separator: "; ")] : summary
+        return (head + lines(0..<rowCount, width: width)).joined(separator: "\n")
+    }
+
+    /// The members, each before its children.
+    private static func rows(_ members: [JSONValue]) -> [(member: JSONValue, indent: Int)] {
+        let known = Set(members.compactMap { integer($0["member"]) })
+        var children: [Int64: [JSONValue]] = [:]
+        var pending: [(member: JSONValue, indent: Int)] = []
+        for member in members.reversed() {
+            if let parent = integer(place(member)?["parent"]), known.contains(parent) {
+                children[parent, default: []].append(member)
+            } else {
+                pending.append((member, 0))
+            }
+        }
+        var rows: [(member: JSONValue, indent: Int)] = []
+        while let next = pending.popLast() {
+            rows.append(next)
+            let below = integer(next.member["member"]).flatMap { children.removeValue(forKey: $0) } ?? []
+            pending += below.map { ($0, next.indent + 1) }
+        }
+        return rows
+    }
+
+    private static func summary(_ page: JSONValue, _ members: [JSONValue]) -> [String] {
+        func count(_ name: String) -> String { number(page[name]) ?? "-" }
+        let phase =
+            page["ended"] == .boolean(true) ? "over" : integer(page["epoch"]) == 0 ? "no source" : "live"
+        let troubles = ["starved", "congested"].compactMap { name in
+            let count = members.count { $0[name] == .boolean(true) }
+            return count > 0 ? "; \(count) \(name)" : nil
+        }
+        return [
+            "\(string(page["name"]) ?? "-"): \(phase), \(count("members")) members, \(count("viewers")) viewers, "
+                + "\(megabits(page["rate"]) ?? "-") Mbit/s, \(count("stripes")) stripes",
+            "moved \(count("moved")), regrafted \(count("regrafted")), failed \(count("failed"))"
+                + troubles.joined(),
+        ]
+    }
+
+    // MARK: Cells
+
+    private static func isSource(_ member: JSONValue) -> Bool { member["role"] == .string("source") }
+
+    /// Its place in the first stripe.
+    private static func place(_ member: JSONValue) -> JSONValue? {
+        if case .array(let places)? = member["places"] { return places.first }
+        return nil
+    }
+
+    private static func role(_ member: JSONValue) -> String? {
+        string(member["role"]).map { member["connected"] == .boolean(true) ? $0 : "(\($0))" }
+    }
+
+    private static func state(_ member: JSONValue) -> String? {
+        if member["connected"] != .boolean(true) { return "absent" }
+        if let trouble = ["starved", "congested"].first(where: { member[$0] == .boolean(true) }) {
+            return trouble
+        }
+        return (integer(member["rate"]) ?? 0) > 0 ? "ok" : "waiting"
+    }
+
+    /// Of no packets there is no share.
+    private static func inTime(_ member: JSONValue) -> String? {
+        if member["starved"] == .boolean(true) { return "0" }
+        return isSource(member) || megabits(member["rate"]) == nil ? nil : number(member["received"])
     }
 
     private static func integer(_ value: JSONValue?) -> Int64? {
@@ -37,77 +167,15 @@ struct TreeTable {
         return nil
     }
 
-    private static func number(_ value: JSONValue?) -> String { integer(value).map { "\($0)" } ?? "-" }
+    private static func number(_ value: JSONValue?) -> String? { integer(value).map { "\($0)" } }
 
-    private static func string(_ value: JSONValue?) -> String {
+    private static func string(_ value: JSONValue?) -> String? {
         if case .string(let text)? = value { return SafeText.escaped(text) }
-        return "-"
+        return nil
     }
 
-    private static func megabits(_ value: JSONValue?) -> String {
-        guard let kilobits = integer(value), kilobits > 0 else { return "-" }
+    private static func megabits(_ value: JSONValue?) -> String? {
+        guard let kilobits = integer(value), kilobits > 0 else { return nil }
         return "\(kilobits / 1000).\(kilobits % 1000 / 100)"
-    }
-
-    private static func cells(_ member: JSONValue, depth: Int64?) -> [String] {
-        let role = string(member["role"])
-        let isThere = member["connected"] == .boolean(true)
-        let shown = role == "source" ? "0" : depth.map { "\($0)" } ?? "-"
-        return [
-            isThere ? role : "(\(role))", shown, megabits(member["rate"]),
-            role == "source" ? "-" : number(member["received"]), number(member["lost"]),
-            number(member["repaired"]),
-            integer(member["latency"]).map { $0 > 0 ? "\($0) ms" : "-" } ?? "-",
-            "\(number(member["children"]))/\(number(member["slots"]))",
-            uplink(member), role == "source" ? "-" : string(member["reach"]), string(member["address"]),
-        ]
-    }
-
-    /// Megabits a second as the member said, or about as many as it measured.
-    private static func uplink(_ member: JSONValue) -> String {
-        let said = megabits(member["uplink"])
-        if said != "-" { return said }
-        let measured = megabits(member["measured"])
-        return measured == "-" ? measured : "~" + measured
-    }
-
-    private static func head(_ page: JSONValue) -> String {
-        let state =
-            page["ended"] == .boolean(true) ? "over" : integer(page["epoch"]) == 0 ? "no source" : "live"
-        return "\(string(page["name"])): \(state), \(number(page["members"])) members, "
-            + "\(number(page["viewers"])) viewers, \(megabits(page["rate"])) Mbit/s, "
-            + "\(number(page["stripes"])) stripes; moved \(number(page["moved"])), "
-            + "regrafted \(number(page["regrafted"])), failed \(number(page["failed"]))"
-    }
-
-    /// The table.
-    var text: String {
-        var children: [Int64: [Int64]] = [:]
-        var tops: [Int64] = []
-        for member in order {
-            if let parent = rows[member]?.parent, rows[parent] != nil {
-                children[parent, default: []].append(member)
-            } else {
-                tops.append(member)
-            }
-        }
-        var lines: [[String]] = [["MEMBER"] + TreeTable.titles]
-        var pending = tops.reversed().map { (member: $0, indent: 0) }
-        // Bounded by the members, whatever the page says of who is below whom.
-        while let next = pending.popLast(), lines.count <= order.count {
-            guard let row = rows[next.member] else { continue }
-            lines.append([String(repeating: "  ", count: next.indent) + "\(row.member)"] + row.cells)
-            for child in (children[next.member] ?? []).reversed() { pending.append((child, next.indent + 1)) }
-        }
-        var widths = [Int](repeating: 0, count: TreeTable.titles.count + 1)
-        for line in lines {
-            for (column, cell) in line.enumerated() { widths[column] = max(widths[column], cell.count) }
-        }
-        let shown = lines.map { line in
-            line.enumerated().map { column, cell in
-                column == line.count - 1 ? cell : HelpText.padded(cell, widths[column] + 2)
-            }.joined()
-        }
-        return ([head] + shown).joined(separator: "\n")
     }
 }

@@ -67,7 +67,10 @@ enum StreamPage {
         writer.member("connected", record.connection != nil)
         writer.member("seconds", (now - record.joined).count / 1_000_000_000)
         writer.member("rate", record.kilobits)
-        writer.member("received", record.receivePerMille)
+        let isStarved = stream.coordinator.isStarved(record.id)
+        writer.member("received", isStarved ? 0 : record.receivePerMille)
+        if isStarved { writer.member("starved", true) }
+        if stream.coordinator.isCongested(record.id) { writer.member("congested", true) }
         writer.member("lost", record.lostCount)
         writer.member("repaired", record.repairedCount)
         writer.member("latency", record.latencyMilliseconds)

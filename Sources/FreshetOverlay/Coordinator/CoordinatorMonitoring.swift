@@ -16,6 +16,7 @@ extension Coordinator {
             }
         }
         records[member].note(report.delivery)
+        noteHealth(member, report)
         noteUplink(member, report.uplinkKilobits)
         surveyIfUncertain(member)
         if member == source {

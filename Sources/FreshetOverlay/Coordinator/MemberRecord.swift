@@ -111,6 +111,7 @@ public struct MemberRecord: Sendable {
     var exchangedBelow: Instant?
     /// Bad reports in a row.
     var badReportCount = 0
+    var health = MemberHealth()
     var isWaiting = false
     /// It is among the coordinator's watched.
     var isWatched = false

@@ -40,6 +40,7 @@ package struct TreePath: ~Copyable {
     private(set) var parity: ParityStripe?
     private var session = CoordinatorSession()
     private var meter: TreeMeter
+    private var starvation = StarvationNotice()
     /// The stream's last number, and when it became known.
     private var last: (sequence: Int64, at: Instant)?
     /// At the source: the epoch of the packets that it is given.
@@ -251,6 +252,10 @@ package struct TreePath: ~Copyable {
         handleEvents(context: &context)
         if !node.isSource, let connectedAt = session.connectedAt {
             meter.timeStart(forwarder, connectedAt: connectedAt, context: &context)
+            if last == nil, isAdmitted, !isLeaving, !node.isEnding {
+                let lastPacket = forwarder.lastPacketAt == .zero ? nil : forwarder.lastPacketAt
+                starvation.watch(node, connectedAt: connectedAt, lastPacket: lastPacket, context: &context)
+            }
         }
         if meter.isDue(now) { meter.report(to: &node, &repair, forwarder.replay, output, now: now) }
         if let last, !isComplete {

@@ -47,6 +47,8 @@ public struct ReportMessage: Equatable, Sendable {
     public var uplinkKilobits: UInt32 = 0
     /// How the stream reached it since its last report.
     public var delivery = DeliveryReport()
+    /// What it knows of congestion on its links.
+    package var congestion = CongestionReport()
 
     /// A report of nothing.
     public init() {}
@@ -63,6 +65,7 @@ public struct ReportMessage: Equatable, Sendable {
         highestSequence = try fields.integer("highest", in: Int64.min...Int64.max, default: 0)
         uplinkKilobits = try fields.integer("uplink", in: 0...100_000_000, default: 0)
         delivery = try DeliveryReport(fields)
+        congestion = try CongestionReport(fields)
     }
 
     func write(into writer: inout JSONWriter) {
@@ -75,6 +78,7 @@ public struct ReportMessage: Equatable, Sendable {
         writer.member("highest", highestSequence)
         if uplinkKilobits != 0 { writer.member("uplink", uplinkKilobits) }
         delivery.write(into: &writer)
+        congestion.write(into: &writer)
     }
 }
 

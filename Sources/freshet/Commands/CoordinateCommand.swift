@@ -153,17 +153,22 @@ struct Signals: ~Copyable {
         do { source = try SignalSource() } catch { throw PipelineError(.failure, error.message) }
     }
 
-    /// Waits for one, at most until `deadline`; true when one came.
+    /// Waits for one, at most until `deadline` or until `descriptor` is readable; true when one came.
     @discardableResult
     func wait(until deadline: Instant? = nil, orFor descriptor: Int32? = nil) throws(PipelineError) -> Bool {
+        try wait(until: deadline, orForAny: descriptor.map { [$0] } ?? [])
+    }
+
+    /// The same with several descriptors.
+    func wait(until deadline: Instant?, orForAny descriptors: [Int32]) throws(PipelineError) -> Bool {
         do {
             var poller = try Poller()
             try poller.add(source.number, tag: 1)
-            if let descriptor { try poller.add(descriptor, tag: 2) }
+            for descriptor in descriptors { try poller.add(descriptor, tag: 2) }
             while true {
                 _ = try poller.wait(until: deadline)
                 if source.next() != nil { return true }
-                if descriptor != nil { return false }
+                if !descriptors.isEmpty { return false }
                 if let deadline, deadline <= MonotonicClock.now { return false }
             }
         } catch { throw PipelineError(.failure, error.message) }

@@ -28,6 +28,10 @@ struct TopCommand {
                     heading: "Columns",
                     rows: [
                         ("MEMBER", "its number, indented below its parent"),
+                        (
+                            "STATE",
+                            "ok; waiting; starved: gets nothing; congested: its path is too slow; absent"
+                        ),
                         ("DEPTH", "hops from the source"),
                         ("MBIT/S", "bit rate received"), ("IN TIME", "packets of 1000 that arrived in time"),
                         ("LOST, REPAIRED", "packets since it joined"),
@@ -37,6 +41,13 @@ struct TopCommand {
                             "REACH",
                             "open; mapped: behind a NAT that can be traversed; closed: behind one that cannot"
                         ),
+                    ]),
+                HelpSection(
+                    heading: "In a terminal",
+                    rows: [
+                        ("q", "quit"), ("arrows, j, k", "scroll by a line"),
+                        ("PgUp, PgDn, Home, End", "scroll by a page, or to either end"),
+                        ("width", "columns that do not fit are left out; --once | less -S shows all"),
                     ]),
                 .treeURLs,
             ], examples: ["freshet top 'freshet://192.0.2.7:7400/show?pin=…'"])
@@ -50,6 +61,10 @@ struct TopCommand {
     private let interval: Nanoseconds
     /// What was last told to be wrong, since the last look.
     private var trouble: String?
+    /// What the screen shows; `nil` when the tables are printed one after the other.
+    private var view: TreeView?
+    /// The screen is compared with the terminal's size so often.
+    private static let resizeInterval = Nanoseconds.milliseconds(250)
 
     /// Bytes of a page at most.
     private static let pageByteCountLimit = 256 << 20
@@ -87,27 +102,52 @@ struct TopCommand {
     }
 
     private mutating func run(_ signals: borrowing Signals) throws(PipelineError) -> Int32 {
+        var screen: Screen?
+        if !isOnce, !isJSON, Screen.size != nil {
+            screen = Screen()
+            view = TreeView()
+        }
         var askAt: Instant?
-        while true {
-            while let event = client.next() {
-                switch event {
-                case .connected: askAt = .zero
-                case .disconnected(let reason):
-                    askAt = nil
-                    try tell(reason)
-                case .refused(let reason): throw PipelineError(.failure, reason)
-                case .message(let text):
-                    try show(text)
-                    if isOnce || StandardStreams.isOutputAbandoned { return CommandLineTool.Status.done }
-                    askAt = MonotonicClock.now + interval
-                }
-            }
+        var drawn: [String] = []
+        while try readEvents(askAt: &askAt) {
             if let due = askAt, due <= MonotonicClock.now {
                 askAt = nil
                 _ = client.send(request)
             }
-            if try signals.wait(until: askAt, orFor: client.descriptor) { return CommandLineTool.Status.done }
+            for key in screen?.takeKeys() ?? [] {
+                if key == .quit { return CommandLineTool.Status.done }
+                view?.scroll(key)
+            }
+            var deadline = askAt
+            if let size = Screen.size, let lines = view?.lines(columns: size.columns, lines: size.lines) {
+                if lines != drawn {
+                    Terminal.offer(lines.joined(separator: "\n"), to: STDOUT_FILENO, erasing: .screen)
+                }
+                drawn = lines
+                deadline = earliest(deadline, MonotonicClock.now + TopCommand.resizeInterval)
+            }
+            let descriptors = [client.descriptor, screen?.keyboard].compactMap { $0 }
+            if try signals.wait(until: deadline, orForAny: descriptors) { break }
         }
+        return CommandLineTool.Status.done
+    }
+
+    /// Takes what the coordinator has sent, and plans the next request; false when the command is done.
+    private mutating func readEvents(askAt: inout Instant?) throws(PipelineError) -> Bool {
+        while let event = client.next() {
+            switch event {
+            case .connected: askAt = .zero
+            case .disconnected(let reason):
+                askAt = nil
+                try tell(reason)
+            case .refused(let reason): throw PipelineError(.failure, reason)
+            case .message(let text):
+                try show(text)
+                if isOnce || StandardStreams.isOutputAbandoned { return false }
+                askAt = MonotonicClock.now + interval
+            }
+        }
+        return true
     }
 
     private mutating func show(_ text: [UInt8]) throws(PipelineError) {
@@ -123,23 +163,26 @@ struct TopCommand {
             throw PipelineError(.failure, "the coordinator refuses: \(reason)")
         }
         if case .string(let reason)? = page["error"] { return try tell(reason) }
-        print(TreeTable(page).text, erasing: isatty(STDOUT_FILENO) == 0 ? .nothing : .screen)
+        guard view != nil else { return print(TreeTable(page).text(width: Screen.size?.columns)) }
+        view?.table = TreeTable(page)
+        view?.trouble = nil
     }
 
     /// Ends a single look; of many, says what is wrong once, however often it is tried again.
     private mutating func tell(_ reason: String) throws(PipelineError) {
         if isOnce { throw PipelineError(.failure, reason) }
-        if reason != trouble { Terminal.error("freshet: \(reason)") }
+        view?.trouble = SafeText.line(reason)
+        if view == nil, reason != trouble { Terminal.error("freshet: \(reason)") }
         trouble = reason
     }
 
     /// Of many looks, one that a reader has no room for is left out.
-    private mutating func print(_ look: String, erasing: Terminal.Erase = .nothing) {
+    private mutating func print(_ look: String) {
         trouble = nil
         if isOnce {
             Terminal.print(look)
         } else {
-            Terminal.offer(look + "\n", to: STDOUT_FILENO, erasing: erasing)
+            Terminal.offer(look + "\n", to: STDOUT_FILENO)
         }
     }
 }
