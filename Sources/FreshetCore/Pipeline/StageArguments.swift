@@ -57,6 +57,13 @@ public struct StageArguments: Sendable {
     /// True when the parameter was given, even with an empty value; false for a default.
     public func isGiven(_ name: String) -> Bool { given[name] != nil }
 
+    /// What was given, for making another stage like this one.
+    package var givenTexts: [(name: String, text: String)] {
+        descriptor.parameters.flatMap { parameter in
+            (given[parameter.name] ?? []).map { (parameter.name, $0) }
+        }
+    }
+
     /// The values of a list parameter in order, or its default; empty when left out.
     public func list(_ name: String) -> [String] {
         guard case .text(let first)? = value(name) else { return [] }
