@@ -102,7 +102,8 @@ import Testing
         let queue = try SendQueue(to: [.init(media.address)])
         let bytes: [UInt8] = [7, 8, 9]
         try queue.sendSurely([[1]])
-        queue.send(bytes.span.bytes, to: other.address)
+        let failure = queue.send(bytes.span.bytes, to: other.address)
+        #expect(failure == nil)
         for listener in [media, other] { try listener.receive(until: 1) }
         #expect(try other.datagrams == [bytes] && other.lastSender == media.lastSender && media.isQuiet())
     }

@@ -34,6 +34,7 @@ final class MirrorPort {
         try socket.bind(address, isShared: false)
         // When a packet of a train came is the kernel's to say.
         socket.reportTimestamps()
+        socket.reportDestination()
         port = socket.localAddress?.port ?? 0
         self.mirror = mirror
         self.socket = socket
@@ -69,6 +70,6 @@ final class MirrorPort {
         if count == 0 { return }
         let message = UnsafeRawBufferPointer(rebasing: answer[..<count])
         // What the socket has no room for now is asked for again.
-        _ = socket.send(RawSpan(_unsafeBytes: message), to: sender)
+        _ = socket.send(RawSpan(_unsafeBytes: message), to: sender, from: reader.localAddress)
     }
 }

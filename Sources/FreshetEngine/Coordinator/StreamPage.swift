@@ -55,6 +55,7 @@ enum StreamPage {
         writer.member("promoted", tally.promotionCount)
         writer.member("failed", tally.failedCount)
         writer.member("refused", tally.refusedCount)
+        writer.member("mirrors", stream.coordinator.configuration.mirrorPorts)
     }
 
     private static func write(
@@ -63,6 +64,10 @@ enum StreamPage {
         writer.member("member", record.id.number)
         writer.member("role", record.role.rawValue)
         writer.member("address", record.address.description)
+        if record.role == .source {
+            writer.member("otherAddresses", record.otherAddresses.map(\.description))
+            writer.member("atCoordinator", record.isAtCoordinator)
+        }
         writer.member("reach", record.reach.rawValue)
         writer.member("connected", record.connection != nil)
         writer.member("seconds", (now - record.joined).count / 1_000_000_000)

@@ -84,6 +84,13 @@ final class TreeHost {
         context.report(.notice(SafeText.exempt("join with \(url)")))
     }
 
+    /// Where the source itself connects. Loopback outlasts a change of this host's address.
+    var sourceURL: ControlURL {
+        var url = url
+        if isOwn, address.isAny { url.host = SocketAddress.loopback(address.family, port: 0).host }
+        return url
+    }
+
     /// Viewers that are in.
     var viewerCount: Int { service?.viewerCount(name: url.name) ?? .max }
 

@@ -7,6 +7,8 @@ final class ControlPort {
     // Unchecked exclusivity: a port belongs to one stage on one thread.
     @exclusivity(unchecked) private var listening: ListeningSocket
     @exclusivity(unchecked) private var reader = DatagramReader(capacity: 8)
+    /// What the kernel refused to send, by this port or out of turn beside it.
+    @exclusivity(unchecked) var failures = SendFailures()
 
     init(_ listening: consuming ListeningSocket) { self.listening = listening }
 
@@ -33,12 +35,14 @@ final class ControlPort {
         return false
     }
 
-    /// Sends one datagram; losses are nobody's business.
+    /// Sends one datagram; a refusal goes to ``failures``.
     func send(_ bytes: RawSpan, to address: SocketAddress) {
-        // A refusal is that of an earlier datagram; this one was not tried.
-        if listening.socket.send(bytes, to: address) == .connectionRefused {
-            _ = listening.socket.send(bytes, to: address)
-        }
+        failures.note(listening.socket.send(bytes, to: address), to: address)
+    }
+
+    /// Unicast leaves by `interface` from now on.
+    func steer(by interface: NetworkInterface) throws(SystemCallError) {
+        try listening.socket.setUnicastInterface(interface, receivesNothing: false)
     }
 
     /// Joins the group again, where there is one.

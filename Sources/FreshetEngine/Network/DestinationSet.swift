@@ -11,6 +11,38 @@ struct DestinationRequest: Equatable {
     var dscp: Int?
     var hasLoopback: Bool?
     var hasControl: Bool
+    /// `interface` has a route to this unicast destination, and is used for it; see ``routed()``.
+    var isSteered = false
+
+    /// The request as this host's routes allow it. A link-local address gets its interface. Unicast is steered by the
+    /// interface only if that has a route there, so that one `--interface` can serve a group beside other destinations.
+    func routed() -> DestinationRequest {
+        var request = self
+        let address = url.address
+        let named = interface.flatMap { try? NetworkInterface.named($0) }
+        if address.isMulticast {
+            if address.needsScope, interface == nil {
+                request.interface = NetworkInterface.sending(to: address)?.name
+            }
+        } else if let named, !address.isLimitedBroadcast, !address.isLoopback {
+            if address.scope == 0 { request.url.address = address.with(scope: named.index) }
+            request.isSteered =
+                (try? Route(to: address))?.isLocal != true && (try? Route(to: address, by: named)) != nil
+        }
+        return request
+    }
+
+    /// The interface that unicast is held to.
+    func steeringInterface() throws(SystemCallError) -> NetworkInterface? {
+        guard isSteered, let interface else { return nil }
+        return try NetworkInterface.named(interface)
+    }
+
+    /// The address to send unicast from, where the interface is named by one.
+    var localAddress: SocketAddress? {
+        guard isSteered, let local = interface.flatMap({ SocketAddress($0, port: 0) }) else { return nil }
+        return local.family == url.address.family && !local.needsScope ? local : nil
+    }
 
     /// A group whose members ask each other and their source (``GroupSource``).
     var hasMembers: Bool { url.scheme == .rtp && hasControl && url.address.isMulticast }
@@ -33,7 +65,7 @@ struct DestinationRequest: Equatable {
         !hasMembers && !other.hasMembers && !needsAddress && !other.needsAddress
             && url.address.family == other.url.address.family
             && ttl == other.ttl && interface == other.interface && dscp == other.dscp
-            && hasLoopback == other.hasLoopback
+            && hasLoopback == other.hasLoopback && isSteered == other.isSteered
     }
 }
 
@@ -180,5 +212,19 @@ struct DestinationSet: ~Copyable {
     var channelCount: Int { groups.count }
 
     /// Datagrams that the kernel refused so far, of all destinations.
-    var errorCount: Int { queue.refusedCount }
+    var errorCount: Int {
+        groups.indices.reduce(queue.refusedCount) { $0 + groups[$1].control.failures.count }
+    }
+
+    /// Reports RTCP, FEC and retransmissions that the kernel refused, unless their host's media fails too.
+    func reportFailures(context: inout StageContext) {
+        for index in groups.indices {
+            let notice = groups[index].control.failures.takeNotice(now: context.now) { address in
+                queue.destinations.contains {
+                    $0.address.isSameHost(as: address) && $0.refusedCount + $0.droppedCount > 0
+                }
+            }
+            if let notice { context.report(.notice(notice)) }
+        }
+    }
 }

@@ -21,8 +21,8 @@ struct ListeningSocket: ~Copyable {
         let socket = try UDPSocket(address.family)
         let byteCount = socket.setReceiveBuffer(wanted)
         // A group's port may be shared by several programs of one host; an address of our own is ours alone.
-        try socket.bind(address, isShared: isGroup || sharesPort)
-        let mustCheck = isGroup && !socket.receiveOnlyJoinedGroups()
+        try socket.bind(try ListeningSocket.local(address, interface), isShared: isGroup || sharesPort)
+        let mustCheck = isGroup && (!socket.receiveOnlyJoinedGroups() || address.needsScope)
         var joining: MulticastMembership?
         if isGroup {
             let name = try ListeningSocket.interfaceName(interface)
@@ -30,7 +30,7 @@ struct ListeningSocket: ~Copyable {
                 group: address, source: source, except: blockedSource, interfaceName: name)
             try joining?.join(socket)
         }
-        if mustCheck { socket.reportDestination() }
+        if mustCheck || address.isAny { socket.reportDestination() }
         socket.reportTimestamps()
         socket.reportOverflow()
         _ = socket.coalesceArrivals()
@@ -42,15 +42,28 @@ struct ListeningSocket: ~Copyable {
     }
 
     /// A socket bound to any port, for control that is spoken from here, to groups by `interface`, and answered to here.
-    init(speaking socket: consuming UDPSocket, interface: String?) throws(SystemCallError) {
+    init(
+        speaking socket: consuming UDPSocket, interface: String?, from local: SocketAddress? = nil
+    ) throws(SystemCallError) {
         if let interface { try socket.setMulticastInterface(try NetworkInterface.named(interface)) }
-        try socket.bind(.any(socket.family, port: 0), isShared: false)
+        try socket.bind(local ?? .any(socket.family, port: 0), isShared: false)
         socket.reportTimestamps()
         bufferByteCount = 0
         mustCheckDestination = false
         membership = nil
         speakingInterface = interface
         self.socket = socket
+    }
+
+    /// What to bind to for `address`. Bound to a link-local group, a socket would be tied to the interface's index, which
+    /// changes when the interface comes back.
+    private static func local(
+        _ address: SocketAddress, _ interface: String?
+    ) throws(SystemCallError) -> SocketAddress {
+        guard address.needsScope else { return address }
+        if address.isMulticast { return .any(.ipv6, port: address.port) }
+        guard address.scope == 0 else { return address }
+        return address.with(scope: try NetworkInterface.named(interface ?? address.host).index)
     }
 
     /// The name of the interface to listen on, so that it is found again when it comes back.

@@ -49,13 +49,16 @@ final class SocketGroup {
             }
             queue.addChannel(socket, to: destinations) { () throws(SystemCallError) in
                 var way = Way()
-                return try SocketGroup.mediaSocket(for: requests, sendBufferByteCount, &way)
+                return try SocketGroup.mediaSocket(for: requests, sendBufferByteCount, &way, binds: false)
             }
             self.way = way
             let speaker = try SocketGroup.socket(for: requests)
             // Reports for hosts that are down wait in this buffer, and must leave room for the others'.
             _ = speaker.setSendBuffer(max(sendBufferByteCount, 1 << 20))
-            control = ControlPort(try ListeningSocket(speaking: speaker, interface: requests[0].interface))
+            let first = requests[0]
+            control = ControlPort(
+                try ListeningSocket(speaking: speaker, interface: first.interface, from: first.localAddress))
+            if let interface = try first.steeringInterface() { try control.steer(by: interface) }
         } catch { throw .failure(error.message + SocketGroup.routeHint(error, requests[0])) }
     }
 
@@ -67,6 +70,7 @@ final class SocketGroup {
             var way = Way()
             let socket = try SocketGroup.mediaSocket(for: requests, sendBufferByteCount, &way)
             if way == self.way { return true }
+            if let interface = try requests[0].steeringInterface() { try control.steer(by: interface) }
             queue.replaceSocket(of: channel, by: socket)
             self.way = way
         } catch { return false }
@@ -77,17 +81,21 @@ final class SocketGroup {
 
     /// Sends one datagram of media out of its turn.
     func sendMedia(_ bytes: RawSpan, to address: SocketAddress) {
-        queue.send(bytes, to: address, channel: channel)
+        control.failures.note(queue.send(bytes, to: address, channel: channel), to: address)
     }
 
     /// The socket that carries the stream, connected where there is one destination; says which `way` it keeps to.
     private static func mediaSocket(
-        for requests: [DestinationRequest], _ sendBufferByteCount: Int, _ way: inout Way
+        for requests: [DestinationRequest], _ sendBufferByteCount: Int, _ way: inout Way, binds: Bool = true
     ) throws(SystemCallError) -> UDPSocket {
         let destination = requests[0].url.address
         let socket = try socket(for: requests)
         _ = socket.setSendBuffer(sendBufferByteCount)
-        if let name = requests[0].interface {
+        if let interface = try requests[0].steeringInterface() {
+            try socket.setUnicastInterface(interface, receivesNothing: true)
+            if binds, let local = requests[0].localAddress { try socket.bind(local, isShared: false) }
+            way.interfaceIndex = interface.index
+        } else if let name = requests[0].interface {
             let interface = try NetworkInterface.named(name)
             // A group's datagrams, and those for everybody, leave by the interface whose address their socket has. The
             // kernel then looks for no route, which it does for each datagram where the interface was set.

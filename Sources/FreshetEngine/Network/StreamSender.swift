@@ -161,6 +161,7 @@ final class StreamSender {
 
     private func report(context: inout StageContext) {
         context.counters[.sendErrors] = destinations.errorCount
+        destinations.reportFailures(context: &context)
         if let parity, let repair { parity.follow(loss: repair.worstLoss(context.now)) }
         guard hasControl else {
             reports.silence(until: context.now + SenderReports.interval)

@@ -53,6 +53,8 @@ final class NodeDriver {
     @exclusivity(unchecked) private var fullSince: Instant?
     /// Finds the routers towards the coordinator during the TLS handshake, which takes longer.
     @exclusivity(unchecked) private var route: RouteProbe?
+    /// What a tree's member tells its coordinator of this host.
+    private var addresses: MemberAddresses?
     /// Declared last, so that it goes last: the node and the sockets hold its packets.
     private let pool: PacketPool
 
@@ -68,7 +70,7 @@ final class NodeDriver {
         batch = plan.batch
         reserve = plan.tree == nil ? 0 : 1
         pool = context.pool
-        monitor = InterfaceMonitor()
+        monitor = InterfaceMonitor(hasRoutes: plan.tree != nil)
         do throws(SystemCallError) {
             if let options = plan.direct {
                 for (path, url) in options.urls.enumerated() {
@@ -77,10 +79,13 @@ final class NodeDriver {
             }
             if let (options, channel) = plan.tree {
                 let port = try sockets.openTree(at: options.address, channel: channel)
-                configuration.tree = options.configuration(port: port)
+                let own = MemberAddresses(bound: options.address.with(port: port), coordinator: options.via)
+                configuration.tree = options.configuration(at: own.current)
+                addresses = own
             }
             controlPoller = try Poller()
         } catch { throw .failure(error.message) }
+        configuration.timeoutAdvice = sockets.silence.timeoutAdvice
         media = ObjectTable(sockets.all.filter(\.port.carriesMedia))
         node = StreamNode(configuration, output: sockets, context: &context)
         sockets.tellAddresses(to: &node)
@@ -125,7 +130,7 @@ final class NodeDriver {
     /// Does all there is to do now. Packets go to `output` as far as it has room.
     func run(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
         if context.isControlReadable {
-            findReadableControl()
+            findReadableControl(context: &context)
             try readChannel(context: &context)
         }
         deliver(into: &output)
@@ -141,6 +146,7 @@ final class NodeDriver {
             if batch > .zero { readMedia(into: &output, context: &context) }
         }
         try node.advance(isDrained: !context.isReadable, context: &context)
+        sockets.report(context: &context)
         deliver(into: &output)
         if node.hasEnded, !node.awaitsNextStream, !node.hasPacket || isStalled,
             node.tree?.node.isSource != true
@@ -231,7 +237,7 @@ final class NodeDriver {
         }
     }
 
-    private func findReadableControl() {
+    private func findReadableControl(context: inout StageContext) {
         for index in 0..<((try? controlPoller.wait(until: .zero)) ?? 0) {
             switch controlPoller[index].tag {
             case NodeDriver.channelTag: break
@@ -239,9 +245,18 @@ final class NodeDriver {
                 guard monitor.drain() else { continue }
                 sockets.confirm()
                 sockets.tellAddresses(to: &node)
+                followAddress(context: &context)
             case let tag: sockets.all[Int(tag)].isReadable = true
             }
         }
+    }
+
+    /// A tree's member whose address has changed joins again at once: TCP would take 40 s to notice.
+    private func followAddress(context: inout StageContext) {
+        guard let address = addresses?.follow(), let current = addresses?.current else { return }
+        context.report(.notice("this host's address is \(address.host) now"))
+        node.tree?.move(to: current, now: context.now)
+        if sockets.reconnect() { node.receive(.disconnected, context: &context) }
     }
 
     private func readControl(into output: inout PacketBatch, context: inout StageContext) {

@@ -14,6 +14,8 @@ final class NodeSocket {
     @exclusivity(unchecked) var isReadable = false
     /// The interface of link-local IPv6 peers, which a `PeerAddress` does not hold.
     @exclusivity(unchecked) private(set) var scope: UInt32
+    /// Which local address each peer speaks to; empty unless the socket listens on all.
+    @exclusivity(unchecked) var replies = ReplyAddresses()
     /// Where it listens.
     let address: SocketAddress
 
@@ -59,7 +61,11 @@ final class NodeSocket {
     func takeSender() -> PeerAddress {
         let sender = reader.sender
         if sender.family == .ipv6, sender.scope != 0 { scope = sender.scope }
-        return sender.peerAddress
+        let peer = sender.peerAddress
+        if !listening.mustCheckDestination, let local = reader.localAddress {
+            replies.note(peer, spokeTo: local)
+        }
+        return peer
     }
 
     private func receive(limit: Int, context: inout StageContext) -> Bool {
@@ -79,12 +85,9 @@ final class NodeSocket {
         return false
     }
 
-    /// Sends one datagram; false when the kernel has no room for it.
-    func send(_ bytes: RawSpan, to address: SocketAddress) -> Bool {
-        var failure = listening.socket.send(bytes, to: address)
-        // A refusal is that of an earlier datagram; this one was not tried.
-        if failure == .connectionRefused { failure = listening.socket.send(bytes, to: address) }
-        return failure != .wouldBlock && failure != .noBuffers
+    /// Sends one datagram from the address that its receiver speaks to; returns why the kernel refused it.
+    func send(_ bytes: RawSpan, to address: SocketAddress) -> Errno? {
+        listening.socket.send(bytes, to: address, from: replies[address.peerAddress])
     }
 
     /// Leaves its group and joins it again: a switch may have forgotten the membership.
@@ -96,6 +99,7 @@ final class NodeSocket {
     /// Interfaces have changed: joins again only if the membership has gone, since packets are missed meanwhile.
     func confirm() {
         _ = listening.confirm()
+        replies.keep { (try? Route(to: $0))?.isLocal ?? false }
         expectDestination()
     }
 

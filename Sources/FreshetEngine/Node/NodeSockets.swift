@@ -22,6 +22,13 @@ final class NodeSockets: NodeOutput {
     /// The direct paths that are members of a group, and the interface that each has named.
     private var groups: [(path: Int, control: SocketAddress, interface: String?)] = []
 
+    /// What the kernel refused to send.
+    @exclusivity(unchecked) private var failures = SendFailures()
+    /// How many of those are in the counters.
+    @exclusivity(unchecked) private var countedFailures = 0
+    /// Where the direct paths listen, for messages about silence.
+    @exclusivity(unchecked) private(set) var silence = SilenceAdvice()
+
     // MARK: Opening
 
     /// Opens the sockets of direct path `path` at `url`. Only the media port must be free: without another one the stream
@@ -29,14 +36,16 @@ final class NodeSockets: NodeOutput {
     func open(
         _ url: StreamURL, path: Int, _ options: ReceiveOptions, context: inout StageContext
     ) throws(SystemCallError) -> DirectPath.Configuration {
-        let byteCount = try listen(.media(path), at: url.address, of: url, options).listening.bufferByteCount
+        let media = try listen(.media(path), at: url.address, of: url, options)
+        silence.add(url, path: path, options) { [weak media] in media?.listening.interfaceIndex ?? 0 }
+        let byteCount = media.listening.bufferByteCount
         if byteCount < options.bufferByteCount {
             context.report(
                 .notice(
                     "the receive buffer is \(byteCount) bytes, not \(options.bufferByteCount); "
                         + "raise net.core.rmem_max if packets are lost"))
         }
-        if !url.address.isMulticast, url.interface ?? options.interface != nil {
+        if !url.address.isMulticast, !url.address.needsScope, url.interface ?? options.interface != nil {
             context.report(
                 .notice("interface has no effect: \(url.address.host) is not a multicast group"))
         }
@@ -136,6 +145,16 @@ final class NodeSockets: NodeOutput {
         for socket in all { socket.confirm() }
     }
 
+    /// Counts and reports what the kernel refused to send, and says where a silent group is joined.
+    @inline(__always)
+    func report(context: inout StageContext) {
+        if let notice = silence.takeNotice() { context.report(.notice(notice)) }
+        if failures.count == countedFailures { return }
+        context.counters.add(.sendErrors, failures.count - countedFailures)
+        countedFailures = failures.count
+        if let notice = failures.takeNotice(now: context.now) { context.report(.notice(notice)) }
+    }
+
     /// When the packets that the kernel had no room for are tried again.
     var retryDeadline: Instant? { queues.reduce(nil) { earliest($0, $1.retryDeadline) } }
 
@@ -149,13 +168,17 @@ final class NodeSockets: NodeOutput {
             default: port
             }
         let scope = all.first { $0.port == heardOn }?.scope ?? 0
-        return all.first { $0.port == port }?.send(bytes, to: SocketAddress(address, scope: scope)) ?? true
+        let destination = SocketAddress(address, scope: scope)
+        let failure = all.first { $0.port == port }?.send(bytes, to: destination)
+        failures.note(failure, to: destination)
+        return failure != .wouldBlock && failure != .noBuffers
     }
 
     func setChildren(_ children: [PeerAddress], stripe: Int, now: Instant) {
         guard let tree else { return }
         while queues.count <= stripe { queues.append(SendQueue(through: tree.number)) }
         queues[stripe].setDestinations(children.map { SocketAddress($0, scope: tree.scope) }, now: now)
+        queues[stripe].setLocalAddresses { tree.replies[$0.peerAddress] }
     }
 
     func forward(_ packet: borrowing Packet, stripe: Int, now: Instant) {
@@ -163,11 +186,18 @@ final class NodeSockets: NodeOutput {
     }
 
     func flush(now: Instant) {
+        if let tree, tree.replies.hasChanged {
+            tree.replies.hasChanged = false
+            for queue in queues { queue.setLocalAddresses { tree.replies[$0.peerAddress] } }
+        }
         for queue in queues { queue.flush(now: now) }
     }
 
     func takeDropped(_ body: (PeerAddress, Int) -> Void) {
-        for queue in queues { queue.takeDropped { body($0.peerAddress, $1) } }
+        for queue in queues {
+            queue.takeDropped { body($0.peerAddress, $1) }
+            queue.takeRefusals { failures.note($1, to: $0, count: $2) }
+        }
     }
 
     func tell(_ message: ControlMessage) { channel?.send(message.text) }
@@ -175,6 +205,7 @@ final class NodeSockets: NodeOutput {
     func reconnect() -> Bool { channel?.reopen() ?? false }
 
     func rejoin(path: Int) {
+        if tree == nil { silence.note(path) }
         for socket in all where [.media(path), .control(path), .fec(path)].contains(socket.port) {
             socket.rejoin()
         }

@@ -5,10 +5,12 @@ internal import FreshetWire
 
 /// The parameters that both stages of a tree have, read.
 struct TreeOptions {
-    /// The member's parameters. Port 0 in its addresses stands for that of its socket.
+    /// The member's parameters.
     var member = TreePath.Configuration()
     /// Where the UDP socket is opened.
     var address = SocketAddress.any(.ipv4, port: 0)
+    /// The address by which the coordinator is reached.
+    var via = SocketAddress.loopback(.ipv4, port: ControlURL.defaultPort)
     /// The coordinator, if the member is to learn its NAT-mapped address and its routers from there.
     var coordinator: SocketAddress?
     /// Set for a signed stream.
@@ -48,16 +50,15 @@ struct TreeOptions {
         options.address = .any(coordinator.family, port: 0)
         let text = arguments.text("address")
         if !text.isEmpty { options.address = try address(text, "address", of: arguments.descriptor.name) }
-        options.member.node.join.addresses = [advertised(options.address, coordinator)]
+        options.via = coordinator
         return options
     }
 
-    /// The member's parameters once its socket has `port`.
-    func configuration(port: UInt16) -> TreePath.Configuration {
+    /// The member's parameters once its socket has `addresses`.
+    func configuration(at addresses: HostAddresses) -> TreePath.Configuration {
         var member = member
-        for index in member.node.join.addresses.indices where member.node.join.addresses[index].port == 0 {
-            member.node.join.addresses[index].port = port
-        }
+        member.node.join.addresses = addresses.own
+        member.node.join.via = addresses.via
         member.node.coordinator = coordinator?.peerAddress
         return member
     }
@@ -70,38 +71,5 @@ struct TreeOptions {
         if host.isEmpty { return .any(.ipv4, port: port) }
         guard let address = SocketAddress(host, port: port) else { throw wrong }
         return address
-    }
-
-    /// The address that others are told: the socket's own, or of those of this host one by which others reach it. The
-    /// coordinator knows better unless it is on this host too.
-    private static func advertised(_ address: SocketAddress, _ coordinator: SocketAddress) -> PeerAddress {
-        if !address.isAny { return address.peerAddress }
-        if coordinator.isLoopback { return coordinator.with(port: address.port).peerAddress }
-        if !coordinator.isAny, NetworkInterface.isLocal(coordinator) {
-            return coordinator.with(port: address.port).peerAddress
-        }
-        // Without any network there is still this host.
-        let inside = coordinator.isAny ? SocketAddress.loopback(coordinator.family, port: 0) : coordinator
-        let outside = NetworkInterface.outside(coordinator.family)
-        return (outside ?? inside).with(port: address.port).peerAddress
-    }
-}
-
-extension NetworkInterface {
-    /// True for an address of this host.
-    static func isLocal(_ address: SocketAddress) -> Bool {
-        guard let all = try? list() else { return false }
-        return all.contains { $0.addresses.contains { $0.isSameHost(as: address) } }
-    }
-
-    /// The first address of this host by which others can reach it.
-    static func outside(_ family: SocketAddress.Family) -> SocketAddress? {
-        guard let all = try? list() else { return nil }
-        for interface in all where interface.isUp && !interface.isLoopback {
-            if let found = interface.addresses.first(where: { $0.family == family && $0.scope == 0 }) {
-                return found
-            }
-        }
-        return nil
     }
 }

@@ -26,7 +26,7 @@ final class Loop: Napper, @unchecked Sendable {
     private let fatal = Atomic<Bool>(false)
     private let stopWanted = Atomic<Bool>(false)
     @exclusivity(unchecked) private var hasStopped = false
-    @exclusivity(unchecked) private var startFailure: PipelineError?
+    @exclusivity(unchecked) private var ownFailure: PipelineError?
     @exclusivity(unchecked) private var nextPublish = Instant.zero
     @exclusivity(unchecked) private var mustRunAgain = true
     /// A line has more to do at once: what becomes ready meanwhile is seen all the same.
@@ -66,7 +66,7 @@ final class Loop: Napper, @unchecked Sendable {
             for line in lines { try line.start(now: now) }
             try watchDescriptors()
         } catch {
-            startFailure = error
+            ownFailure = error
             for line in lines { line.abandon() }
             publish(now: MonotonicClock.now, isDone: true)
         }
@@ -99,7 +99,7 @@ final class Loop: Napper, @unchecked Sendable {
     /// Why the first line that failed did; to be asked when the loop has finished.
     var failure: PipelineError? {
         let failures = lines.compactMap(\.failure)
-        return startFailure ?? failures.first { $0.location != nil } ?? failures.first
+        return ownFailure ?? failures.first { $0.location != nil } ?? failures.first
     }
 
     /// Runs until every line is done.
@@ -137,7 +137,16 @@ final class Loop: Napper, @unchecked Sendable {
     private func wait(until limit: Instant?) {
         var deadline = isUnpublished ? earliest(limit, nextPublish) : limit
         for index in table.indices { deadline = earliest(deadline, table.with(index) { $0.nextDeadline }) }
-        noteReady((try? poller.wait(until: deadline)) ?? 0)
+        noteReady(poll(until: deadline))
+    }
+
+    /// How many descriptors are ready by `deadline`. A loop that cannot wait would spin, so it stops and fails.
+    private func poll(until deadline: Instant?) -> Int {
+        do { return try poller.wait(until: deadline) } catch {
+            ownFailure = ownFailure ?? PipelineError(.failure, error.message)
+            requestStop()
+            return 0
+        }
     }
 
     // MARK: For stages that use the deprecated waits
@@ -148,7 +157,7 @@ final class Loop: Napper, @unchecked Sendable {
         if !isListening { return MonotonicClock.sleep(until: deadline) }
         // What was found in a nap before is told once (the poller looks for edges): it must not be forgotten.
         if readyCount > 0 { return nil }
-        readyCount = (try? poller.wait(until: deadline)) ?? 0
+        readyCount = poll(until: deadline)
         let now = MonotonicClock.now
         return readyCount == 0 && now >= deadline ? now : nil
     }
@@ -156,7 +165,7 @@ final class Loop: Napper, @unchecked Sendable {
     /// The only line's source waits for its own descriptor.
     override func awaitSource(until deadline: Instant) -> Instant? {
         if readyCount > 0 { return nil }
-        readyCount = (try? poller.wait(until: deadline)) ?? 0
+        readyCount = poll(until: deadline)
         guard readyCount == 1, poller[0].tag == 0 else { return nil }
         readyCount = 0
         return MonotonicClock.now
@@ -180,7 +189,7 @@ final class Loop: Napper, @unchecked Sendable {
 
     private func publish(now: Instant, isDone: Bool) {
         let isStopRequested = lines.contains { !$0.isBranch && $0.isStopRequested }
-        let isFatal = startFailure != nil || lines.contains { $0.mustEndAll }
+        let isFatal = ownFailure != nil || lines.contains { $0.mustEndAll }
         let hasNews =
             isStopRequested || isFatal || steps.contains { !$0.stage.context.events.isEmpty }
         nextPublish = now + Loop.publishInterval

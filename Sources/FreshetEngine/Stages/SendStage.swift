@@ -7,7 +7,7 @@ internal import FreshetOverlay
 enum SendParameters {
     static let all =
         [
-            StageParameter("interface", .text, default: "", "interface for multicast, by name or address"),
+            StageParameter("interface", .text, default: "", "interface to send by, by name or address"),
             StageParameter(
                 "ttl", .integer(0...255), default: "", "TTL (hop limit) of multicast packets"),
             StageParameter(
@@ -63,7 +63,7 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
 
     /// Reads the destinations; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
-        let requests = try Place.requests(arguments)
+        let requests = try Place.requests(arguments).map { $0.routed() }
         let destinations = try DestinationCheck(requests.map(\.url))
         let (path, policy) = (
             arguments.text("sdp"), OutputReservation.Policy(noOverwrite: arguments.flag("no-overwrite"))
@@ -93,17 +93,19 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
         }
     }
 
-    /// An interface is chosen for multicast only. Says so when it serves no group, and a host is reached by another.
+    /// Says so when an interface serves no destination, because it has no route there.
     private var unusedInterfaceNotice: String? {
-        let groups = requests.filter { $0.url.address.isMulticast || $0.url.address.isLimitedBroadcast }
-        var checked = Set(groups.compactMap(\.interface))
+        let served = requests.filter {
+            $0.isSteered || $0.url.address.isMulticast || $0.url.address.isLimitedBroadcast
+        }
+        var checked = Set(served.compactMap(\.interface))
         for request in requests {
             guard let name = request.interface, checked.insert(name).inserted,
                 let routed = NetworkInterface.sending(to: request.url.address),
                 (try? NetworkInterface.named(name))?.index != routed.index
             else { continue }
-            return "interface \(name) is not used: it applies to multicast, and the routing table sends to "
-                + "\(request.url.address.host) by \(routed.name)"
+            return "interface \(name) is not used: it has no route to \(request.url.address.host), "
+                + "which is reached by \(routed.name)"
         }
         return nil
     }

@@ -132,7 +132,7 @@ struct TreeSendStage: Stage, ~Copyable {
         // Its own coordinator is on this host: it has nothing to tell.
         if !host.isOwn { options.coordinator = host.address }
         if arguments.text("address").isEmpty, host.isOwn { options.address = host.linkAddress }
-        let channel = try CoordinatorChannel(host.url, random: &context.random)
+        let channel = try CoordinatorChannel(host.sourceURL, random: &context.random)
         let plan = NodeDriver.Plan(tree: (options, channel), delivers: false)
         let driver = try NodeDriver(plan, context: &context)
         driver.node.tree?.begin(with: first)

@@ -64,7 +64,7 @@ public struct NetworkInterface: Sendable {
         if let found = all.first(where: { $0.name == text }) { return found }
         // The zone of a link-local address is an interface's name, so this must not look for one again.
         if !text.contains("%"), let address = SocketAddress(text, port: 0) {
-            let found = all.first { $0.addresses.contains { $0.isSameHost(as: address) } }
+            let found = all.first { $0.addresses.contains { $0.mapped == address.mapped } }
             if let found { return found }
         }
         let names = all.map(\.name).joined(separator: ", ")
@@ -77,13 +77,21 @@ public struct NetworkInterface: Sendable {
     /// The interface by which the kernel sends to `address` where nobody names one; `nil` when it knows no way there, or no
     /// one interface has the address that it would send from.
     public static func sending(to address: SocketAddress) -> NetworkInterface? {
-        do throws(SystemCallError) {
-            let socket = try UDPSocket(address.family)
-            try socket.connect(address)
-            guard let own = socket.localAddress else { return nil }
-            let owners = try list().filter { $0.addresses.contains { $0.isSameHost(as: own) } }
-            return owners.count == 1 ? owners[0] : nil
-        } catch { return nil }
+        if address.needsScope { return (try? Route(to: address)).flatMap { numbered($0.interfaceIndex) } }
+        guard let own = Route.source(towards: address), let all = try? list() else { return nil }
+        let owners = all.filter { $0.addresses.contains(own) }
+        return owners.count == 1 ? owners[0] : nil
+    }
+
+    /// The interface with the kernel's number `index`.
+    package static func numbered(_ index: UInt32) -> NetworkInterface? {
+        (try? list())?.first { $0.index == index }
+    }
+
+    /// The most bytes of an IP packet that it carries.
+    package var mtu: Int? {
+        let result = clinux_interface_mtu(name)
+        return result > 0 ? Int(result) : nil
     }
 
     /// The interface's IPv4 address where no other interface has it too, so that it names the interface; `nil` where it

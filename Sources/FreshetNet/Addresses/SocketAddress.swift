@@ -143,6 +143,17 @@ public struct SocketAddress: Equatable, Hashable, Sendable, CustomStringConverti
         family == .ipv4 ? raw.bytes.4 == 232 : raw.bytes.8 == 0xFF && raw.bytes.9 & 0xF0 == 0x30
     }
 
+    /// An IPv6 address that means something on one interface only: fe80::/10, or a group of scope 1 or 2 (RFC 4291 §2.7).
+    package var needsScope: Bool {
+        guard family == .ipv6 else { return false }
+        return isMulticast ? (1...2).contains(raw.bytes.9 & 0x0F) : mapped.high >> 54 == 0x3FA
+    }
+
+    /// The same address on the interface `index`, if it ``needsScope``.
+    package func with(scope index: UInt32) -> SocketAddress {
+        needsScope ? SocketAddress(mapped: mapped.high, mapped.low, port: port, scope: index) : self
+    }
+
     /// 255.255.255.255: everybody on the network.
     public var isLimitedBroadcast: Bool {
         family == .ipv4 && raw.bytes.4 & raw.bytes.5 & raw.bytes.6 & raw.bytes.7 == 255

@@ -80,6 +80,11 @@ public struct StreamURL: Equatable, Sendable, CustomStringConvertible {
             throw parts.error("signer= needs rtp:// or rist://: the signature is in the RTP header")
         }
         if maximumAge != nil, signer == nil { throw parts.error("max-age= needs signer=") }
+        // The zone of a link-local group is the interface to use.
+        if interface == nil, address.isMulticast, address.scope != 0 {
+            interface = NetworkInterface.numbered(address.scope)?.name
+            address = address.with(scope: 0)
+        }
         if source != nil, !address.isMulticast {
             throw parts.error("a source can be chosen only in a multicast group, and \(address.host) is none")
         }

@@ -19,6 +19,8 @@ final class DatagramFanOut {
     private let isConnected: Bool
     let destinations: UnsafeMutableBufferPointer<SendDestination>
     private let addresses: UnsafeMutableBufferPointer<clinux_address>
+    /// For each destination the address to send from; length 0 for the socket's own.
+    private let locals: UnsafeMutableBufferPointer<clinux_address>
     /// The destination that is served first. It rotates, so that a congested socket starves none.
     private var turn = 0
     /// Since when the socket has accepted nothing though packets wait.
@@ -39,15 +41,22 @@ final class DatagramFanOut {
         _ = self.destinations.initialize(fromContentsOf: destinations)
         addresses = .allocate(capacity: destinations.count)
         _ = addresses.initialize(fromContentsOf: destinations.map(\.address.raw))
-        // A datagram that cannot be fragmented needs no ID (RFC 6864 §4), which costs an unconnected socket a keyed hash.
-        if !isConnected, destinations.first?.address.family == .ipv4 {
-            _ = clinux_forbid_fragments(number, 1)
-        }
+        locals = .allocate(capacity: destinations.count)
+        _ = locals.initialize(fromContentsOf: destinations.map { $0.local?.raw ?? clinux_address() })
     }
 
     deinit {
         destinations.deinitialize().deallocate()
         addresses.deallocate()
+        locals.deallocate()
+    }
+
+    /// Sends to each destination from the address that `local` gives for it.
+    func setLocalAddresses(_ local: (SocketAddress) -> SocketAddress?) {
+        for index in destinations.indices {
+            destinations[index].local = local(destinations[index].address)
+            locals[index] = destinations[index].local?.raw ?? clinux_address()
+        }
     }
 
     /// Sends each destination what it waits for in `window`; false if the socket has no room for all of it.
@@ -67,12 +76,13 @@ final class DatagramFanOut {
             let index = turn
             turn = after(index)
             let address = isConnected ? nil : addresses.baseAddress.map { UnsafePointer($0 + index) }
+            let local = locals.baseAddress.map { UnsafePointer($0 + index) }
             var next = destinations[index].next
             let end = min(window.end, next &+ DatagramFanOut.turnLimit)
             while next < end, !list.isFull {
                 let limit = destinations[index].isSegmenting ? end &- next : 1
                 let run = window.run(from: next, limit: limit, stripsHeader: destinations[index].stripsHeader)
-                list.append(run, to: address, destination: index)
+                list.append(run, to: address, from: local, destination: index)
                 next &+= run.count
             }
         }
@@ -118,10 +128,6 @@ final class DatagramFanOut {
         switch errno {
         case .wouldBlock, .noBuffers:
             return .wait
-        case .messageTooLong where !isConnected && !hasRetried:
-            // The path's MTU is smaller than the packets.
-            _ = clinux_forbid_fragments(number, 0)
-            return .retry
         case .inputOutput, .invalidArgument, .noProtocolOption, .messageTooLong, .notSupported:
             if message.packetCount == 1 { break }
             destinations[message.destination].isSegmenting = false
@@ -144,10 +150,11 @@ final class DatagramFanOut {
         hasFailure = true
     }
 
-    /// Sends one datagram out of turn. A failure is not reported.
-    func send(_ bytes: RawSpan, to address: SocketAddress) {
-        guard UDPSocket.send(bytes, to: address, by: number) == .connectionRefused else { return }
-        _ = UDPSocket.send(bytes, to: address, by: number)
+    /// Sends one datagram out of turn; returns why the kernel refused it.
+    func send(_ bytes: RawSpan, to address: SocketAddress) -> Errno? {
+        let failure = UDPSocket.send(bytes, to: address, by: number)
+        // On a connected socket the error may be that of an earlier datagram; this one was not tried then.
+        return failure != nil && isConnected ? UDPSocket.send(bytes, to: address, by: number) : failure
     }
 
     /// True if the destinations are on more than one host.

@@ -218,6 +218,11 @@ public struct DatagramReader: ~Copyable {
     /// Who sent the last packet.
     public var sender: SocketAddress { SocketAddress(raw: arrivals[currentIndex].from) }
 
+    /// This host's address to answer the last packet from; `nil` unless the socket reports destinations.
+    package var localAddress: SocketAddress? {
+        arrivals[currentIndex].local.length == 0 ? nil : SocketAddress(raw: arrivals[currentIndex].local)
+    }
+
     /// When the kernel got the last packet; the time of reading when it did not say, or says something later.
     public var arrival: Instant { arrivalTime(currentIndex) }
 

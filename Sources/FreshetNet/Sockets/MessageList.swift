@@ -31,11 +31,11 @@ struct MessageList: ~Copyable {
     /// Adds a message of `packets`. They and `address` (`nil` on a connected socket) must stay valid until it is sent.
     mutating func append(
         _ packets: UnsafeBufferPointer<clinux_part>, to address: UnsafePointer<clinux_address>?,
-        destination: Int
+        from local: UnsafePointer<clinux_address>?, destination: Int
     ) {
         let segment = packets.count > 1 ? UInt16(truncatingIfNeeded: packets[0].byte_count) : 0
         clinux_sender_set(
-            sender, Int32(truncatingIfNeeded: count), address, packets.baseAddress,
+            sender, Int32(truncatingIfNeeded: count), address, local, packets.baseAddress,
             Int32(truncatingIfNeeded: packets.count), segment)
         messages.append(Message(destination: destination, packetCount: packets.count))
     }

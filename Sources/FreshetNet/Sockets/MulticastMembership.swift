@@ -41,7 +41,7 @@ public struct MulticastMembership: Sendable {
     /// Finds out which interface the system chose: when the route leads elsewhere later, a second membership would bring
     /// everything twice. Where there is one already, another is refused.
     private mutating func learnInterface(_ socket: borrowing UDPSocket) {
-        guard let likely = NetworkInterface.sending(to: group)?.index else { return }
+        guard let likely = (try? Route(to: group))?.interfaceIndex, likely != 0 else { return }
         interfaceIndex = likely
         do { try change(socket, isJoin: true) } catch {
             if MulticastMembership.isHeld(error) { return }

@@ -4,6 +4,8 @@ package struct SendDestination: Sendable {
     package let address: SocketAddress
     /// True if packets go without their header.
     package let stripsHeader: Bool
+    /// This host's address to send from; `nil` leaves it to the socket.
+    package internal(set) var local: SocketAddress?
     /// Datagrams that the kernel accepted.
     package internal(set) var sentCount = 0
     /// Datagrams that the kernel refused.
@@ -17,6 +19,8 @@ package struct SendDestination: Sendable {
     var next = 0
     /// Refused and dropped datagrams that were reported already.
     var reportedCount = 0
+    /// Refused datagrams that were reported with their cause.
+    var reportedRefusedCount = 0
     /// The first refusal by the current socket.
     var firstError: Errno?
     var hasReportedError = false

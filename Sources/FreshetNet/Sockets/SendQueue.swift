@@ -97,6 +97,11 @@ package final class SendQueue {
         release(now: now)
     }
 
+    /// A relay's queue sends to each destination from the address that `local` gives for it.
+    package func setLocalAddresses(_ local: (SocketAddress) -> SocketAddress?) {
+        for fanOut in fanOuts { fanOut.setLocalAddresses(local) }
+    }
+
     private func atEnd(_ destination: SendDestination) -> SendDestination {
         var destination = destination
         destination.next = window.end
@@ -158,15 +163,16 @@ package final class SendQueue {
     /// Drops what waits, and counts it.
     package func discard(now: Instant) { drop(before: window.end, now: now) }
 
-    /// Sends one datagram out of turn, from the socket of `channel` that serves its host. A failure is not reported.
-    package func send(_ bytes: RawSpan, to address: SocketAddress, channel: Int = 0) {
+    /// Sends one datagram out of turn, from the socket of `channel` that serves its host. Returns why the kernel
+    /// refused it.
+    package func send(_ bytes: RawSpan, to address: SocketAddress, channel: Int = 0) -> Errno? {
         var chosen: DatagramFanOut?
         for fanOut in fanOuts where fanOut.channel == channel {
             if chosen == nil || fanOut.destinations.contains(where: { $0.address.isSameHost(as: address) }) {
                 chosen = fanOut
             }
         }
-        chosen?.send(bytes, to: address)
+        return chosen?.send(bytes, to: address)
     }
 
     // MARK: Congestion
@@ -255,6 +261,18 @@ package final class SendQueue {
                     fanOut.destinations[index].hasReportedDrop = true
                     report(destination.address, .congested)
                 }
+            }
+        }
+    }
+
+    /// Reports how many datagrams the kernel has refused for each destination since the last call, and why.
+    package func takeRefusals(_ report: (SocketAddress, Errno, Int) -> Void) {
+        for fanOut in fanOuts {
+            for (index, destination) in fanOut.destinations.enumerated() {
+                let count = destination.refusedCount &- destination.reportedRefusedCount
+                guard count > 0, let errno = destination.firstError else { continue }
+                fanOut.destinations[index].reportedRefusedCount = destination.refusedCount
+                report(destination.address, errno, count)
             }
         }
     }

@@ -13,6 +13,8 @@ public struct UDPSocket: ~Copyable {
             taking: try check("cannot open a UDP socket") { clinux_udp_socket(family.code) })
         // An IPv6 socket takes IPv6 only: the same port over IPv4 is another stream's.
         if family == .ipv6 { _ = clinux_only_ipv6(descriptor.number) }
+        // Path MTU discovery costs the first packets, and all of them where a firewall drops ICMP (RFC 2923 §2.1).
+        _ = clinux_allow_fragments(descriptor.number, family.code)
     }
 
     /// The descriptor to watch.
@@ -93,6 +95,15 @@ public struct UDPSocket: ~Copyable {
         try check(what) { clinux_multicast_interface(number, family.code, interface.index, &source) }
     }
 
+    /// The interface that unicast leaves by. A socket that `receivesNothing` can be held to it on older kernels too.
+    package borrowing func setUnicastInterface(
+        _ interface: NetworkInterface, receivesNothing: Bool
+    ) throws(SystemCallError) {
+        try check("cannot send by interface \(interface.name)") {
+            clinux_unicast_interface(number, family.code, interface.index, receivesNothing ? 1 : 0)
+        }
+    }
+
     /// The differentiated services code point of what is sent, 0 to 63 (RFC 2474).
     public borrowing func setDSCP(_ codePoint: Int) throws(SystemCallError) {
         try check("cannot set DSCP \(codePoint)") {
@@ -126,12 +137,22 @@ public struct UDPSocket: ~Copyable {
         UDPSocket.send(bytes, to: address, by: number)
     }
 
-    static func send(_ bytes: RawSpan, to address: SocketAddress?, by number: Int32) -> Errno? {
+    /// Sends one datagram to `address` from this host's address `local`; `nil` leaves that to the routing table.
+    package borrowing func send(_ bytes: RawSpan, to address: SocketAddress, from local: SocketAddress?)
+        -> Errno?
+    {
+        UDPSocket.send(bytes, to: address, from: local, by: number)
+    }
+
+    static func send(
+        _ bytes: RawSpan, to address: SocketAddress?, from local: SocketAddress? = nil, by number: Int32
+    ) -> Errno? {
+        var from = local?.raw ?? clinux_address()
         let result = bytes.withUnsafeBytes { buffer in
             guard var raw = address?.raw else {
-                return systemCall { clinux_send_one(number, nil, buffer.baseAddress, buffer.count) }
+                return systemCall { clinux_send_one(number, nil, &from, buffer.baseAddress, buffer.count) }
             }
-            return systemCall { clinux_send_one(number, &raw, buffer.baseAddress, buffer.count) }
+            return systemCall { clinux_send_one(number, &raw, &from, buffer.baseAddress, buffer.count) }
         }
         return result < 0 ? Errno(-result) : nil
     }

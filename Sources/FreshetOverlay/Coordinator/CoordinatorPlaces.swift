@@ -20,6 +20,7 @@ extension Coordinator {
         }
         records[index].admitted = now
         records[index].inside = join.addresses.first
+        records[index].networks = MemberNetworks(others: Array(join.addresses.dropFirst()), via: join.via)
         if !configuration.mirrorPorts.isEmpty { records[index].mirrorNonce = random.next() }
         // Where the mirrors saw it is where it still is, unless it comes back from another host.
         if !isNew, records[index].isPortKnown, records[index].address.isSameHost(as: address) { return }
@@ -77,6 +78,7 @@ extension Coordinator {
     func canReach(_ parent: Int, from child: Int) -> Bool {
         let (above, below) = (records[parent].address, records[child].address)
         if above.isIPv4 != below.isIPv4, !above.isUnknown, !below.isUnknown { return false }
+        if isApart(parent, from: child) { return false }
         return switch records[parent].reach {
         case .open: true
         case .mapped: records[child].reach != .closed
@@ -84,13 +86,13 @@ extension Coordinator {
         }
     }
 
-    /// Where `member` is inside a network that `other` is in too; `nil` when they are not behind one NAT.
+    /// Where `member` is inside a network that `other` is in too: behind one NAT, or by another of its addresses.
     func inside(of member: Int, for other: Int) -> PeerAddress? {
         let (a, b) = (records[member], records[other])
         guard a.address.isSameHost(as: b.address), let inside = a.inside, let outer = b.inside,
             inside.isPrivate,
             outer.isPrivate, !inside.isSameHost(as: a.address), inside != outer
-        else { return nil }
+        else { return otherAddress(of: member, for: other) }
         return inside
     }
 

@@ -16,6 +16,7 @@ extension Coordinator {
         }
         if let reason = refusal(of: join) { return refuse(connection, because: reason) }
         if isRival(join) { return hold(join, connection: connection, observed: observed) }
+        let former = record(of: join.resuming)?.address
         let index = admit(join, observed: observed)
         records[index].connection = connection
         indexOfConnection[connection] = index
@@ -37,6 +38,7 @@ extension Coordinator {
             placeEverywhere(index)
         }
         adoptClaims(of: index)
+        if let former, former != records[index].address { announceAddress(of: index) }
     }
 
     /// True when `join` proves that it comes from a former member.
@@ -276,6 +278,7 @@ extension Coordinator {
                 return true
             }
         }
+        if placeAcrossNetworks(member, stripe) { return true }
         orphans.append((records[member].id, stripe))
         orphanDeadline = earliest(orphanDeadline, now + .milliseconds(250))
         return false

@@ -31,9 +31,9 @@ extension Coordinator {
     mutating func survey(_ member: Int) {
         records[member].surveyed = now
         var message = SurveyMessage()
-        for place in landmarks(for: member) {
-            message.landmarks.append(
-                Landmark(address: records[place].address, coordinate: records[place].coordinate))
+        for place in landmarks(for: member) where !isApart(place, from: member) {
+            let address = otherAddress(of: place, for: member) ?? records[place].address
+            message.landmarks.append(Landmark(address: address, coordinate: records[place].coordinate))
         }
         // Fewer tell nothing.
         guard message.landmarks.count >= 3 else { return }

@@ -17,6 +17,12 @@ public struct MemberRecord: Sendable {
     public internal(set) var isPortKnown = false
     /// Where it says that it is itself: behind a NAT its address inside.
     var inside: PeerAddress?
+    /// The networks that it is on.
+    var networks = MemberNetworks()
+    /// Its addresses beside ``address``.
+    package var otherAddresses: [PeerAddress] { networks.others }
+    /// It runs on the coordinator's host.
+    package var isAtCoordinator: Bool { networks.isAtCoordinator }
     /// How it says that it is reached.
     var claimedReach = JoinMessage.Reach.open
     /// What it asks mirrors with.

@@ -37,6 +37,8 @@ package struct StreamNode: ~Copyable {
         package var stays = false
         /// The node that received the stream before, for the same pipeline.
         package var predecessor: Predecessor?
+        /// What to check when no stream has come by then.
+        package var timeoutAdvice = "does its source send to this address?"
         /// False for a node that only forwards: ``StreamNode/nextPacket()`` gives nothing.
         package var delivers = true
         /// Packets that wait for ``StreamNode/nextPacket()`` at most; more are dropped and counted.
@@ -318,7 +320,7 @@ package struct StreamNode: ~Copyable {
             let milliseconds = configuration.timeout.count / 1_000_000
             guard intake.hasSource || intake.epoch > 0 else {
                 throw .failure(
-                    "no stream came within \(milliseconds) ms; does its source send to this address?")
+                    "no stream came within \(milliseconds) ms; \(configuration.timeoutAdvice)")
             }
             end(.notice("nothing has come for \(milliseconds) ms: this is the end"), context: &context)
         }

@@ -98,6 +98,7 @@ public struct TreeNode: ~Copyable {
     var goodbyes: [PeerAddress] = [] { didSet { mayHaveOutput = true } }
     var farewells = Farewells()
     var punches = Punches()
+    var announcements = AddressAnnouncements()
     var outside = OutsideSearch()
     var uplink = UplinkProbe()
     var messages: [ControlMessage] = [] { didSet { mayHaveOutput = true } }

@@ -57,6 +57,7 @@ extension TreeNode {
             return .ticket
         }
         if leavingAt != nil { return .leaving }
+        if linkOfAddress[address] == nil { forgetFormerLink(of: ticket) }
         if linkOfAddress[address] == nil, linkCount >= configuration.linkLimit { return .full }
         return refusal(
             of: asked.stripes, by: ticket, link: linkOfAddress[address])

@@ -58,7 +58,9 @@ extension TreeNode {
         case .cookie(let nonce, _) where survey.noteAnswer(nonce, from: address, now: now): return
         default: break
         }
-        guard let link = linkOfAddress[address], settleAddress(link, message, from: address) else {
+        guard let link = linkOfAddress[address] ?? followParent(message, to: address),
+            settleAddress(link, message, from: address)
+        else {
             tally.rejectedCount += 1
             return
         }
@@ -136,6 +138,7 @@ extension TreeNode {
         pulse()
         while let farewell = farewells.next(now: now) { send(farewell.message, to: farewell.address) }
         locate()
+        announceAddress()
         if let linkDeadline, linkDeadline <= now { keepLinks() }
         if let due = survey.due, due <= now { goOnSurveying() }
         if let reportDeadline, reportDeadline <= now { report() }
@@ -152,7 +155,7 @@ extension TreeNode {
         var deadline = earliest(earliest(linkDeadline, reportDeadline), earliest(goodbyeDeadline, leavingAt))
         deadline = earliest(deadline, earliest(announcedEnd?.at, farewells.due))
         deadline = earliest(deadline, earliest(outside.deadline, punches.deadline))
-        deadline = earliest(deadline, uplink.deadline)
+        deadline = earliest(deadline, earliest(uplink.deadline, announcements.deadline))
         deadline = earliest(deadline, survey.due)
         for stripe in stripes.indices {
             if !stripes[stripe].children.isEmpty {

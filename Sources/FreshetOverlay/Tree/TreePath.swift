@@ -195,6 +195,11 @@ package struct TreePath: ~Copyable {
         parity = nil
     }
 
+    /// This host has other addresses from now on.
+    package mutating func move(to addresses: HostAddresses, now: Instant) {
+        node.move(to: addresses, now: now)
+    }
+
     private mutating func handleEvents(context: inout StageContext) {
         while let event = node.nextEvent() { handle(event, context: &context) }
         forwarder.updateChildren(node, output, now: context.now)

@@ -36,6 +36,8 @@ public struct JoinMessage: Equatable, Sendable {
     public var reach = Reach.open
     /// Its UDP addresses, the preferred first. The coordinator adds the one that it sees.
     public var addresses: [PeerAddress] = []
+    /// The address by which it reaches the coordinator; loopback if that is on its own host.
+    public var via: PeerAddress?
     /// False when it forwards to nobody.
     public var forwards = true
     /// Its uplink as it claims, kilobits a second; 0 when it does not know.
@@ -77,6 +79,7 @@ public struct JoinMessage: Equatable, Sendable {
         for text in try fields.strings("addresses", countLimit: 8) {
             addresses.append(try fields.address(text))
         }
+        via = try fields.addressIfThere("via")
         forwards = try fields.boolean("forwards", default: true)
         uplinkKilobits = try fields.integer("uplink", in: 0...100_000_000, default: 0)
         childLimit = try fields.integer("children", in: 0...100_000, default: 0)
@@ -106,6 +109,7 @@ public struct JoinMessage: Equatable, Sendable {
         writer.member("role", role.rawValue)
         writer.member("reach", reach.rawValue)
         writer.member("addresses", addresses.map(\.description))
+        if let via { writer.member("via", via.description) }
         writer.member("forwards", forwards)
         if uplinkKilobits > 0 { writer.member("uplink", uplinkKilobits) }
         if childLimit > 0 { writer.member("children", childLimit) }

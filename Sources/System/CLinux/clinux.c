@@ -69,7 +69,7 @@ int clinux_epoll_wait(int epoll, struct clinux_ready *ready, int capacity, int64
     if (has_pwait2) {
         struct timespec timeout = {timeout_nanoseconds / 1000000000, timeout_nanoseconds % 1000000000};
         count = epoll_pwait2(epoll, events, wanted, timeout_nanoseconds < 0 ? NULL : &timeout, NULL);
-        if (count < 0 && (errno == ENOSYS || errno == EPERM)) {
+        if (count < 0 && (errno == ENOSYS || errno == EPERM || errno == EACCES)) {
             has_pwait2 = 0;
             count = wait_in_milliseconds(epoll, events, wanted, timeout_nanoseconds);
         }

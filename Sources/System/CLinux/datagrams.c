@@ -118,16 +118,58 @@ static void read_control(
         } else if (level == IPPROTO_IP && type == IP_PKTINFO) {
             const struct in_pktinfo *info = data;
             read_destination(receiver, arrival, AF_INET, &info->ipi_addr, (uint32_t)info->ipi_ifindex);
+            arrival->local = clinux_address_make(AF_INET, (const uint8_t *)&info->ipi_spec_dst, 0, 0);
         } else if (level == IPPROTO_IPV6 && type == IPV6_PKTINFO) {
             const struct in6_pktinfo *info = data;
             read_destination(receiver, arrival, AF_INET6, &info->ipi6_addr, info->ipi6_ifindex);
+            if (IN6_IS_ADDR_MULTICAST(&info->ipi6_addr)) continue;
+            uint32_t scope = IN6_IS_ADDR_LINKLOCAL(&info->ipi6_addr) ? info->ipi6_ifindex : 0;
+            arrival->local = clinux_address_make(AF_INET6, info->ipi6_addr.s6_addr, 0, scope);
         }
     }
 }
 
+// A container's seccomp filter may refuse recvmmsg and sendmmsg, mostly with EPERM. A firewall gives EPERM too, so the
+// call is tried once on a descriptor that is not open: if it is allowed, it fails with EBADF.
+enum { unknown, allowed, refused };
+static int is_refusal(int error) { return error == EPERM || error == EACCES || error == ENOSYS; }
+
+static int receive_many(int descriptor, struct mmsghdr *messages, int count) {
+    static _Atomic int call = unknown;
+    if (call != refused) {
+        int received = recvmmsg(descriptor, messages, (unsigned)count, MSG_DONTWAIT, NULL), error = errno;
+        if (received >= 0 || call == allowed || !is_refusal(error)) return received;
+        call = recvmmsg(-1, messages, 1, MSG_DONTWAIT, NULL) < 0 && errno == EBADF ? allowed : refused;
+        errno = error;
+        if (call == allowed) return -1;
+    }
+    for (int i = 0; i < count; i++) {
+        ssize_t byte_count = recvmsg(descriptor, &messages[i].msg_hdr, MSG_DONTWAIT);
+        if (byte_count < 0) return i > 0 ? i : -1;
+        messages[i].msg_len = (unsigned)byte_count;
+    }
+    return count;
+}
+
+static int send_many(int descriptor, struct mmsghdr *messages, int count) {
+    enum { flags = MSG_DONTWAIT | MSG_NOSIGNAL };
+    static _Atomic int call = unknown;
+    if (call != refused) {
+        int sent = sendmmsg(descriptor, messages, (unsigned)count, flags), error = errno;
+        if (sent >= 0 || call == allowed || !is_refusal(error)) return sent;
+        call = sendmmsg(-1, messages, 1, flags) < 0 && errno == EBADF ? allowed : refused;
+        errno = error;
+        if (call == allowed) return -1;
+    }
+    for (int i = 0; i < count; i++) {
+        if (sendmsg(descriptor, &messages[i].msg_hdr, flags) < 0) return i > 0 ? i : -1;
+    }
+    return count;
+}
+
 int clinux_receive(struct clinux_receiver *receiver, int descriptor, int count) {
     if (count > receiver->capacity) count = receiver->capacity;
-    int received = recvmmsg(descriptor, receiver->messages, (unsigned)count, MSG_DONTWAIT, NULL);
+    int received = receive_many(descriptor, receiver->messages, count);
     if (received < 0) return errno == EAGAIN ? 0 : -errno;
     for (int i = 0; i < received; i++) {
         struct msghdr *header = &receiver->messages[i].msg_hdr;
@@ -138,6 +180,7 @@ int clinux_receive(struct clinux_receiver *receiver, int descriptor, int count) 
         arrival->overflow_count = 0;
         arrival->realtime_nanoseconds = 0;
         arrival->interface_index = 0;
+        arrival->local.length = 0;
         arrival->from.length = header->msg_namelen;
         read_control(receiver, arrival, header);
         // The kernel wrote over both; only the messages it used need them again.
@@ -155,20 +198,57 @@ const uint8_t *clinux_receiver_spill(const struct clinux_receiver *receiver, int
     return receiver->spill + (size_t)index * receiver->spill_byte_count;
 }
 
-struct segment_control {
-    _Alignas(struct cmsghdr) uint8_t bytes[CMSG_SPACE(sizeof(uint16_t))];
+// Room for the segment size and the local address of one message.
+struct send_control {
+    _Alignas(struct cmsghdr) uint8_t bytes[CMSG_SPACE(sizeof(uint16_t)) + CMSG_SPACE(sizeof(struct in6_pktinfo))];
 };
+
+static void add_control(struct msghdr *header, int level, int type, const void *data, size_t byte_count) {
+    struct cmsghdr *control = (struct cmsghdr *)((uint8_t *)header->msg_control + header->msg_controllen);
+    *control = (struct cmsghdr){.cmsg_len = CMSG_LEN(byte_count), .cmsg_level = level, .cmsg_type = type};
+    memcpy(CMSG_DATA(control), data, byte_count);
+    header->msg_controllen += CMSG_SPACE(byte_count);
+}
+
+static void address_message(
+    struct msghdr *header, struct send_control *control, const struct clinux_address *to,
+    const struct clinux_address *from) {
+    header->msg_name = to ? (void *)to->bytes : NULL;
+    header->msg_namelen = to ? to->length : 0;
+    header->msg_control = control->bytes;
+    header->msg_controllen = 0;
+    if (!from || !from->length) return;
+    if (clinux_address_family(from) == AF_INET) {
+        struct in_pktinfo info = {0};
+        memcpy(&info.ipi_spec_dst, clinux_address_ip(from), 4);
+        add_control(header, IPPROTO_IP, IP_PKTINFO, &info, sizeof info);
+    } else {
+        struct in6_pktinfo info = {.ipi6_ifindex = clinux_address_scope(from)};
+        memcpy(&info.ipi6_addr, clinux_address_ip(from), 16);
+        add_control(header, IPPROTO_IPV6, IPV6_PKTINFO, &info, sizeof info);
+    }
+}
+
+int clinux_send_one(
+    int descriptor, const struct clinux_address *to, const struct clinux_address *from, const void *bytes,
+    size_t byte_count) {
+    struct iovec part = {(void *)bytes, byte_count};
+    struct msghdr header = {.msg_iov = &part, .msg_iovlen = 1};
+    struct send_control control = {0};
+    address_message(&header, &control, to, from);
+    return sendmsg(descriptor, &header, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 ? -errno : 0;
+}
 
 struct clinux_sender {
     int capacity;
     struct mmsghdr *messages;
-    struct segment_control *controls;
+    struct send_control *controls;
 };
 
 size_t clinux_sender_byte_count(int capacity) {
     size_t count = (size_t)capacity;
     return rounded(sizeof(struct clinux_sender)) + rounded(count * sizeof(struct mmsghdr))
-        + rounded(count * sizeof(struct segment_control));
+        + rounded(count * sizeof(struct send_control));
 }
 
 struct clinux_sender *clinux_sender_make(void *memory, int capacity) {
@@ -178,35 +258,20 @@ struct clinux_sender *clinux_sender_make(void *memory, int capacity) {
     sender->capacity = capacity;
     sender->messages = take(&next, (size_t)capacity * sizeof *sender->messages);
     sender->controls = take(&next, (size_t)capacity * sizeof *sender->controls);
-    for (int i = 0; i < capacity; i++) {
-        struct cmsghdr *control = (struct cmsghdr *)sender->controls[i].bytes;
-        control->cmsg_level = IPPROTO_UDP;
-        control->cmsg_type = UDP_SEGMENT;
-        control->cmsg_len = CMSG_LEN(sizeof(uint16_t));
-    }
     return sender;
 }
 
 void clinux_sender_set(
-    struct clinux_sender *sender, int index, const struct clinux_address *to, const struct clinux_part *parts,
-    int part_count, uint16_t segment_byte_count) {
+    struct clinux_sender *sender, int index, const struct clinux_address *to, const struct clinux_address *from,
+    const struct clinux_part *parts, int part_count, uint16_t segment_byte_count) {
     struct msghdr *header = &sender->messages[index].msg_hdr;
-    header->msg_name = to ? (void *)to->bytes : NULL;
-    header->msg_namelen = to ? to->length : 0;
+    address_message(header, &sender->controls[index], to, from);
     header->msg_iov = (struct iovec *)parts;
     header->msg_iovlen = (size_t)part_count;
-    if (segment_byte_count) {
-        struct cmsghdr *control = (struct cmsghdr *)sender->controls[index].bytes;
-        memcpy(CMSG_DATA(control), &segment_byte_count, sizeof segment_byte_count);
-        header->msg_control = control;
-        header->msg_controllen = sizeof sender->controls[index].bytes;
-    } else {
-        header->msg_control = NULL;
-        header->msg_controllen = 0;
-    }
+    if (segment_byte_count) add_control(header, IPPROTO_UDP, UDP_SEGMENT, &segment_byte_count, sizeof(uint16_t));
 }
 
 int clinux_send(struct clinux_sender *sender, int descriptor, int first, int count) {
-    int sent = sendmmsg(descriptor, sender->messages + first, (unsigned)count, MSG_DONTWAIT | MSG_NOSIGNAL);
+    int sent = send_many(descriptor, sender->messages + first, count);
     return sent < 0 ? -errno : sent;
 }

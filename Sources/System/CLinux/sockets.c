@@ -92,12 +92,6 @@ int clinux_local_address(int descriptor, struct clinux_address *address) {
     address->length = length;
     return result;
 }
-int clinux_send_one(int descriptor, const struct clinux_address *to, const void *bytes, size_t byte_count) {
-    ssize_t count = sendto(
-        descriptor, bytes, byte_count, MSG_DONTWAIT | MSG_NOSIGNAL,
-        to ? (const struct sockaddr *)to->bytes : NULL, to ? to->length : 0);
-    return count < 0 ? -errno : 0;
-}
 
 static int set(int descriptor, int level, int option, int value) {
     return or_errno(setsockopt(descriptor, level, option, &value, sizeof value));
@@ -165,8 +159,16 @@ int clinux_report_destination(int descriptor, int family) {
     if (family == AF_INET) return set(descriptor, IPPROTO_IP, IP_PKTINFO, 1);
     return set(descriptor, IPPROTO_IPV6, IPV6_RECVPKTINFO, 1);
 }
-int clinux_forbid_fragments(int descriptor, int is_forbidden) {
-    return set(descriptor, IPPROTO_IP, IP_MTU_DISCOVER, is_forbidden ? IP_PMTUDISC_DO : IP_PMTUDISC_WANT);
+int clinux_allow_fragments(int descriptor, int family) {
+    if (family == AF_INET) return set(descriptor, IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_DONT);
+    return set(descriptor, IPPROTO_IPV6, IPV6_MTU_DISCOVER, IPV6_PMTUDISC_DONT);
+}
+int clinux_unicast_interface(int descriptor, int family, uint32_t interface_index, int is_exclusive) {
+    // Older kernels ignore IP_UNICAST_IF on a connected socket, and before 5.7 binding to a device takes privileges.
+    if (is_exclusive && set(descriptor, SOL_SOCKET, SO_BINDTOIFINDEX, (int)interface_index) == 0) return 0;
+    int index = (int)htonl(interface_index);
+    if (family == AF_INET) return set(descriptor, IPPROTO_IP, IP_UNICAST_IF, index);
+    return set(descriptor, IPPROTO_IPV6, IPV6_UNICAST_IF, index);
 }
 int clinux_coalesce_receive(int descriptor) { return set(descriptor, IPPROTO_UDP, UDP_GRO, 1); }
 

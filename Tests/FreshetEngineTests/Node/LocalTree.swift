@@ -159,7 +159,6 @@ final class LocalMember {
         options.member.node.join.epoch = ssrc
         options.member.node.join.childLimit = UInt32(children)
         options.member.node.join.forwards = children > 0
-        options.member.node.join.addresses = [PeerAddress(v4: 0x7F00_0001, port: 0)]
         options.member.repair.latency = latency
         options.address = SocketAddress("127.0.0.1", port: 0)!
         var plan = NodeDriver.Plan(tree: (options, channel), batch: batch)

@@ -87,8 +87,10 @@ int clinux_udp_socket(int family);
 int clinux_bind(int descriptor, const struct clinux_address *address);
 int clinux_connect(int descriptor, const struct clinux_address *address);
 int clinux_local_address(int descriptor, struct clinux_address *address);
-// Sends one datagram; `to` may be NULL on a connected socket.
-int clinux_send_one(int descriptor, const struct clinux_address *to, const void *bytes, size_t byte_count);
+// Sends one datagram; `to` may be NULL on a connected socket. `from`, if not NULL, is the local address to send from.
+int clinux_send_one(
+    int descriptor, const struct clinux_address *to, const struct clinux_address *from, const void *bytes,
+    size_t byte_count);
 
 // Options, each zero or a negative errno.
 int clinux_share_port(int descriptor, int is_shared);
@@ -112,8 +114,10 @@ int clinux_report_timestamps(int descriptor);
 int clinux_report_overflow(int descriptor);
 int clinux_report_destination(int descriptor, int family);
 int clinux_coalesce_receive(int descriptor);
-// IPv4 datagrams longer than the way allows are refused (EMSGSIZE), or else sent in fragments.
-int clinux_forbid_fragments(int descriptor, int is_forbidden);
+// Datagrams longer than the path allows are fragmented, in IPv4 by routers too: the DF bit is never set.
+int clinux_allow_fragments(int descriptor, int family);
+// Unicast leaves by this interface. `is_exclusive` also ignores what arrives by others.
+int clinux_unicast_interface(int descriptor, int family, uint32_t interface_index, int is_exclusive);
 // Takes nothing of `source` by the membership of `group`, any source's so far, on an interface (RFC 3678).
 int clinux_block_source(
     int descriptor, const struct clinux_address *group, const struct clinux_address *source,
@@ -136,6 +140,7 @@ struct clinux_arrival {
     int64_t realtime_nanoseconds;  // when the kernel got it; 0 when it did not say
     uint32_t interface_index;
     struct clinux_address from;
+    struct clinux_address local;   // this host's address to answer from, port 0; length 0 when the kernel did not say
 };
 struct clinux_receiver;
 size_t clinux_receiver_byte_count(int capacity);
@@ -162,10 +167,10 @@ struct clinux_sender;
 size_t clinux_sender_byte_count(int capacity);
 struct clinux_sender *clinux_sender_make(void *memory, int capacity);
 // Message `index`: `parts` in a row to `to` (NULL: where the socket is connected), cut by the kernel into datagrams of
-// `segment_byte_count` bytes (0: one datagram). Nothing is copied before clinux_send.
+// `segment_byte_count` bytes (0: one datagram). `from` is as in clinux_send_one. No part is copied before clinux_send.
 void clinux_sender_set(
-    struct clinux_sender *sender, int index, const struct clinux_address *to, const struct clinux_part *parts,
-    int part_count, uint16_t segment_byte_count);
+    struct clinux_sender *sender, int index, const struct clinux_address *to, const struct clinux_address *from,
+    const struct clinux_part *parts, int part_count, uint16_t segment_byte_count);
 // Sends messages `first` to `first + count - 1`: how many went, or a negative errno when the first did not go.
 int clinux_send(struct clinux_sender *sender, int descriptor, int first, int count);
 
