@@ -144,6 +144,7 @@ let package = Package(
             name: "FreshetOverlayTests",
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "RepairLoop", "TestPackets",
+                "FreshetTrust", "FreshetCoding",
             ],
             swiftSettings: house),
         .testTarget(

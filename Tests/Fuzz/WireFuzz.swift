@@ -8,6 +8,7 @@ public func fuzzWire(_ start: UnsafePointer<UInt8>, _ byteCount: Int) -> CInt {
     let input = UnsafeRawBufferPointer(start: start, count: byteCount)
     let bytes = RawSpan(_unsafeBytes: input)
     fuzzRTP(bytes)
+    fuzzSignature(bytes)
     fuzzRTCP(bytes, allowsReducedSize: false)
     fuzzRTCP(bytes, allowsReducedSize: true)
     fuzzTransportStream(bytes)
@@ -29,6 +30,21 @@ private func fuzzRTP(_ bytes: RawSpan) {
     var raw = span.mutableBytes
     header.write(into: &raw)
     for place in 1..<12 { precondition(raw.uint8(at: place) == bytes.uint8(at: place)) }
+}
+
+private func fuzzSignature(_ bytes: RawSpan) {
+    guard let signed = SignatureExtension(parsing: bytes) else { return }
+    guard let header = RTPHeader(parsing: bytes) else { preconditionFailure("a signed packet is RTP") }
+    precondition(header.headerByteCount == SignatureExtension.headerByteCount && header.payloadByteCount > 0)
+    // All that was read is written back as it was, the retransmission bit aside.
+    var again = [UInt8](repeating: 0, count: SignatureExtension.signatureOffset)
+    var span = again.mutableSpan
+    var raw = span.mutableBytes
+    signed.write(
+        payloadType: header.payloadType, marker: header.marker, timestamp: header.timestamp, into: &raw)
+    for place in 0..<SignatureExtension.signatureOffset {
+        precondition(raw.uint8(at: place) == bytes.uint8(at: place) & (place == 11 ? 0xFE : 0xFF))
+    }
 }
 
 private func fuzzRTCP(_ bytes: RawSpan, allowsReducedSize: Bool) {

@@ -40,6 +40,10 @@ final class NodeBench {
         let outbox = Outbox()
         /// The info of each packet that the node delivered.
         var delivered: [PacketInfo] = []
+        /// And its bytes.
+        var deliveredBytes: [[UInt8]] = []
+        /// Changes each datagram that the host sends in the tree; an empty one is lost.
+        var tamper: (([UInt8]) -> [UInt8])?
         /// Goes last, with the pool.
         var context: StageContext
 
@@ -56,17 +60,21 @@ final class NodeBench {
             packet.append(bytes.span.bytes)
             packet.info.arrival = context.now
             node.receive(packet, on: port, from: sender, context: &context)
-            while let packet = node.nextPacket() { delivered.append(packet.info) }
+            while let packet = node.nextPacket() {
+                delivered.append(packet.info)
+                deliveredBytes.append(Array(packet.unsafeBytes))
+            }
         }
 
-        /// As a tree's source, sends `rtp(number)`.
-        func originate(_ number: Int) {
+        /// As a tree's source, sends `rtp(number)`, or `bytes` under that number.
+        func originate(_ number: Int, _ bytes: [UInt8]? = nil) {
             guard var packet = context.allocate() else { return }
-            packet.append(rtp(number).span.bytes)
+            let bytes = bytes ?? rtp(number)
+            packet.append(bytes.span.bytes)
             packet.info.flags = .hasSequence
             packet.info.ssrc = 2
             packet.info.extendedSequence = Int64(number)
-            packet.info.headerByteCount = 12
+            packet.info.headerByteCount = UInt16(RTPHeader(parsing: packet.bytes)?.headerByteCount ?? 0)
             node.originate(packet, context: &context)
         }
 
@@ -79,7 +87,10 @@ final class NodeBench {
         configuration: CoordinatorConfiguration(), key: SipKey(low: 1, high: 2), random: PRNG(seed: 3))
 
     /// A host with `groupCount` paths to the group, and in the tree if it has a `role`.
-    func add(_ role: JoinMessage.Role? = nil, groupCount: Int = 0) -> Host {
+    func add(
+        _ role: JoinMessage.Role? = nil, groupCount: Int = 0,
+        _ change: (inout StreamNode.Configuration) -> Void = { _ in }
+    ) -> Host {
         let address = PeerAddress(v4: 0xC000_0210 + UInt32(hosts.count), port: 7400)
         var configuration = StreamNode.Configuration()
         configuration.decodesFEC = false
@@ -94,6 +105,7 @@ final class NodeBench {
             tree.node.join.addresses = [address]
             configuration.tree = tree
         }
+        change(&configuration)
         let host = Host(configuration, at: address, now: now)
         host.node.receive(.connected(routers: []), context: &host.context)
         hosts.append(host)
@@ -115,7 +127,7 @@ final class NodeBench {
                 host.outbox.datagrams.removeAll { $0.port == .tree }
                 for datagram in sent {
                     hosts.first { $0.address == datagram.to }?.receive(
-                        datagram.bytes, on: .tree, from: host.address)
+                        host.tamper?(datagram.bytes) ?? datagram.bytes, on: .tree, from: host.address)
                 }
             }
             if let deadline = coordinator.nextDeadline, deadline <= now { coordinator.advance(to: now) }
