@@ -33,7 +33,7 @@ final class TreeHost {
             do { url = try ControlURL(place) } catch { throw .usage("\(error)") }
             url = try url.withToken(arguments)
             sourceToken = try Token.find("source-token", given: [url.sourceToken])
-            guard let found = SocketAddress.resolve(url.host, port: url.port) else {
+            guard let found = url.resolve() else {
                 throw .usage("tree-send: '\(url.host)' is neither an address nor the name of a host")
             }
             address = found

@@ -21,7 +21,7 @@ final class CoordinatorChannel: MemberChannel {
         let client: ControlClient
         do throws(ControlError) {
             thread = try ControlThread()
-            client = try ControlClient(url, seed: seeds.next(), thread: thread)
+            client = try ControlClient(url, seed: seeds.next(), filter: CoordinatorFilter(), thread: thread)
         } catch { throw .failure("\(error)") }
         do throws(SystemCallError) {
             let made = try Poller()
@@ -35,6 +35,8 @@ final class CoordinatorChannel: MemberChannel {
     }
 
     override var descriptor: Int32 { poller.number }
+
+    override var address: SocketAddress? { client.address }
 
     override func next() -> Event? {
         switch client.next() {
@@ -55,7 +57,9 @@ final class CoordinatorChannel: MemberChannel {
     override func send(_ text: [UInt8]) { _ = client.send(text) }
 
     override func reopen() -> Bool {
-        guard let next = try? ControlClient(url, seed: random.next(), thread: thread),
+        guard
+            let next = try? ControlClient(
+                url, seed: random.next(), filter: CoordinatorFilter(), thread: thread),
             (try? poller.add(next.descriptor, tag: 0)) != nil
         else { return false }
         poller.remove(client.descriptor)

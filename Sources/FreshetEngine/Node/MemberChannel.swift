@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetNet
 
 /// The way from a member of a tree to its coordinator, as the member uses it.
 ///
@@ -18,6 +19,9 @@ class MemberChannel {
 
     /// What becomes readable when there is an event; -1 when the channel is asked at every turn.
     var descriptor: Int32 { -1 }
+
+    /// The address of the coordinator that was last connected to.
+    var address: SocketAddress? { nil }
 
     /// The next event; `nil` when there is none now.
     func next() -> Event? { nil }

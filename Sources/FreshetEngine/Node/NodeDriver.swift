@@ -273,6 +273,7 @@ final class NodeDriver {
             switch event {
             case .connected:
                 route?.read()
+                if let address = channel.address { node.tree?.followCoordinator(to: address.peerAddress) }
                 node.receive(.connected(routers: route?.routers.map(\.host) ?? []), context: &context)
             case .disconnected: node.receive(.disconnected, context: &context)
             case .refused(let reason): node.receive(.refused(reason), context: &context)

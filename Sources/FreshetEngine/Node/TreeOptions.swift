@@ -39,6 +39,7 @@ struct TreeOptions {
         var options = TreeOptions()
         options.member.node.join.stream = stream
         options.member.node.join.token = token
+        options.member.node.join.features.insert(.redirect)
         if let children = arguments.integer("children") {
             options.member.node.join.childLimit = UInt32(children)
             if children == 0 { options.member.node.join.forwards = false }

@@ -63,7 +63,7 @@ struct TreeReceiveStage: Stage, ~Copyable {
     }
 
     private mutating func join(context: inout StageContext) throws(StageError) {
-        guard let coordinator = SocketAddress.resolve(url.host, port: url.port) else {
+        guard let coordinator = url.resolve() else {
             throw .usage("'\(url.host)' is neither an address nor the name of a host")
         }
         var options = try TreeOptions.options(

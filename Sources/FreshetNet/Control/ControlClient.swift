@@ -14,7 +14,8 @@ public enum ControlEvent: Equatable, Sendable {
     case refused(reason: String)
 }
 
-/// One WebSocket over TLS to a coordinator, subprotocol `freshet.v1`, made again by itself until it is closed.
+/// One WebSocket over TLS to a coordinator, subprotocol `freshet.v1`, made again by itself until it is closed. It tries
+/// every address of every host of its URL in turn.
 ///
 /// Safe to use from any thread. ``descriptor`` is readable while ``next()`` has something. Memory: what waits to be
 /// sent is bounded by `sendLimit`; while ``receiveLimit`` bytes wait to be taken, nothing is read from the network.
@@ -27,16 +28,24 @@ public final class ControlClient: Sendable {
 
     /// Connects to `url` from now on. `seed` is where the random waits between tries come from. `thread` is shared with
     /// other clients; one of its own when `nil`. `from` is a local address to come from.
-    public init(
+    public convenience init(
         _ url: ControlURL, seed: UInt64, sendLimit: Int = 1 << 20, thread: ControlThread? = nil,
         from: String? = nil
+    ) throws(ControlError) {
+        try self.init(url, seed: seed, filter: nil, sendLimit: sendLimit, thread: thread, from: from)
+    }
+
+    /// A client whose messages pass `filter`. It must speak first on each connection, and expect an answer.
+    package init(
+        _ url: ControlURL, seed: UInt64, filter: (any ControlFilter)?, sendLimit: Int = 1 << 20,
+        thread: ControlThread? = nil, from: String? = nil
     ) throws(ControlError) {
         let wakeup: Wakeup
         do throws(SystemCallError) { wakeup = try Wakeup() } catch { throw .failure(error.message) }
         let used: ControlThread
         if let thread { used = thread } else { used = try ControlThread() }
         self.thread = used
-        core = ClientCore(url, PRNG(seed: seed), sendLimit, wakeup, from)
+        core = ClientCore(url, filter, PRNG(seed: seed), sendLimit, wakeup, from)
         used.hub.poke(core)
     }
 
@@ -44,6 +53,9 @@ public final class ControlClient: Sendable {
 
     /// Readable when ``next()`` has something.
     public var descriptor: Int32 { core.wakeup.number }
+
+    /// The address of the latest connection.
+    package var address: SocketAddress? { core.address }
 
     /// Sends `text`; false when there is no connection or the queue is full.
     public func send(_ text: [UInt8]) -> Bool {
@@ -77,6 +89,9 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
         var isOpen = false
         var isClosed = false
         var isPaused = false
+        var address: SocketAddress?
+        /// Connections opened, and how many of them the owner has been told of.
+        var openCount = 0, toldCount = 0
     }
 
     let wakeup: Wakeup
@@ -85,7 +100,14 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
     private let state: Mutex<State>
 
     private var random: PRNG
-    private var backOff = BackOff()
+    private var targets: ControlTargets
+    private var filter: (any ControlFilter)?
+    /// When a target that has not answered is left for another.
+    private var silenceDeadline: Instant?
+    private var silenceTimeout: Nanoseconds?
+    /// Why this side has aborted the connection.
+    private var abandonment: String?
+    private var isRedirecting = false
     private weak var hub: ControlHub?
     private var link: OpaquePointer?
     private var isConnecting = false
@@ -94,8 +116,13 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
     private var hasBeenOpen = false
     private var retryAt: Instant? = .zero
 
-    init(_ url: ControlURL, _ random: PRNG, _ sendLimit: Int, _ wakeup: Wakeup, _ from: String?) {
+    init(
+        _ url: ControlURL, _ filter: (any ControlFilter)?, _ random: PRNG, _ sendLimit: Int, _ wakeup: Wakeup,
+        _ from: String?
+    ) {
         self.url = url
+        self.filter = filter
+        targets = ControlTargets(url.places)
         self.random = random
         self.wakeup = wakeup
         self.from = from
@@ -104,9 +131,13 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
 
     // MARK: Any thread
 
+    var address: SocketAddress? { state.withLock { $0.address } }
+
     func send(_ text: [UInt8]) -> Bool {
         state.withLock { state in
-            state.isOpen && !state.isClosed && state.outgoing.append(text)
+            // What is meant for an earlier connection must not be the first message of this one.
+            let isKnown = state.openCount == 1 || state.toldCount == state.openCount
+            return state.isOpen && isKnown && !state.isClosed && state.outgoing.append(text)
         }
     }
 
@@ -122,6 +153,7 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
             }
             let event = state.events[state.head]
             state.head += 1
+            if event == .connected { state.toldCount += 1 }
             if case .message(let text) = event { state.waitingByteCount -= text.count + 64 }
             let resumes = state.isPaused && state.waitingByteCount < ControlClient.receiveLimit / 2
             if resumes { state.isPaused = false }
@@ -151,7 +183,8 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
             } else if wantsToSend || isClosed {
                 cws_link_wants_to_send(link)
             }
-            return nil
+            if let due = silenceDeadline, due <= now, !isPaused { abandon("it does not answer") }
+            return isPaused ? nil : silenceDeadline
         }
         if isConnecting { return nil }
         guard !isClosed, let retryAt else {
@@ -160,26 +193,60 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
         }
         if retryAt > now { return retryAt }
         isConnecting = true
-        let made = hub.connect(self, to: url, from: from, number: 1)
+        let target = targets.next()
+        silenceDeadline = targets.hasAlternative ? MonotonicClock.now + targets.attemptTimeout : nil
+        let made = hub.connect(self, to: target, pin: url.pin, from: from, number: 1)
         // It may have failed already: then `closed` was called, and says when to try again.
         if isConnecting { link = made }
-        return self.retryAt.flatMap { isConnecting ? nil : $0 }
+        return isConnecting ? silenceDeadline : self.retryAt
+    }
+
+    private func abandon(_ reason: String) {
+        abandonment = reason
+        silenceDeadline = nil
+        if let link { cws_link_abort(link) }
+    }
+
+    /// False for a message that is not for the owner.
+    private func passes(_ message: [UInt8]) -> Bool {
+        if abandonment != nil { return false }
+        let now = MonotonicClock.now
+        let verdict = filter?.read(message, now: now) ?? .deliver
+        switch verdict {
+        case .deliver, .discard: break
+        case .deliverAndWatch(let others, let timeout):
+            targets.learn(others)
+            silenceTimeout = timeout
+            hub?.poke(self)
+        case .redirect(let place):
+            targets.redirect(to: place)
+            isRedirecting = true
+            abandon("")
+        case .abandon(let reason): abandon(reason)
+        }
+        silenceDeadline = targets.hasAlternative && abandonment == nil ? silenceTimeout.map { now + $0 } : nil
+        return abandonment == nil && verdict != .discard
     }
 
     override func end() { close() }
 
     override func opened(_ number: UInt32) {
         openedAt = MonotonicClock.now
+        if filter == nil { silenceDeadline = nil }
         state.withLock { state in
             state.isOpen = true
+            state.openCount += 1
+            state.address = targets.current.address
             add(.connected, &state)
         }
     }
 
     override func received(_ number: UInt32, _ bytes: UnsafeRawBufferPointer) {
+        let message = Array(bytes)
+        guard passes(message) else { return }
         let isFull = state.withLock { state in
             if state.isClosed { return false }
-            add(.message(Array(bytes)), &state)
+            add(.message(message), &state)
             state.waitingByteCount += bytes.count + 64
             guard state.waitingByteCount >= ControlClient.receiveLimit, !state.isPaused else { return false }
             state.isPaused = true
@@ -204,21 +271,25 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
     override func closed(_ number: UInt32, isRefused: Bool, reason: String) {
         let now = MonotonicClock.now
         let wasOpen = openedAt != nil
+        let reason = abandonment ?? reason
         hasBeenOpen = hasBeenOpen || wasOpen
         // A certificate that nobody vouches for will be no better in a second.
         let isRefused = isRefused || !hasBeenOpen && isUntrusted(reason)
         link = nil
         isConnecting = false
         wasPaused = false
-        if let openedAt, now - openedAt > .seconds(10) { backOff.reset() }
-        openedAt = nil
-        retryAt = isRefused ? nil : now + backOff.next(&random)
+        let wait = targets.ended(after: now - (openedAt ?? now), &random)
+        retryAt = isRefused ? nil : now + wait
+        // A redirect is no news, and neither is one unreachable host of several.
+        let isNews = isRefused || !isRedirecting && (wasOpen || targets.isRoundOver)
+        let isExplained = wasOpen && abandonment == nil || isRefused && !isUntrusted(reason)
+        (openedAt, abandonment, silenceDeadline, silenceTimeout, isRedirecting) = (nil, nil, nil, nil, false)
         state.withLock { state in
             state.isOpen = false
             state.outgoing = TextQueue(byteCountLimit: state.outgoing.byteCountLimit)
             state.isPaused = false
-            if state.isClosed { return }
-            let told = wasOpen || isRefused && !isUntrusted(reason) ? reason : whyUnreachable(reason)
+            if state.isClosed || !isNews { return }
+            let told = isExplained ? reason : whyUnreachable(reason)
             add(isRefused ? .refused(reason: told) : .disconnected(reason: told), &state)
             if isRefused { state.isClosed = true }
         }
@@ -234,7 +305,7 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
     /// What a person is told when there was no connection at all. OpenSSL's words say nothing to one, and nearly always
     /// the certificate is the coordinator's own.
     private func whyUnreachable(_ reason: String) -> String {
-        let place = "the coordinator at \(url.host) port \(url.port)"
+        let place = "the coordinator at \(targets.current.place.host) port \(targets.current.place.port)"
         if isUntrusted(reason) {
             return "\(place) has an untrusted certificate; use its full join URL, with pin=…"
         }

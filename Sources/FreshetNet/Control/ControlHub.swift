@@ -134,18 +134,24 @@ final class ControlHub: @unchecked Sendable {
 
     /// Begins a connection for `endpoint`; what became of it comes through the endpoint.
     func connect(
-        _ endpoint: ControlEndpoint, to url: ControlURL, from: String?, number: UInt32
+        _ endpoint: ControlEndpoint, to target: ControlTargets.Target, pin: [UInt8]?, from: String?,
+        number: UInt32
     ) -> OpaquePointer? {
         guard let hub else { return nil }
         let owner = Unmanaged.passUnretained(endpoint).toOpaque()
         func connect(_ from: UnsafePointer<CChar>?, _ pin: UnsafePointer<UInt8>?) -> OpaquePointer? {
-            url.host.withCString { host in
-                var place = cws_place(host: host, port: Int32(url.port), from: from, pin: pin)
-                return cws_hub_connect(hub, &place, number, owner)
+            let (name, port) = (target.place.host, Int32(target.place.port))
+            // The text of a link-local address has its zone, which the resolved one lacks.
+            let numeric = target.address.flatMap { $0.scope == 0 ? $0.host : nil } ?? name
+            return name.withCString { host in
+                numeric.withCString { address in
+                    var place = cws_place(host: host, address: address, port: port, from: from, pin: pin)
+                    return cws_hub_connect(hub, &place, number, owner)
+                }
             }
         }
         func connect(_ from: UnsafePointer<CChar>?) -> OpaquePointer? {
-            guard let pin = url.pin else { return connect(from, nil) }
+            guard let pin else { return connect(from, nil) }
             return pin.withUnsafeBufferPointer { connect(from, $0.baseAddress) }
         }
         guard let from else { return connect(nil) }

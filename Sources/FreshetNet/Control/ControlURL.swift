@@ -19,7 +19,11 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
     public var sourceToken: String
     /// `signer=`: the public key that the stream is signed with.
     package var signer: String?
+    /// The hosts after the first, where the URL names several coordinators: `freshet://HOST:PORT,HOST:PORT/NAME`.
+    package var otherPlaces: [ControlPlace] = []
 
+    /// Hosts of one URL at most.
+    package static let placeLimit = 16
     /// The port that is meant when none is given.
     public static let defaultPort: UInt16 = 7400
     /// Bytes of a name at most.
@@ -53,7 +57,29 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
         guard URLParts.scheme(of: text) == "freshet" else {
             throw .usage("'\(text)': the address of a stream's coordinator begins with freshet://")
         }
-        do { try self.init(URLParts(text)) } catch { throw .usage(error.message) }
+        let afterScheme = text.drop { $0 != "/" }.dropFirst(2)
+        let hosts = afterScheme.prefix { $0 != "/" && $0 != "?" }
+        let places = hosts.split(
+            separator: ",", maxSplits: ControlURL.placeLimit, omittingEmptySubsequences: false)
+        guard places.count <= ControlURL.placeLimit else {
+            throw .usage("a join URL names at most \(ControlURL.placeLimit) hosts")
+        }
+        var urls: [ControlURL] = []
+        for place in places {
+            let single =
+                text[..<hosts.startIndex] + place.drop(while: \.isWhitespace) + text[hosts.endIndex...]
+            do { urls.append(try ControlURL(URLParts(String(single)))) } catch { throw .usage(error.message) }
+        }
+        self = urls[0]
+        otherPlaces = urls.dropFirst().flatMap(\.places)
+    }
+
+    /// All hosts, in the order given.
+    package var places: [ControlPlace] { [ControlPlace(host: host, port: port)] + otherPlaces }
+
+    /// An address of the first host whose name resolves. May wait for a name server.
+    package func resolve() -> SocketAddress? {
+        places.lazy.compactMap { SocketAddress.resolve($0.host, port: $0.port) }.first
     }
 
     private init(_ parts: URLParts) throws(StageError) {
@@ -134,13 +160,13 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
 
     /// The URL.
     public var description: String {
-        let shown = host.contains(":") ? "[\(host)]" : host
+        let hosts = places.map(\.description).joined(separator: ",")
         var query: [String] = []
         if pin != nil { query.append("pin=\(pinText)") }
         if let signer { query.append("signer=\(signer)") }
         if !token.isEmpty { query.append("token=\(PercentText.encode(token))") }
         if !sourceToken.isEmpty { query.append("source=\(PercentText.encode(sourceToken))") }
-        let text = "freshet://\(shown):\(port)/\(PercentText.encode(name))"
+        let text = "freshet://\(hosts)/\(PercentText.encode(name))"
         return query.isEmpty ? text : "\(text)?\(query.joined(separator: "&"))"
     }
 }

@@ -24,9 +24,10 @@ struct OutsideSearch {
 
     /// Asks the mirrors at `ports` of `coordinator`'s host from now on; those it asks already it goes on asking.
     mutating func begin(_ coordinator: PeerAddress, _ ports: [UInt16], nonce: UInt64, now: Instant) {
-        if nonce == self.nonce, mirrors.map(\.port) == ports { return }
+        let given = ports.map { PeerAddress(high: coordinator.high, low: coordinator.low, port: $0) }
+        if nonce == self.nonce, mirrors == given { return }
         self.nonce = nonce
-        mirrors = ports.map { PeerAddress(high: coordinator.high, low: coordinator.low, port: $0) }
+        mirrors = given
         told = nil
         startRound(now)
     }

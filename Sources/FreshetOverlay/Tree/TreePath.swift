@@ -1,5 +1,5 @@
 package import FreshetCore
-internal import FreshetWire
+package import FreshetWire
 
 /// A node's membership in a relay tree: joins ``TreeNode`` (who sends to whom), ``HopRepair`` (history and NACKs) and
 /// forwarding. The history, the children and the pipeline share each packet; none is copied.
@@ -168,6 +168,12 @@ package struct TreePath: ~Copyable {
     }
 
     // MARK: Control
+
+    /// The coordinator that is in charge, and so its NAT reflectors, are at `address` now.
+    package mutating func followCoordinator(to address: PeerAddress) {
+        guard node.configuration.coordinator?.isIPv4 == address.isIPv4 else { return }
+        node.configuration.coordinator = address
+    }
 
     /// A link message or RTCP came from `sender`.
     mutating func read(_ packet: borrowing Packet, from sender: PeerAddress, context: inout StageContext) {

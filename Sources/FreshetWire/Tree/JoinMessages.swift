@@ -156,6 +156,13 @@ public struct WelcomeMessage: Equatable, Sendable {
     public var mirrorNonce: UInt64 = 0
     /// What the coordinator understands.
     package var features: Features = []
+    /// Of several coordinators: the revision at which this one was given the stream. A later one has a higher revision.
+    package var revision: Int64 = 0
+    /// The other coordinators, as `HOST:PORT`.
+    package var coordinators: [String] = []
+
+    /// Entries of ``coordinators`` at most.
+    package static let coordinatorLimit = 16
 
     /// A welcome that says nothing yet.
     public init() {}
@@ -176,6 +183,9 @@ public struct WelcomeMessage: Equatable, Sendable {
         ticketKey = SipKey(low: low, high: high)
         mirrorPorts = try fields.integers("mirrors", of: UInt16.self, countLimit: 4)
         if !mirrorPorts.isEmpty { mirrorNonce = try fields.word("nonce") }
+        revision = try fields.integer("revision", in: 0...Int64.max, default: 0)
+        coordinators = try fields.strings(
+            "coordinators", countLimit: WelcomeMessage.coordinatorLimit, byteCountLimit: 261)
         features = try Features(fields)
     }
 
@@ -193,6 +203,8 @@ public struct WelcomeMessage: Equatable, Sendable {
             writer.member("mirrors", mirrorPorts)
             writer.member("nonce", word: mirrorNonce)
         }
+        if revision != 0 { writer.member("revision", revision) }
+        if !coordinators.isEmpty { writer.member("coordinators", coordinators) }
         features.write(into: &writer)
     }
 }
@@ -228,11 +240,19 @@ public struct ProbeMessage: Equatable, Sendable {
 public struct LeaveMessage: Equatable, Sendable {
     /// Why, in words for people.
     public var reason = ""
+    /// The `HOST:PORT` of the coordinator that is in charge of the stream; empty when there is no other to go to.
+    package var elsewhere = ""
 
     /// A leave for `reason`.
     public init(reason: String = "") { self.reason = reason }
 
-    init(_ fields: JSONFields) throws(JSONError) { reason = try fields.string("reason", default: "") }
+    init(_ fields: JSONFields) throws(JSONError) {
+        reason = try fields.string("reason", byteCountLimit: 512, default: "")
+        elsewhere = try fields.string("elsewhere", byteCountLimit: 261, default: "")
+    }
 
-    func write(into writer: inout JSONWriter) { writer.member("reason", reason) }
+    func write(into writer: inout JSONWriter) {
+        writer.member("reason", reason)
+        if !elsewhere.isEmpty { writer.member("elsewhere", elsewhere) }
+    }
 }

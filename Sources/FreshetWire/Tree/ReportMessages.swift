@@ -224,6 +224,8 @@ public struct InspectMessage: Equatable, Sendable {
     public var stream: String
     /// What lets one look; empty where the stream is open.
     public var token: String
+    /// What the asker understands.
+    package var features: Features = []
 
     /// How is `stream`?
     public init(stream: String, token: String = "") {
@@ -234,10 +236,12 @@ public struct InspectMessage: Equatable, Sendable {
     init(_ fields: JSONFields) throws(JSONError) {
         stream = try fields.string("stream", byteCountLimit: 128)
         token = try fields.string("token", byteCountLimit: 1024, default: "")
+        features = try Features(fields)
     }
 
     func write(into writer: inout JSONWriter) {
         writer.member("stream", stream)
         if !token.isEmpty { writer.member("token", token) }
+        features.write(into: &writer)
     }
 }

@@ -258,7 +258,7 @@ struct cws_link *cws_hub_connect(struct cws_hub *hub, const struct cws_place *pl
     struct lws_client_connect_info info = {0};
     info.context = hub->context;
     info.vhost = place->pin != NULL ? hub->pinning : client_vhost(hub, &hub->trusting, 0);
-    info.address = place->host;
+    info.address = place->address;
     info.port = place->port;
     info.path = "/control";
     info.host = place->host;

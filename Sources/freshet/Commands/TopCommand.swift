@@ -94,8 +94,11 @@ struct TopCommand {
         _ url: ControlURL, isOnce: Bool, isJSON: Bool, interval: Nanoseconds
     ) throws(ControlError) {
         thread = try ControlThread(messageLimit: TopCommand.pageByteCountLimit)
-        client = try ControlClient(url, seed: SystemRandom.next(), thread: thread)
-        request = ControlMessage.inspect(InspectMessage(stream: url.name, token: url.token)).text
+        client = try ControlClient(
+            url, seed: SystemRandom.next(), filter: CoordinatorFilter(pollInterval: interval), thread: thread)
+        var inspect = InspectMessage(stream: url.name, token: url.token)
+        inspect.features = .redirect
+        request = ControlMessage.inspect(inspect).text
         self.isOnce = isOnce
         self.isJSON = isJSON
         self.interval = interval

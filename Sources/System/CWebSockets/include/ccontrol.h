@@ -66,6 +66,8 @@ int cws_hub_port(const struct cws_hub *_Nonnull hub);
 /// Where a connection goes.
 struct cws_place {
     const char *_Nonnull host;
+    /// The host's address in numbers, or its name again.
+    const char *_Nonnull address;
     int port;
     /// A local address to come from; NULL for any.
     const char *_Nullable from;

@@ -1,0 +1,101 @@
+internal import FreshetCore
+
+/// Decides where a client connects next, and when.
+///
+/// A round tries every address of every host once, without waiting between them. A redirect goes first. Rounds are
+/// separated by a back-off.
+struct ControlTargets {
+    /// One address of one host.
+    struct Target: Equatable {
+        let place: ControlPlace
+        /// `nil` when the host's name does not resolve.
+        let address: SocketAddress?
+    }
+
+    /// Hosts that are remembered beside those of the URL.
+    private static let learnedLimit = 32
+
+    private let given: [ControlPlace]
+    private let resolve: (ControlPlace) -> [SocketAddress]
+    private var learned: [ControlPlace] = []
+    private var round: [Target] = []
+    private var failedRoundCount = 0
+    private var backOff = BackOff()
+    private var redirect: ControlPlace?
+    private var isRedirected = false
+    private var hasSeveralAddresses = false
+    /// The target of the latest attempt.
+    private(set) var current: Target
+
+    init(_ places: [ControlPlace], resolve: @escaping (ControlPlace) -> [SocketAddress] = { $0.addresses() })
+    {
+        given = places
+        self.resolve = resolve
+        current = Target(place: places[0], address: nil)
+    }
+
+    /// True when there is another target to turn to.
+    var hasAlternative: Bool { hasSeveralAddresses || given.count + learned.count > 1 }
+
+    /// True when the last attempt was the last of its round.
+    var isRoundOver: Bool { round.isEmpty && redirect == nil }
+
+    /// How long an attempt may go unanswered. It grows, because a busy coordinator takes long for its TLS handshakes.
+    var attemptTimeout: Nanoseconds { .seconds(3 * Int64(1 + min(failedRoundCount / 3, 3))) }
+
+    /// Adds hosts that a coordinator has named.
+    mutating func learn(_ places: [ControlPlace]) {
+        for place in places where !given.contains(place) && !learned.contains(place) { learned.append(place) }
+        learned = learned.suffix(ControlTargets.learnedLimit)
+    }
+
+    /// The next attempt goes to `place`.
+    mutating func redirect(to place: ControlPlace) {
+        redirect = place
+        learn([place])
+    }
+
+    /// Begins an attempt.
+    mutating func next() -> Target {
+        isRedirected = redirect != nil
+        if let place = redirect {
+            let first = targets(of: place)
+            round = first + round.filter { !first.contains($0) }
+            redirect = nil
+        } else if round.isEmpty {
+            for target in (given + learned).flatMap(targets)
+            where target.address == nil || !round.contains(where: { $0.address == target.address }) {
+                round.append(target)
+            }
+            hasSeveralAddresses = round.count > 1
+            // The one that has just failed comes last.
+            if let last = current.address {
+                round = round.filter { $0.address != last } + round.filter { $0.address == last }
+            }
+        }
+        current = round.removeFirst()
+        return current
+    }
+
+    /// The attempt has ended, after its connection was open for `span`; how long to wait before the next.
+    mutating func ended(after span: Nanoseconds, _ random: inout PRNG) -> Nanoseconds {
+        if span > .seconds(10) {
+            backOff.reset()
+            failedRoundCount = 0
+            round = []
+            isRedirected = false
+        }
+        // Two coordinators that redirect to each other must not keep a client busy.
+        guard isRoundOver || redirect != nil && isRedirected else { return .zero }
+        failedRoundCount += 1
+        // A takeover needs some seconds, so with several targets the wait grows at a third of the pace.
+        var grown = backOff
+        defer { if !hasAlternative || failedRoundCount % 3 == 0 { backOff = grown } }
+        return grown.next(&random)
+    }
+
+    private func targets(of place: ControlPlace) -> [Target] {
+        let found = resolve(place).map { Target(place: place, address: $0) }
+        return found.isEmpty ? [Target(place: place, address: nil)] : found
+    }
+}
