@@ -32,6 +32,7 @@ let package = Package(
         .target(name: "CFFmpeg", path: "Sources/System/CFFmpeg"),
         .target(name: "CWebSockets", path: "Sources/System/CWebSockets"),
         .target(name: "CISAL", path: "Sources/System/CISAL"),
+        .target(name: "CCurl", path: "Sources/System/CCurl"),
         .target(name: "CSodium", path: "Sources/System/CSodium"),
         .systemLibrary(name: "CPrefetch", path: "Sources/System/CPrefetch"),
 
@@ -55,7 +56,8 @@ let package = Package(
 
         // Edge rooms: Linux and FFmpeg; no protocol.
         .target(
-            name: "FreshetNet", dependencies: ["FreshetCore", "CLinux", "CWebSockets"], swiftSettings: house),
+            name: "FreshetNet", dependencies: ["FreshetCore", "CLinux", "CWebSockets", "CCurl"],
+            swiftSettings: house),
         .target(
             name: "FreshetMedia", dependencies: ["FreshetCore", "FreshetWire", "CFFmpeg", "CLinux"],
             swiftSettings: house),
@@ -98,6 +100,10 @@ let package = Package(
             ],
             swiftSettings: house),
         .target(
+            name: "FreshetService",
+            dependencies: ["FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetNet", "FreshetEngine"],
+            swiftSettings: house),
+        .target(
             name: "FreshetPipelines",
             path: "Pipelines",
             resources: [
@@ -110,7 +116,8 @@ let package = Package(
         .executableTarget(
             name: "freshet",
             dependencies: [
-                "FreshetEngine", "FreshetPipelines", "FreshetSimulator", "FreshetNet", "FreshetOverlay",
+                "FreshetEngine", "FreshetService", "FreshetPipelines", "FreshetSimulator", "FreshetNet",
+                "FreshetOverlay",
                 "FreshetWire", "FreshetTrust",
             ],
             swiftSettings: house,

@@ -131,7 +131,7 @@ struct TreeTable {
                 + "\(megabits(page["rate"]) ?? "-") Mbit/s, \(count("stripes")) stripes",
             "moved \(count("moved")), regrafted \(count("regrafted")), failed \(count("failed"))"
                 + troubles.joined(),
-        ]
+        ] + (string(page["coordinator"]).map { ["coordinator \($0)"] } ?? [])
     }
 
     // MARK: Cells

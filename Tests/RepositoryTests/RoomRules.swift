@@ -10,7 +10,7 @@ enum RoomRules {
         "FreshetStages": ["FreshetCore", "FreshetWire"],
         "FreshetOverlay": ["FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages"],
         "FreshetTrust": ["FreshetCore", "FreshetWire", "CSodium"],
-        "FreshetNet": ["FreshetCore", "CLinux", "CWebSockets"],
+        "FreshetNet": ["FreshetCore", "CLinux", "CWebSockets", "CCurl"],
         "FreshetMedia": ["FreshetCore", "FreshetWire", "CFFmpeg", "CLinux"],
         "FreshetSimulator": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
@@ -21,10 +21,15 @@ enum RoomRules {
             "FreshetNet",
             "FreshetMedia", "CLinux",
         ],
+        "FreshetService": [
+            "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetNet", "FreshetMedia",
+            "FreshetEngine", "FreshetPipelines", "CLinux",
+        ],
         "freshet": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
             "FreshetNet",
-            "FreshetMedia", "FreshetEngine", "FreshetPipelines", "FreshetSimulator", "CLinux",
+            "FreshetMedia", "FreshetEngine", "FreshetService", "FreshetPipelines", "FreshetSimulator",
+            "CLinux",
         ],
     ]
 

@@ -12,13 +12,14 @@ struct CoordinatorStart: Sendable {
     let server: ControlServer
     let wakeup: Wakeup
     let board: CoordinatorBoard
+    let cluster: (any Cluster)?
 
     /// Turns until it is stopped.
     func run() {
         guard var poller = try? Poller() else { return }
         do {
             try poller.add(server.descriptor, tag: 1)
-            try poller.add(wakeup.number, tag: 2)
+            try poller.add(wakeup.number, tag: 2, onEdge: true)
         } catch { return }
         let mirrors = mirrors(&poller)
         let loop = CoordinatorLoop(self, mirrors)
@@ -62,6 +63,8 @@ final class CoordinatedStream {
     var connections: Set<UInt32> = []
     /// Since when nobody is in.
     var emptySince: Instant?
+    /// The address that this coordinator advertises, where there are several.
+    var coordinatorAddress: String?
 
     init(name: String, _ coordinator: consuming Coordinator) {
         self.name = name
@@ -85,6 +88,8 @@ final class CoordinatorLoop {
     private let server: ControlServer
     private let access: AccessControl
     private let mirrorPorts: [UInt16]
+    /// `nil` for a coordinator on its own.
+    private let router: StreamRouter?
     private var random: PRNG
     private var streams: [String: CoordinatedStream] = [:]
     private var connections: [UInt32: Connection] = [:]
@@ -104,11 +109,13 @@ final class CoordinatorLoop {
         mirrorPorts = mirrors.map(\.port)
         server = start.server
         access = AccessControl(start.options, start.certificate, now: MonotonicClock.now)
+        router = start.cluster.map { StreamRouter($0, server: start.server) }
         random = PRNG(seed: start.options.seed)
     }
 
     /// Takes what has come and does what is due; when to call again at the latest.
     func turn(_ now: Instant) -> Instant? {
+        followCluster(now)
         var isDry = false
         for _ in 0..<CoordinatorLoop.eventsPerTurn where !isDry {
             if let event = server.next() { take(event, now) } else { isDry = true }
@@ -125,11 +132,31 @@ final class CoordinatorLoop {
         }
         forgetEmpty(now)
         publish()
-        return isDry ? deadline : now
+        return isDry ? earliest(deadline, router?.nextDeadline) : now
     }
 
-    /// Tells everybody that the coordinator goes.
+    /// Drops the streams that have gone to other coordinators, and admits the clients that have waited for one.
+    private func followCluster(_ now: Instant) {
+        guard let router else { return }
+        for name in router.update(now: now, isInUse: { streams[$0] != nil }) { handOver(name, now) }
+        for (number, texts) in router.settle(now: now) {
+            for text in texts where connections[number] != nil { take(text, from: number, now) }
+        }
+    }
+
+    private func handOver(_ name: String, _ now: Instant) {
+        for number in streams.removeValue(forKey: name)?.connections ?? [] {
+            connections[number] = nil
+            router?.sendOn(number, of: name, isMember: true, now: now)
+        }
+    }
+
+    /// Tells everybody that the coordinator goes, and where their streams have gone.
     func stop() {
+        if let router {
+            router.resign(streams.values.filter { !$0.isEmpty }.map(\.name))
+            for name in Array(streams.keys) { handOver(name, MonotonicClock.now) }
+        }
         for number in connections.keys { server.close(number, reason: "the coordinator stops") }
     }
 
@@ -142,6 +169,7 @@ final class CoordinatorLoop {
         case .message(let number, let text):
             if connections[number] != nil { take(text, from: number, now) }
         case .closed(let number):
+            router?.forget(number)
             guard let gone = connections.removeValue(forKey: number), let stream = gone.stream else { return }
             stream.connections.remove(number)
             stream.viewers.remove(number)
@@ -153,6 +181,7 @@ final class CoordinatorLoop {
     }
 
     private func take(_ text: [UInt8], from number: UInt32, _ now: Instant) {
+        if router?.holds(text, from: number) == true { return }
         let message: ControlMessage
         do throws(JSONError) { message = try ControlMessage(parsing: text.span.bytes) } catch {
             return refuse(number, error.description)
@@ -160,6 +189,7 @@ final class CoordinatorLoop {
         if case .inspect(let request) = message { return inspect(request, number, now) }
         guard let connection = connections[number] else { return }
         if let stream = connection.stream {
+            if case .report = message { router?.acknowledge(number) }
             stream.coordinator.receive(message, from: number, observed: connection.address, now: now)
             return drain(stream)
         }
@@ -170,6 +200,11 @@ final class CoordinatorLoop {
         if let reason = access.refusal(of: &join, to: found, now: now) { return refuse(number, reason) }
         guard let stream = found else {
             return refuse(number, "there is no stream '\(join.stream)' here")
+        }
+        if router?.admits(number, to: join.stream, features: join.features, isJoining: true, text: text)
+            == false
+        {
+            return
         }
         connections[number]?.stream = stream
         stream.connections.insert(number)
@@ -229,13 +264,18 @@ final class CoordinatorLoop {
         let coordinator = Coordinator(
             configuration: configuration, key: SipKey(low: key.low, high: key.high),
             random: PRNG(seed: random.next()))
-        return CoordinatedStream(name: name, coordinator)
+        let stream = CoordinatedStream(name: name, coordinator)
+        stream.coordinatorAddress = router?.state.own.address
+        return stream
     }
 
     private func drain(_ stream: CoordinatedStream) {
-        while let output = stream.coordinator.nextMessage() {
+        while router?.mayDirect != false, let output = stream.coordinator.nextMessage() {
+            let message = router?.stamped(output.message, of: stream.name, for: output.connection)
             // Who was removed because it did not answer may come back: only the connection ends.
-            if !output.closes || output.isFinal { server.send(output.message.text, to: output.connection) }
+            if !output.closes || output.isFinal {
+                server.send((message ?? output.message).text, to: output.connection)
+            }
             guard output.closes, case .leave(let leave) = output.message else { continue }
             server.close(output.connection, reason: leave.reason, isRefusal: output.isFinal)
         }
@@ -285,20 +325,32 @@ final class CoordinatorLoop {
         }
         connections[number]?.deadline = now + .seconds(30)
         unjoined.append((number, now + .seconds(30)))
+        let text = ControlMessage.inspect(request).text
+        if router?.admits(
+            number, to: request.stream, features: request.features, isJoining: false, text: text) == false
+        {
+            return
+        }
         server.send(StreamPage.stream(request.stream, streams[request.stream], now), to: number)
     }
 
     private func page(_ path: String, _ query: String, _ now: Instant) -> (status: Int, body: [UInt8]) {
+        if path == "/promise", let router { return (200, router.promisePage()) }
         let token = query.split(separator: "&").first { $0.hasPrefix("token=") }?.dropFirst(6) ?? ""
         let name = String(path.dropFirst("/streams/".count))
         if let reason = access.refusal(of: ControlURL.plain(token) ?? "", stream: name, role: .inspect) {
             return (403, StreamPage.error("\(reason); ask for the page with ?token=…"))
         }
-        if path == "/streams" { return (200, StreamPage.list(streams.values.sorted { $0.name < $1.name })) }
+        if path == "/streams" {
+            return (200, StreamPage.list(streams.values.sorted { $0.name < $1.name }, cluster: router?.state))
+        }
         guard path.hasPrefix("/streams/") else {
             return (404, StreamPage.error("there are /streams and /streams/NAME here"))
         }
         guard let stream = streams[name] else {
+            if case .elsewhere(let address)? = router?.state.route(name, now: now) {
+                return (421, StreamPage.error("the stream's coordinator is at \(address)"))
+            }
             return (404, StreamPage.error("there is no stream '\(name)' here"))
         }
         return (200, StreamPage.stream(name, stream, now))

@@ -50,6 +50,13 @@ public struct CoordinatorOptions: Sendable {
         return address
     }
 
+    /// The host that join URLs name.
+    var reachableHost: String {
+        if !publicHost.isEmpty { return publicHost }
+        guard let address = try? listenAddress() else { return "127.0.0.1" }
+        return address.isAny ? NetworkInterface.reachableHost : address.host
+    }
+
     /// The token of the source of the stream `name`.
     func sourceToken(of name: String, _ certificate: ControlCertificate) throws(ControlError) -> String {
         if !sourceToken.isEmpty { return sourceToken }

@@ -1,6 +1,7 @@
 internal import FreshetCore
 public import FreshetNet
 internal import FreshetTrust
+internal import FreshetOverlay
 internal import Synchronization
 
 /// A coordinator at work: ``FreshetOverlay``'s ``Coordinator`` state machines, one per stream, behind a TLS port, on a
@@ -15,13 +16,17 @@ public final class CoordinatorService: Sendable {
     private let options: CoordinatorOptions
     private let pinBytes: [UInt8]
     private let certificate: ControlCertificate
+    private let cluster: (any Cluster)?
 
     /// Starts a coordinator as `options` say.
     public static func start(_ options: CoordinatorOptions) throws(ControlError) -> CoordinatorService {
-        try CoordinatorService(options)
+        try CoordinatorService(options) { _ in nil }
     }
 
-    private init(_ options: CoordinatorOptions) throws(ControlError) {
+    /// Starts a coordinator that shares its streams with others, by the cluster that `join` makes.
+    package init(
+        _ options: CoordinatorOptions, join: (ClusterSeat) throws(ControlError) -> (any Cluster)?
+    ) throws(ControlError) {
         self.options = options
         if options.requiresToken { do { _ = try Sodium() } catch { throw .failure(error.message) } }
         let certificate = try options.certificate()
@@ -33,8 +38,13 @@ public final class CoordinatorService: Sendable {
         board = CoordinatorBoard()
         // Checked here, so that the thread cannot fail by it.
         _ = try certificate.derivedKey(label: "")
+        cluster = try join(
+            ClusterSeat(
+                host: options.reachableHost, port: UInt16(clamping: server.port), pin: pinBytes,
+                wake: { [wakeup] in wakeup.signal() }))
         let loop = CoordinatorStart(
-            options: options, certificate: certificate, server: server, wakeup: wakeup, board: board)
+            options: options, certificate: certificate, server: server, wakeup: wakeup, board: board,
+            cluster: cluster)
         let thread = LoopThread(name: "freshet-coord") { loop.run() }
         guard let thread else { throw .failure("the system gives no more threads") }
         self.thread = thread
@@ -59,10 +69,18 @@ public final class CoordinatorService: Sendable {
     /// Where members of the stream `name` go: the URL to give to viewers, with the pin and the token. `host` takes the
     /// place of the address that others reach this host by.
     public func joinURL(name: String, host: String? = nil) -> ControlURL {
-        ControlURL(
-            host: host ?? reachableHost, port: UInt16(truncatingIfNeeded: server.port), name: name,
-            pin: pinBytes,
-            token: options.token)
+        var url = ControlURL(
+            host: host ?? options.reachableHost, port: UInt16(truncatingIfNeeded: server.port), name: name,
+            pin: pinBytes, token: options.token)
+        // A host that was asked for stands for all coordinators.
+        guard host == nil, options.publicHost.isEmpty, let state = cluster?.snapshot.state,
+            let own = ControlPlace(state.own.address)
+        else { return url }
+        (url.host, url.port) = (own.host, own.port)
+        url.otherPlaces = state.peers.prefix(ControlURL.placeLimit - 1).compactMap {
+            ControlPlace($0.address)
+        }
+        return url
     }
 
     /// Where the source of the stream `name` goes: ``joinURL(name:host:)`` with what lets it be the source, which is
@@ -71,12 +89,6 @@ public final class CoordinatorService: Sendable {
         var url = joinURL(name: name)
         url.sourceToken = try options.sourceToken(of: name, certificate)
         return url
-    }
-
-    private var reachableHost: String {
-        if !options.publicHost.isEmpty { return options.publicHost }
-        guard let address = try? options.listenAddress() else { return "127.0.0.1" }
-        return address.isAny ? NetworkInterface.reachableHost : address.host
     }
 
     /// Members of the stream `name`, the source counted.

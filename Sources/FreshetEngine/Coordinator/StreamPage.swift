@@ -10,11 +10,22 @@ enum StreamPage {
         return writer.bytes
     }
 
-    static func list(_ streams: [CoordinatedStream]) -> [UInt8] {
+    static func list(_ streams: [CoordinatedStream], cluster: ClusterState?) -> [UInt8] {
         var writer = JSONWriter()
         writer.object { writer in
             writer.array("streams") { writer in
                 for stream in streams { writer.object { head(stream, &$0) } }
+            }
+            guard let cluster else { return }
+            writer.member("coordinator", cluster.own.address)
+            writer.member("etcd", cluster.hasEtcd)
+            writer.array("coordinators") { writer in
+                for coordinator in cluster.directory.coordinators {
+                    writer.object { writer in
+                        writer.member("address", coordinator.address)
+                        writer.member("streams", cluster.directory.streams(of: coordinator.lease))
+                    }
+                }
             }
         }
         return writer.bytes
@@ -39,6 +50,7 @@ enum StreamPage {
 
     private static func head(_ stream: CoordinatedStream, _ writer: inout JSONWriter) {
         writer.member("name", stream.name)
+        if let address = stream.coordinatorAddress { writer.member("coordinator", address) }
         writer.member("epoch", stream.coordinator.epoch)
         writer.member("rate", stream.coordinator.streamKilobits)
         writer.member("ended", stream.coordinator.hasEnded)

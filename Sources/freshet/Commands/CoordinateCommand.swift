@@ -2,6 +2,7 @@ import FreshetCore
 import FreshetEngine
 import FreshetNet
 import FreshetOverlay
+import FreshetService
 
 /// `freshet coordinate`: coordinates the relay trees of one or many streams.
 struct CoordinateCommand {
@@ -11,7 +12,7 @@ struct CoordinateCommand {
     private static var syntax: CommandSyntax {
         CommandSyntax(
             name: "coordinate", summary: "Run a coordinator, which assigns parents in relay trees",
-            options: accessOptions + treeOptions
+            options: accessOptions + treeOptions + ClusterOptions.options
                 + [
                     Option(
                         "members", .integer(1...10_000_000), default: "250000", "most members of one stream"),
@@ -95,10 +96,18 @@ struct CoordinateCommand {
 
     private static func run(_ given: Arguments) throws(PipelineError) -> Int32 {
         let options = try options(given)
+        let etcd = try ClusterOptions.read(given)
         // Before any thread is made: the signals are this thread's.
         let signals = try Signals()
         let service: CoordinatorService
-        do { service = try CoordinatorService.start(options) } catch { throw PipelineError(error) }
+        do {
+            service = try CoordinatorService(options) { seat throws(ControlError) in
+                guard let etcd else { return nil }
+                return try EtcdCluster(etcd, seat: seat, coordinator: options) {
+                    Terminal.error("freshet: \($0)")
+                }
+            }
+        } catch { throw PipelineError(error) }
         if !given.flag("quiet") {
             let names = options.streamNames.isEmpty ? ["NAME"] : options.streamNames
             do {

@@ -1,0 +1,64 @@
+package import FreshetNet
+internal import Glibc
+
+/// How a coordinator reaches etcd, and how others reach the coordinator.
+package struct EtcdOptions: Sendable {
+    /// The client URLs of etcd's members, as `http://HOST:PORT` or `https://HOST:PORT`.
+    let endpoints: [String]
+    let tls: HTTPClient.TLS
+    /// What all keys begin with; it ends in a slash.
+    let prefix: String
+    /// The advertised host; empty for an address of this host.
+    let host: String
+    /// The advertised port; `nil` for the one that is listened on.
+    let port: UInt16?
+
+    /// Checks the options of `freshet coordinate`. `endpoints` are separated by commas; `advertise` may be empty.
+    package init(
+        endpoints: String, tls: HTTPClient.TLS, prefix: String, advertise: String
+    ) throws(ControlError) {
+        let isTLS = !(tls.authoritiesPath + tls.certificatePath + tls.keyPath).isEmpty
+        var urls: [String] = []
+        for text in endpoints.split(whereSeparator: { $0 == "," || $0.isWhitespace }) {
+            urls.append(try EtcdOptions.endpoint(String(text), isTLS: isTLS))
+        }
+        guard (1...16).contains(urls.count) else { throw .usage("--etcd needs 1 to 16 URLs") }
+        guard tls.certificatePath.isEmpty == tls.keyPath.isEmpty else {
+            throw .usage("--etcd-certificate and --etcd-key go together: give both or neither")
+        }
+        for path in [tls.authoritiesPath, tls.certificatePath, tls.keyPath]
+        where !path.isEmpty && access(path, R_OK) != 0 {
+            throw .failure("cannot read \(path): \(String(cString: strerror(errno)))")
+        }
+        self.endpoints = urls
+        self.tls = tls
+        self.prefix = prefix.hasSuffix("/") ? prefix : prefix + "/"
+        (host, port) = advertise.isEmpty ? ("", nil) : try EtcdOptions.advertised(advertise)
+    }
+
+    private static func endpoint(_ text: String, isTLS: Bool) throws(ControlError) -> String {
+        let wrong = ControlError.usage("--etcd '\(text)': write http://HOST:PORT or https://HOST:PORT")
+        guard let parts = try? URLParts(text), !parts.host.isEmpty, parts.path.isEmpty, parts.query.isEmpty
+        else { throw wrong }
+        guard parts.user == nil else {
+            throw .usage("--etcd takes no user name; authenticate with --etcd-certificate and --etcd-key")
+        }
+        let scheme = parts.scheme ?? (isTLS ? "https" : "http")
+        let port: UInt16
+        do { port = try parts.port(from: 1) ?? 2379 } catch { throw wrong }
+        guard scheme == "http" || scheme == "https" else { throw wrong }
+        if isTLS, scheme == "http" {
+            throw .usage("--etcd '\(text)' must begin with https:// when a certificate is given for etcd")
+        }
+        return "\(scheme)://\(ControlPlace(host: parts.host, port: port))"
+    }
+
+    private static func advertised(_ text: String) throws(ControlError) -> (String, UInt16?) {
+        guard let place = ControlPlace(text), place.host != "*",
+            SocketAddress(place.host, port: 0)?.isAny != true
+        else {
+            throw .usage("--advertise '\(text)': write the HOST:PORT by which viewers reach this coordinator")
+        }
+        return (place.host, text.hasSuffix(":\(place.port)") ? place.port : nil)
+    }
+}
