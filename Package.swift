@@ -72,6 +72,8 @@ let package = Package(
                 .embedInCode("Scenarios/implosion.json5"),
                 .embedInCode("Scenarios/island.json5"),
                 .embedInCode("Scenarios/speed.json5"),
+                .embedInCode("Scenarios/slow-link.json5"),
+                .embedInCode("Scenarios/slow-uplink.json5"),
                 .embedInCode("Scenarios/hybrid.json5"),
                 .embedInCode("Scenarios/tree-churn.json5"),
                 .embedInCode("Scenarios/tree-churn-long.json5"),

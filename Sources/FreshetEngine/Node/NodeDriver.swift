@@ -22,6 +22,8 @@ final class NodeDriver {
         var stays = false
         /// The node that this one replaces.
         var predecessor: StreamNode.Predecessor?
+        /// What the node does when its link is slower than the stream.
+        var congestion = CongestionMonitor.Mode.on
         /// How often media is read; zero: whenever it comes.
         var batch = Nanoseconds.zero
     }
@@ -66,6 +68,7 @@ final class NodeDriver {
         configuration.timeout = plan.timeout
         configuration.stays = plan.stays
         configuration.predecessor = plan.predecessor
+        configuration.congestion = plan.congestion
         configuration.isReadAtIntervals = plan.batch > .zero
         batch = plan.batch
         reserve = plan.tree == nil ? 0 : 1

@@ -26,34 +26,39 @@ struct ReceiveOptions {
     var latency: Nanoseconds
     /// How long they wait follows from how long repairs take, and is said with each packet.
     var hasAutomaticLatency: Bool
+    var congestion: CongestionMonitor.Mode
     private let authentication: Authenticator.Configuration?
 
     static let stayParameter = StageParameter(
         "stay", .flag, default: "false", "when the source ends its stream, wait for the next")
 
-    static let parameters = [
-        StageParameter("interface", .text, default: "", "interface to listen on, by name or address"),
-        StageParameter(
-            "source", .text, default: "", "the sender's address, for source-specific multicast"),
-        StageParameter("timeout", .seconds, default: "0", "end after this long without a packet; 0: never"),
-        stayParameter,
-        StageParameter(
-            "batch", .duration, default: "0", "read the socket only this often: fewer wake-ups, more delay"),
-        StageParameter(
-            "buffer", .integer(4096...1 << 30), default: "4194304", "bytes of the socket's receive buffer"),
-        StageParameter("control", .flag, default: "true", "receive RTCP on the next port"),
-        StageParameter(
-            "fec", .choice(FECMode.allCases.map(\.rawValue)), default: "auto",
-            "receive FEC two and four ports above the stream's; auto: for multicast only"),
-        StageParameter(
-            "repair", .choice(RepairMode.allCases.map(\.rawValue)), default: "auto",
-            "send NACKs for lost packets; auto: if the source offers retransmissions, and on rist://; digest: send "
-                + "ACK summaries to the group's designated receiver; designated: be that receiver"),
-        StageParameter(
-            "latency", .latency, default: "",
-            "how long later stages wait for a lost packet, and so how long it is requested; auto: adapt to the time "
-                + "that retransmissions take; default: the URL's, or 200ms"),
-    ]
+    static let parameters =
+        [
+            StageParameter("interface", .text, default: "", "interface to listen on, by name or address"),
+            StageParameter(
+                "source", .text, default: "", "the sender's address, for source-specific multicast"),
+            StageParameter(
+                "timeout", .seconds, default: "0", "end after this long without a packet; 0: never"),
+            stayParameter,
+            StageParameter(
+                "batch", .duration, default: "0",
+                "read the socket only this often: fewer wake-ups, more delay"),
+            StageParameter(
+                "buffer", .integer(4096...1 << 30), default: "4194304", "bytes of the socket's receive buffer"
+            ),
+            StageParameter("control", .flag, default: "true", "receive RTCP on the next port"),
+            StageParameter(
+                "fec", .choice(FECMode.allCases.map(\.rawValue)), default: "auto",
+                "receive FEC two and four ports above the stream's; auto: for multicast only"),
+            StageParameter(
+                "repair", .choice(RepairMode.allCases.map(\.rawValue)), default: "auto",
+                "send NACKs for lost packets; auto: if the source offers retransmissions, and on rist://; digest: send "
+                    + "ACK summaries to the group's designated receiver; designated: be that receiver"),
+            StageParameter(
+                "latency", .latency, default: "",
+                "how long later stages wait for a lost packet, and so how long it is requested; auto: adapt to the time "
+                    + "that retransmissions take; default: the URL's, or 200ms"),
+        ] + CongestionParameters.all
 
     /// The places that `text` names, joined by commas.
     static func urls(_ text: String) throws(StageError) -> [StreamURL] {
@@ -113,6 +118,7 @@ struct ReceiveOptions {
         timeout = arguments.duration("timeout") ?? .zero
         if timeout == .zero { timeout = urls.compactMap(\.timeout).max() ?? .zero }
         stays = arguments.flag("stay")
+        congestion = CongestionParameters.mode(arguments, nil)
         batch = arguments.duration("batch") ?? .zero
         bufferByteCount = max(arguments.integer("buffer") ?? 0, urls.compactMap(\.bufferByteCount).max() ?? 0)
         hasControl = arguments.flag("control")

@@ -29,4 +29,6 @@ struct MulticastReceivePlace: ReceivePlace {
 typealias MulticastReceiveStage = ReceiveStage<MulticastReceivePlace>
 
 @section("freshet_stages") @used
-private let registration: StageRegistration = { register(ReceiveStage<MulticastReceivePlace>.self, in: $0) }
+private let registration: StageRegistration = {
+    register(CircuitBreakerStage<MulticastReceiveStage>.self, in: $0)
+}

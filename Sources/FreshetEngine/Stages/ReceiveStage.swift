@@ -12,9 +12,10 @@ protocol ReceivePlace {
 /// Packets are read straight into the pool, many by one system call. The first source is kept and others are
 /// reported; the stream ends at the source's goodbye, or after `timeout`. A group is joined on the interface
 /// asked for, and again when that goes and comes back or nothing comes for 3 seconds.
-struct ReceiveStage<Place: ReceivePlace>: Stage, ~Copyable {
+struct ReceiveStage<Place: ReceivePlace>: ReceivingStage, ~Copyable {
     private let options: ReceiveOptions
-    private var driver: NodeDriver?
+    private(set) var driver: NodeDriver?
+    var succession: Succession?
 
     /// Reads the parameters; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
@@ -30,8 +31,9 @@ struct ReceiveStage<Place: ReceivePlace>: Stage, ~Copyable {
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
-        let plan = NodeDriver.Plan(
+        var plan = NodeDriver.Plan(
             direct: options, timeout: options.timeout, stays: options.stays, batch: options.batch)
+        (plan.predecessor, plan.congestion) = (succession?.predecessor, options.congestion)
         driver = try NodeDriver(plan, context: &context)
     }
 

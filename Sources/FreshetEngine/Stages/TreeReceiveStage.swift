@@ -5,7 +5,7 @@ internal import FreshetWire
 
 /// `tree-receive`: joins a relay tree, gives its packets as they come, and forwards them to the members that the
 /// coordinator puts below. See ``NodeDriver``.
-struct TreeReceiveStage: Stage, ~Copyable {
+struct TreeReceiveStage: ReceivingStage, ~Copyable {
     static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "tree-receive", summary: "joins a relay tree: receives, and forwards to others",
@@ -33,7 +33,7 @@ struct TreeReceiveStage: Stage, ~Copyable {
                 StageParameter(
                     "timeout", .seconds, default: "0", "end after this long without a packet; 0: never"),
                 ReceiveOptions.stayParameter,
-            ] + TreeOptions.parameters,
+            ] + CongestionParameters.all + TreeOptions.parameters,
             example:
                 "tree-receive url=freshet://192.0.2.7:7400/show ! reorder latency=500 ! depacketize ! record output=show.ts"
         )
@@ -45,7 +45,8 @@ struct TreeReceiveStage: Stage, ~Copyable {
 
     private let arguments: StageArguments
     private let url: ControlURL
-    private var driver: NodeDriver?
+    private(set) var driver: NodeDriver?
+    var succession: Succession?
     /// With `stay`.
     private var rejoin: TreeRejoin?
 
@@ -71,14 +72,17 @@ struct TreeReceiveStage: Stage, ~Copyable {
         let delivers = arguments.flag("give")
         options.member.node.join.uplinkKilobits = UInt32(clamping: (arguments.bitRate("uplink") ?? 0) / 1000)
         options.member.node.join.role = arguments.flag("standby") ? .standby : delivers ? .viewer : .relay
-        if arguments.flag("no-forward") { options.member.node.join.forwards = false }
+        if arguments.flag("no-forward") || succession?.isTrial == true {
+            options.member.node.join.forwards = false
+        }
         options.coordinator = coordinator
         options.authentication = try Authenticator.Configuration(url)
         var plan = NodeDriver.Plan(
             tree: (options, try CoordinatorChannel(url, random: &context.random)), delivers: delivers,
             timeout: arguments.duration("timeout") ?? .zero, batch: arguments.duration("batch") ?? .zero)
         plan.stays = arguments.flag("stay")
-        plan.predecessor = rejoin?.predecessor
+        plan.predecessor = rejoin?.predecessor ?? succession?.predecessor
+        plan.congestion = CongestionParameters.mode(arguments, succession)
         let driver = try NodeDriver(plan, context: &context)
         try rejoin?.watch(driver, context: &context)
         self.driver = driver
@@ -111,4 +115,4 @@ struct TreeReceiveStage: Stage, ~Copyable {
 }
 
 @section("freshet_stages") @used
-private let registration: StageRegistration = { register(TreeReceiveStage.self, in: $0) }
+private let registration: StageRegistration = { register(CircuitBreakerStage<TreeReceiveStage>.self, in: $0) }

@@ -24,4 +24,4 @@ struct UDPReceivePlace: ReceivePlace {
 typealias UDPReceiveStage = ReceiveStage<UDPReceivePlace>
 
 @section("freshet_stages") @used
-private let registration: StageRegistration = { register(ReceiveStage<UDPReceivePlace>.self, in: $0) }
+private let registration: StageRegistration = { register(CircuitBreakerStage<UDPReceiveStage>.self, in: $0) }

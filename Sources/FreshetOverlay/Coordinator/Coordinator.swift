@@ -77,6 +77,9 @@ public struct Coordinator: ~Copyable {
     var claims: [MemberID: [(child: MemberID, stripe: Int)]] = [:]
     var settledAt: Instant?
     var rollCall = RollCall()
+    /// Members that report congestion or a full uplink, and when they are looked at next.
+    var congestionSuspects: Set<MemberID> = []
+    var congestionDeadline: Instant?
     /// Until when it is not looked again whether a stripe has lost all its relays.
     var nextHastening = Instant.zero
     /// Stable members that may be moved up.
@@ -285,6 +288,7 @@ public struct Coordinator: ~Copyable {
         checkRemovals()
         if let settledAt, settledAt <= now { settle() }
         if let orphanDeadline, orphanDeadline <= now { retryOrphans() }
+        reviewCongestion()
         promote()
     }
 
@@ -294,6 +298,7 @@ public struct Coordinator: ~Copyable {
         if let start {
             deadline = earliest(deadline, start + .seconds(60) * Int64(era &- configuration.firstEra &+ 1))
         }
+        deadline = earliest(deadline, congestionDeadline)
         for member in watched { deadline = earliest(deadline, watchDeadline(member)) }
         for removal in removals { deadline = earliest(deadline, removal.at) }
         // Without a source nothing begins, however long they have waited.

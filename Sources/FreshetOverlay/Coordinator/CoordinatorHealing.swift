@@ -62,7 +62,7 @@ extension Coordinator {
     /// A child says that `parent` does not serve. One complaint gets it pinged; a second child's convicts it:
     /// it is offered to nobody for a while. A member that complains of parent after parent convicts nobody.
     mutating func complain(about parent: Int, by child: Int) {
-        weigh(complaintOf: child, about: parent)
+        if !records[child].health.isCongested { weigh(complaintOf: child, about: parent) }
         doubt(parent)
     }
 

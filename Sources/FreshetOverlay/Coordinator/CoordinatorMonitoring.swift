@@ -58,7 +58,8 @@ extension Coordinator {
         }
         records[member].goodSince = nil
         records[member].badReportCount += 1
-        guard records[member].badReportCount >= 2 else { return }
+        // A congested member's parent is judged in CoordinatorCongestion.swift.
+        guard records[member].badReportCount >= 2, !records[member].health.isCongested else { return }
         if let last = records[member].lastMoved, now - last < .seconds(5) { return }
         records[member].badReportCount = 0
         for place in report.places
@@ -76,7 +77,7 @@ extension Coordinator {
     /// Children that a parent cannot keep up with are moved; a parent may give away only its own.
     private mutating func moveSlow(_ children: [MemberID], of parent: Int) {
         for id in children {
-            guard let child = indexOfMember[id] else { continue }
+            guard let child = indexOfMember[id], !records[child].health.isCongested else { continue }
             // Who does not keep up anywhere is not sent from one to the next.
             if let last = records[child].lastMoved, now - last < configuration.complaintInterval { continue }
             for stripe in 0..<forest.stripeCount where forest.parent(child, stripe) == parent {

@@ -44,7 +44,7 @@ extension Coordinator {
                 slots = min(slots, Int(carried))
             }
         }
-        return min(slots, most)
+        return min(slots, most, record.health.slotCeiling)
     }
 
     /// `member` is gone, and its places with it.

@@ -1,12 +1,70 @@
 import FreshetCore
 package import FreshetWire
 
-/// What a member's reports say of its reception.
+/// What a member's reports, and those of its children, say of its links.
 struct MemberHealth: Sendable {
+    /// A child that loses packets on one stripe.
+    struct Sufferer: Sendable {
+        var member: MemberID
+        var place: PlaceReport
+        var at: Instant
+    }
+
+    /// So many of them are remembered.
+    private static let suffererLimit = 64
+
     /// Reports in a row in which no media came, while the source was sending.
     var emptyReportCount = 0
-    /// It says that its path carries less than the stream.
-    var isCongested = false
+    /// It says that its path carries less than the stream, and since when.
+    private(set) var isCongested = false
+    private(set) var congestedSince = Instant.zero
+    /// It says that its uplink is full.
+    var isUplinkFull = false
+    /// It is congested and not excused, so it gets no new children.
+    var isAvoided = false
+    /// Its own link is taken for the cause, so it has no slots.
+    var isWithdrawn = false
+    /// Until then its congestion is put down to a cause above it that is gone.
+    var excusedUntil = Instant.zero
+    /// The stripes on which too few packets came, by its last report; and how many such reports it sent in a row.
+    private(set) var poorPlaces: [PlaceReport] = []
+    private(set) var poorReportCount = 0
+    private var goodReportCount = 0
+    /// Its children that have lost packets lately.
+    var sufferers: [Sufferer] = []
+    /// The slots that its uplink has proved to carry, and how often it was limited so.
+    var uplinkLimit: (slots: Int, until: Instant)?
+    var uplinkLimitCount = 0
+    /// The parent that it was moved from to see whether that helps.
+    var trialMove: (from: MemberID, at: Instant)?
+    /// The last child that recovered when it was moved away from here.
+    var relieved: (member: MemberID, at: Instant)?
+
+    /// It receives the stream.
+    var isWell: Bool { !isCongested && poorPlaces.isEmpty }
+    /// Its link has carried the stream at some time.
+    var wasWell: Bool { goodReportCount >= 2 }
+    /// The most slots that it may have.
+    var slotCeiling: Int { isWithdrawn ? 0 : uplinkLimit?.slots ?? .max }
+
+    /// Its own report came.
+    mutating func note(_ report: ReportMessage, poorPlaces poor: [PlaceReport], now: Instant) {
+        if report.congestion.isCongested, !isCongested { congestedSince = now }
+        isCongested = report.congestion.isCongested
+        isUplinkFull = report.congestion.isUplinkFull
+        isAvoided = isCongested && excusedUntil <= now
+        poorPlaces = poor
+        poorReportCount = poor.isEmpty ? 0 : poorReportCount + 1
+        if isWell, report.delivery.kilobits > 0 { goodReportCount += 1 }
+    }
+
+    /// A child's report came. Those from before `since` are forgotten.
+    mutating func noteSufferer(_ sufferer: Sufferer, since: Instant) {
+        sufferers.removeAll {
+            $0.at < since || $0.member == sufferer.member && $0.place.stripe == sufferer.place.stripe
+        }
+        if sufferers.count < MemberHealth.suffererLimit { sufferers.append(sufferer) }
+    }
 }
 
 extension Coordinator {
@@ -38,6 +96,6 @@ extension Coordinator {
     mutating func noteHealth(_ member: Int, _ report: ReportMessage) {
         let isEmpty = report.delivery.kilobits == 0 && isDue(member)
         records[member].health.emptyReportCount = isEmpty ? records[member].health.emptyReportCount + 1 : 0
-        records[member].health.isCongested = report.congestion.isCongested
+        noteCongestion(member, report)
     }
 }

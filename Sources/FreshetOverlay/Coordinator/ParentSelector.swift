@@ -25,6 +25,7 @@ extension Coordinator {
     func isOfferable(_ member: Int) -> Bool {
         if records[member].isRemoved || records[member].connection == nil { return false }
         if records[member].reach == .closed { return false }
+        if records[member].health.isAvoided || records[member].health.slotCeiling == 0 { return false }
         return !isConvicted(member) && records[member].slotLimit > 0
     }
 

@@ -52,6 +52,8 @@ public struct GroupHole: Sendable {
     public var yields = false
     /// The segment was told that this member takes care of it.
     public var wasAnnounced = false
+    /// It is never asked for, because of congestion. What others ask for may fill it.
+    var isMuted = false
     /// The place, in the table of promises, of who made this hole quiet; 255: nobody.
     public var promiser: UInt8 = .max
     /// The place of one whose announcement of this packet's repair came to nothing; 255: nobody.

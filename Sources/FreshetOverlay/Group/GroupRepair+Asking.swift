@@ -44,7 +44,24 @@ extension GroupRepair {
     }
 
     private mutating func append(_ hole: GroupHole) {
+        var hole = hole
+        if !throttle.admits(at: hole.sequence) { mute(&hole) }
         if holes.append(hole) != nil { counts.lost &+= 1 }
+    }
+
+    private func mute(_ hole: inout GroupHole) {
+        hole.isMuted = true
+        hole.wasAnnounced = true
+        hole.phase = .quiet
+        hole.due = hole.noticed + configuration.latency
+    }
+
+    /// Limits requests. A member whose requests are capped leaves the local repairer's role to any other.
+    mutating func setThrottle(_ setting: RepairThrottle.Setting) {
+        if setting.isCapped != throttle.setting.isCapped {
+            election.note(fractionLost: setting.isCapped ? 128 : 0)
+        }
+        throttle.setting = setting
     }
 
     /// How this member asks, as configured or as the source wants it.
@@ -162,6 +179,12 @@ extension GroupRepair {
 
     private mutating func step(_ index: Int, now: Instant) {
         var hole = holes[index]
+        let slack = hole.noticed + configuration.latency - now
+        if hole.isMuted || slack < throttle.setting.queueDelay || throttle.setting.isCapped && hole.asks > 0 {
+            mute(&hole)
+            holes[index] = hole
+            return
+        }
         switch hole.phase {
         case .waiting:
             if hole.yields, shouldLeaveSegment(hole, now: now) { enterGroup(&hole) }
@@ -279,7 +302,8 @@ extension GroupRepair {
     /// Nobody asked for `hole` although there was time for an answer: what is believed of the group's size and round trip,
     /// by the source's word or by the word of those who report to it, keeps everybody waiting for too long.
     private mutating func noteSilence(_ hole: GroupHole) {
-        guard mode == .multicast, hole.scope == .group || hole.yields, hole.asks == 0, hole.heard == 0,
+        guard mode == .multicast, !hole.isMuted, hole.scope == .group || hole.yields, hole.asks == 0,
+            hole.heard == 0,
             hole.suppressions == 0,
             configuration.latency > groupAnswer.smoothed * 2
         else { return }

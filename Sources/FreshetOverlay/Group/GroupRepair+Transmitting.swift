@@ -110,7 +110,8 @@ extension GroupRepair {
             if hole.asks < .max { hole.asks &+= 1 }
             hole.rounds = min(hole.rounds &+ 1, 200)
             hole.phase = .quiet
-            hole.due = min(now + quietTime(scope), hole.noticed + configuration.latency)
+            hole.due = min(
+                now + quietTime(scope) + throttle.setting.queueDelay, hole.noticed + configuration.latency)
             holes[index] = hole
             holes.wake(at: hole.due)
         }
@@ -172,6 +173,7 @@ extension GroupRepair {
             while index < holes.count, holes[index].sequence < sequence { index &+= 1 }
             let isMissing =
                 index < holes.count && holes[index].sequence == sequence && holes[index].phase != .closed
+                && !holes[index].isMuted
             if !digest.append(isMissing: isMissing) { break }
         }
         digestEnd = first &+ Int64(digest.bitCount)

@@ -99,6 +99,8 @@ public struct GroupRepair: ~Copyable {
     var namedCaller: UInt32 = 0
     var hasGroupCaller = false
     var receptionLoss: UInt32 = 0
+    /// A group's retransmissions load every member's link, so the cap is lower than on a unicast link.
+    var throttle = RepairThrottle(percent: 2)
     /// Up to where the digests of this interval have told; `.min` between two intervals.
     var digestEnd = Int64.min
     private let inPlace = InPlace()

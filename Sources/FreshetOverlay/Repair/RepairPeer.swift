@@ -21,6 +21,7 @@ struct RepairPeer: Sendable {
     var heartbeatPause = Instant.distantFuture
     /// Packets that it was promised again since somebody last looked.
     var missedCount = 0
+    var congestion = PeerCongestion()
 
     /// Requests of a plain RIST receiver that were answered since `askedSince` packets had been sent, and the share of
     /// packets that it asked for lately, in parts per million.
@@ -63,6 +64,13 @@ struct RepairPeer: Sendable {
             askedSince = packetCount
         }
         return askedShare >= RepairPeer.copyFrom ? 2 : 1
+    }
+
+    /// A request is answered, `packetCount` packets having been sent so far.
+    mutating func noteMissed(packetCount: UInt64, now: Instant) {
+        missedCount += 1
+        let roundTrip = isFreshet ? toldRoundTrip : echo.roundTrip.smoothed ?? .zero
+        congestion.noteRequest(roundTrip: roundTrip, packetCount: packetCount, now: now)
     }
 
     /// How long after a repair the same request says nothing new.

@@ -125,8 +125,13 @@ extension RepairReceiver {
     private mutating func beginRound(_ index: Int, _ now: Instant, _ link: RepairPolicy.Link) {
         var hole = holes[index]
         let slack = wanted(hole) - now
-        let plan = configuration.policy.plan(
+        var plan = configuration.policy.plan(
             slack: slack, spent: Int(hole.spentQuarters), isFirst: hole.rounds == 0, link)
+        if throttle.setting.isActive {
+            plan = throttle.limit(
+                plan, isFirst: hole.rounds == 0, slack: slack, roundTrip: echo.roundTrip.smoothed ?? .zero,
+                position: highest / stride)
+        }
         statistics.choices[plan.choice.rawValue] += 1
         if hole.rounds > 0, RepairPolicy.asksOthers(slack: slack, link) { hole.lateRounds &+= 1 }
         hole.nextRound = plan.nextRound.map { now + $0 } ?? .distantFuture
@@ -137,7 +142,9 @@ extension RepairReceiver {
         if !link.answersOnce, plan.asks > 1 {
             // Each request is a copy of its own.
             hole.askGap = max(.milliseconds(1), min(spacing(link), plan.askWindow / Int64(plan.asks)))
-        } else if !link.answersOnce, link.loss >= RepairReceiver.repeatFrom, plan.choice != .hopeless {
+        } else if !link.answersOnce, link.loss >= RepairReceiver.repeatFrom, plan.choice != .hopeless,
+            !throttle.setting.isActive
+        {
             // Requests are lost too. What was answered less than a round trip ago is not answered again.
             hole.asksLeft = 2
         }
@@ -213,6 +220,7 @@ extension RepairReceiver {
         // At first a lost echo costs most; a source that never answers is not to be pestered.
         nextReport =
             now + (isKnown ? configuration.reportInterval : min(echo.interval, configuration.reportInterval))
+        if now < measuresUntil { nextReport = min(nextReport, now + .milliseconds(200)) }
         ageTolerance(now)
         if configuration.fitsLatency { fitLatency(now) }
         let block = report.block(

@@ -131,6 +131,9 @@ public struct RepairReceiver: ~Copyable {
     var nackEntries: [NACKEntry]
     var nackRanges: [NACKRange]
     var echo = EchoExchange()
+    var throttle = RepairThrottle(percent: 10)
+    /// Until then the round trip is measured often, whatever the report interval.
+    var measuresUntil = Instant.zero
     /// Completion times of repairs and lateness, for a latency that fits itself.
     public internal(set) var latencyControl: LatencyControl
 

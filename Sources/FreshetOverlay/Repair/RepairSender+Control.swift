@@ -114,7 +114,7 @@ extension RepairSender {
         _ sequence: Int64, _ entry: RepairEntry, _ spacing: Nanoseconds, _ window: Nanoseconds, _ place: Int,
         _ now: Instant
     ) {
-        peers[place].missedCount += 1
+        peers[place].noteMissed(packetCount: packetCount, now: now)
         let copies = wholeCopies(entry.quarterCopies)
         guard entry.allowsParity, copies > 1, parity != nil else {
             // The last leaves a little before it would be too late: where losses come in bursts, others leave with it.
@@ -208,7 +208,7 @@ extension RepairSender {
             statistics.repeated += 1
             return
         }
-        peers[place].missedCount += 1
+        peers[place].noteMissed(packetCount: packetCount, now: now)
         let copies = peers[place].takeCopies(packetCount: packetCount)
         let spacing = Nanoseconds(min(max(meanInterval * 2, 1_000_000), 10_000_000))
         enqueue(sequence, copies, spacing, due: now, end: now + .milliseconds(500), place)

@@ -234,7 +234,7 @@ public struct RepairSender: ~Copyable {
             statistics.expired += 1
             return nil
         }
-        guard spend(byteCount, place) else {
+        guard spend(byteCount, place, now) else {
             postpone(next, now)
             return nil
         }
@@ -255,7 +255,7 @@ public struct RepairSender: ~Copyable {
         guard let window = parity?.window(of: number, now: now),
             let longest = history.withPacket(window.lowerBound, { $0.byteCount })
         else { return nil }
-        guard spend(longest + 30, place) else {
+        guard spend(longest + 30, place, now) else {
             postpone(next, now)
             return nil
         }
@@ -267,12 +267,14 @@ public struct RepairSender: ~Copyable {
         return Repair(packet: packet, peer: roll[place], isParity: true)
     }
 
-    private mutating func spend(_ byteCount: Int, _ place: Int) -> Bool {
+    private mutating func spend(_ byteCount: Int, _ place: Int, _ now: Instant) -> Bool {
+        let most = peers[place].congestion.isLimited(now) ? PeerCongestion.budgetPercent : .max
+        let percent = min(configuration.budgetPercent, most)
         // A second of what is allowed may be saved up.
         let perSecond = 1_000_000_000 / max(meanInterval, 1000) * Int64(byteCount)
-        let limit = max(configuration.budgetFloor, Int(perSecond) * configuration.budgetPercent / 100)
+        let limit = max(configuration.budgetFloor, Int(perSecond) * percent / 100)
         return peers[place].budget.spend(
-            byteCount, mediaBytes: statistics.mediaBytes, percent: configuration.budgetPercent, limit: limit)
+            byteCount, mediaBytes: statistics.mediaBytes, percent: percent, limit: limit)
     }
 
     private mutating func postpone(_ repair: QueuedRepair, _ now: Instant) {

@@ -249,6 +249,12 @@ package struct DirectPaths: ~Copyable {
         }
     }
 
+    /// Limits NACKs on all paths.
+    mutating func setThrottle(_ setting: RepairThrottle.Setting) {
+        unicast?.setThrottle(setting)
+        for index in indices { paths[index].group?.link.node.setThrottle(setting) }
+    }
+
     /// A datagram came on an FEC port.
     mutating func readFEC(_ bytes: RawSpan, _ path: Int, _ sender: PeerAddress, context: inout StageContext) {
         if paths[path].selector.isChosenHost(sender) { fec?.take(bytes, context: &context) }

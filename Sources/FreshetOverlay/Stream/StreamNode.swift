@@ -31,6 +31,8 @@ package struct StreamNode: ~Copyable {
         package var hasAutomaticLatency = false
         /// FEC that comes by the direct paths is decoded.
         package var decodesFEC = true
+        /// What the node does when its link is slower than the stream.
+        package var congestion = CongestionMonitor.Mode.on
         /// The stream ends after so long without a packet; zero: never.
         package var timeout = Nanoseconds.zero
         /// The end of a stream is not the node's: it waits for the next, until the timeout if there is one.
@@ -64,6 +66,8 @@ package struct StreamNode: ~Copyable {
     package private(set) var hasEnded = false
     /// The parameters, as given.
     package let configuration: Configuration
+    /// Whether the path carries the stream.
+    package private(set) var congestion: CongestionMonitor
     private var intake: Intake
     private let authenticator: Authenticator?
     private var queue: PacketBatch
@@ -75,6 +79,8 @@ package struct StreamNode: ~Copyable {
         let latency = configuration.tree?.repair.latency ?? configuration.latency
         authenticator = configuration.authentication.map { Authenticator($0, latency: latency) }
         queue = PacketBatch(capacity: configuration.queueLimit)
+        congestion = CongestionMonitor(
+            configuration.congestion, latency: configuration.hasAutomaticLatency ? .seconds(1) : latency)
         direct = DirectPaths(configuration, output: output, context: &context)
         if let path = configuration.tree { tree = TreePath(path, output: output, context: &context) }
     }
@@ -253,6 +259,10 @@ package struct StreamNode: ~Copyable {
             ?? intake.insert(info.extendedSequence, arrival: info.arrival)
         // A new epoch forgets what has come, but a signed packet is delivered once.
         if authenticator?.note(packet.bytes, now: context.now) == false { isNew = false }
+        if isNew, congestion.note(info, byteCount: packet.byteCount, context: &context) {
+            direct.setThrottle(congestion.throttle)
+            tree?.follow(&congestion, now: context.now)
+        }
         direct.note(packet, isNew: isNew, from: path, port, context: &context)
         if isNew { intake.noteProgress(info.arrival) }
         if isNew { deliver(packet, context: &context) } else { context.drop(packet, .duplicate) }
@@ -368,6 +378,7 @@ package struct StreamNode: ~Copyable {
         _ run: ClosedRange<Int64>, byteCount: Int, from shelf: PacketShelf, lastArrival: Instant
     ) {
         intake.pass(run, lastArrival: lastArrival)
+        congestion.pass(run, byteCount: byteCount, lastArrival: lastArrival)
         direct.paths[0].pass(run, byteCount: byteCount, from: shelf, lastArrival: lastArrival)
     }
 }

@@ -28,6 +28,9 @@ struct UnicastPath: ~Copyable {
     /// True when nothing is missing of what is known to have been sent.
     var isWhole: Bool { isActive && node.openHoleCount == 0 }
 
+    /// Limits NACKs.
+    mutating func setThrottle(_ setting: RepairThrottle.Setting) { node.throttle.setting = setting }
+
     /// A new epoch begins.
     mutating func restart() {
         consent.reset()

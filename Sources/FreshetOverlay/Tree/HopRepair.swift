@@ -151,6 +151,22 @@ public struct HopRepair: ~Copyable {
         }
     }
 
+    /// Limits NACKs.
+    mutating func setThrottle(_ setting: RepairThrottle.Setting) {
+        for stripe in stripes { receivers[stripe].throttle.setting = setting }
+    }
+
+    /// Measures the round trips to the parents often until `end`, and gives the delay of a queue on the way to them.
+    mutating func measureUplinkQueue(until end: Instant) -> Nanoseconds {
+        var delay = Nanoseconds.zero
+        for stripe in stripes {
+            receivers[stripe].measuresUntil = end
+            delay = max(
+                delay, receivers[stripe].roundTrip.queueDelay - receivers[stripe].throttle.setting.queueDelay)
+        }
+        return delay
+    }
+
     // MARK: Out
 
     /// When something is due; `nil` when nothing is.

@@ -13,6 +13,8 @@ struct TreeMeter {
     private var former = (received: 0, recovered: 0, lost: 0)
     private var hasFirstPacket = false
     private var hasFirstFrame = false
+    /// Intervals in a row in which children lost packets while a queue stood on the uplink.
+    private var fullUplinkCount = 0
 
     init(now: Instant) { intervalStart = now }
 
@@ -44,7 +46,11 @@ struct TreeMeter {
         former = (node.tally.receivedCount, counts.recovered, counts.lost)
         byteCount = 0
         intervalStart = now
-        output.takeDropped { if let link = node.link(to: $0) { node.noteDropped($1, to: link) } }
+        var isChildLosing = false
+        output.takeDropped {
+            if let link = node.link(to: $0) { node.noteDropped($1, to: link) }
+            isChildLosing = isChildLosing || $1 > 0
+        }
         for link in node.links.indices where node.address(of: link) != nil {
             let stripes = node.stripesSent(to: link)
             let missed = repair.sender.takeMissedCount(of: Peer(UInt32(link)))
@@ -52,6 +58,11 @@ struct TreeMeter {
             let sent = received * stripes.count / max(1, node.stripeCount)
             if missed > sent / TreeMeter.missedShare { node.noteDropped(min(missed, sent), to: link) }
             node.noteSent(sent, to: link)
+            isChildLosing = isChildLosing || missed > sent / (4 * TreeMeter.missedShare)
         }
+        let isFull =
+            isChildLosing && repair.measureUplinkQueue(until: now + .seconds(2)) >= QueueDelay.threshold
+        fullUplinkCount = isFull ? fullUplinkCount + 1 : 0
+        node.congestion.isUplinkFull = fullUplinkCount >= 2
     }
 }

@@ -63,6 +63,10 @@ public struct TreeNode: ~Copyable {
     public internal(set) var coordinate = NetworkCoordinate()
     /// How the stream reaches it: set by the edge, counts added to; goes into the next report.
     public var delivery = DeliveryReport()
+    /// Goes into each report; a change is reported at once.
+    var congestion = CongestionReport() {
+        didSet { if congestion != oldValue { reportDeadline = reportDeadline.map { min($0, now) } } }
+    }
     /// Round trips it was told from.
     var sampleCount = 0
     var survey = LocationSurvey()

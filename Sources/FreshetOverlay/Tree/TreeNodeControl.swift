@@ -208,6 +208,7 @@ extension TreeNode {
         slowChildren = []
         message.uplinkKilobits = uplink.kilobits
         message.delivery = delivery
+        message.congestion = congestion
         delivery.lostCount = 0
         delivery.repairedCount = 0
         messages.append(.report(message))

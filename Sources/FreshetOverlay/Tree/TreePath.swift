@@ -123,6 +123,13 @@ package struct TreePath: ~Copyable {
         return told
     }
 
+    /// Limits NACKs as `congestion` says, and tells the coordinator of a change.
+    mutating func follow(_ congestion: inout CongestionMonitor, now: Instant) {
+        congestion.noteParents(node.tally.moveCount, now: now)
+        repair.setThrottle(congestion.throttle)
+        node.congestion.isCongested = congestion.isCongested
+    }
+
     /// A new epoch begins: nothing of the one before is kept.
     mutating func forgetStream() {
         repair.restart()

@@ -121,6 +121,7 @@ struct Checkers {
     private mutating func lose(_ first: Int64, _ end: Int64, at host: Int32) {
         players[Int(host)].lostCount += Int(end - first)
         totals.residualCount += Int(end - first)
+        totals.lastResidual = now - .zero
         if first <= end - 8192 {
             players[Int(host)].missing = [:]
             return

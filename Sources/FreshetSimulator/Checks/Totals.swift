@@ -10,6 +10,8 @@ public struct Totals: Sendable {
     public var deliveredCount = 0
     /// Packets that players were not given.
     public var residualCount = 0
+    /// When a player last gave a packet up, from the start of the run.
+    package var lastResidual = Nanoseconds.zero
     /// Copies lost on their first way, counted by receivers.
     public var lossCount = 0
     /// Packets that at least one receiver lost.

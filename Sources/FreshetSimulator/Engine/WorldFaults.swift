@@ -1,4 +1,5 @@
 import FreshetCore
+import FreshetStages
 
 /// What breaks and what mends.
 extension World where Node: ~Copyable {
@@ -10,6 +11,7 @@ extension World where Node: ~Copyable {
         switch plan.action {
         case .cut:
             cut(item, plan.direction, true)
+        case .slow: setRate(plan.rate, item)
         case .cutMulticast:
             if item.segment >= 0 { net.segments[Int(item.segment)].isMulticastCut = true }
         case .crash, .leave:
@@ -33,6 +35,26 @@ extension World where Node: ~Copyable {
         case .cut: cut(item, scenario.faults[item.plan].direction, false)
         case .cutMulticast: if item.segment >= 0 { net.segments[Int(item.segment)].isMulticastCut = false }
         case .crash, .leave: arrive(item.station)
+        case .slow: setRate(nil, item)
+        }
+    }
+
+    /// The links of a fault's host carry `rate` bits a second; `nil`: as much as the scenario says.
+    private mutating func setRate(_ rate: Int?, _ item: FaultSchedule.Item) {
+        guard item.station >= 0 else { return }
+        let station = net.stations[Int(item.station)]
+        let (plan, direction) = (scenario.hosts[Int(station.plan)], scenario.faults[item.plan].direction)
+        for path in 0..<station.attachments.count where station.attachments[path] >= 0 {
+            let attachment = net.attachments[Int(station.attachments[path])]
+            let links: [(Int32, LinkModel.Configuration, FaultPlan.Direction)] = [
+                (attachment.up, plan.up, .up), (attachment.down, plan.down, .down),
+            ]
+            for (link, given, way) in links where link >= 0 && (direction == way || direction == .both) {
+                var configuration = given
+                configuration.rate = rate ?? given.rate
+                let seed = UInt64(link) &+ UInt64(bitPattern: now.nanoseconds)
+                net.links[Int(link)].model = LinkModel(configuration, seed: seed, beginning: .zero)
+            }
         }
     }
 

@@ -15,6 +15,10 @@ extension SimulationResult {
             ("lostPackets", "packets that somebody lost", "\(totals.lostPacketCount)"),
             ("residual", "packets given up", "\(totals.residualCount)"),
             ("residualShare", "  of all", Self.decimal(totals.residualCount, expected, 9)),
+            (
+                "lastResidual", "  the last one at, s",
+                Self.decimal(totals.lastResidual.count, 1_000_000_000, 3)
+            ),
             ("recovered", "packets repaired", "\(totals.recoveredCount)"),
             ("recoveredLocally", "  from the own segment", "\(totals.recoveredLocallyCount)"),
             ("repairs", "repairs sent", "\(totals.repairCount)"),

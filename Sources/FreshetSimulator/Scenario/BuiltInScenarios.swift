@@ -8,6 +8,8 @@ public enum BuiltInScenarios {
             ("implosion", text(PackageResources.implosion_json5)),
             ("island", text(PackageResources.island_json5)),
             ("speed", text(PackageResources.speed_json5)),
+            ("slow-link", text(PackageResources.slow_link_json5)),
+            ("slow-uplink", text(PackageResources.slow_uplink_json5)),
             ("hybrid", text(PackageResources.hybrid_json5)),
             ("tree-churn", text(PackageResources.tree_churn_json5)),
             ("tree-churn-long", text(PackageResources.tree_churn_long_json5)),

@@ -179,6 +179,8 @@ public struct FaultPlan: Sendable {
         case crash
         /// A host says goodbye, and comes back as new.
         case leave
+        /// A host's link carries a lower bit rate.
+        case slow
     }
 
     /// Which way of a line.
@@ -201,6 +203,8 @@ public struct FaultPlan: Sendable {
     public var targets: [String] = []
     /// Which way of the line.
     public var direction = Direction.both
+    /// Bits per second of a link that slows down.
+    package var rate = 0
     /// For how long at least; zero: for good.
     public var lasting = Nanoseconds.zero
     /// Up to this much longer, by chance.

@@ -78,6 +78,7 @@ enum ScenarioForm {
             StageParameter(
                 "way", .choice(FaultPlan.Direction.allCases.map(\.rawValue)), default: "both",
                 "which way of a line"),
+            StageParameter("rate", .bitRate, default: "", "the bit rate that a link slows down to"),
             StageParameter("for", .duration, default: "0", "for how long at least; 0: for good"),
             StageParameter("for-jitter", .duration, default: "0", "up to this much longer, by chance"),
         ])

@@ -133,6 +133,16 @@ extension Scenario {
         plan.direction = FaultPlan.Direction(rawValue: words.text("way")) ?? .both
         plan.lasting = words.duration("for") ?? .zero
         plan.lastingJitter = words.duration("for-jitter") ?? .zero
+        plan.rate = words.bitRate("rate") ?? 0
+        if (plan.action == .slow) != (plan.rate > 0) {
+            throw TextError("a fault has a rate if it is slow, and only then", at: value.location)
+        }
+        for host in hosts where plan.action == .slow && plan.targets.contains(host.name) {
+            if plan.direction != .down && host.up.rate == 0 || plan.direction != .up && host.down.rate == 0 {
+                throw TextError(
+                    "the link of '\(host.name)' needs a rate to slow down from", at: value.location)
+            }
+        }
         for name in plan.targets {
             let isSegment = segments.contains { $0.name == name }
             guard isSegment || hosts.contains(where: { $0.name == name }) else {

@@ -1,0 +1,196 @@
+internal import FreshetCore
+
+/// Tells loss in a full queue from random loss at a receiver, limits repair, and trips a circuit breaker when the stream
+/// stays unusable (RFC 8083 §4.4). docs/congestion.md has the rules.
+///
+/// Retransmission removes random loss and cannot remove congestion loss. So repair is capped when packets stay lost in
+/// spite of it, and the cap is lifted if more packets stay lost with it.
+package struct CongestionMonitor {
+    /// What a node does about congestion.
+    package enum Mode: Sendable {
+        /// Nothing.
+        case off
+        /// It limits repair, reports congestion, and trips the breaker when that lasts.
+        case on
+        /// The same after a pause: severe congestion trips the breaker at once.
+        case trial
+    }
+
+    /// A period with capped repair.
+    private struct Episode {
+        /// The last sample with full repair.
+        var before: DeliveryMeter.Sample
+        var start: Instant
+        var hadQueue: Bool
+        /// The residual loss of the first sample under the cap.
+        var firstResidual: Int?
+        var count = 0
+    }
+
+    // Residual loss, in packets of 1000.
+    /// Above this a second is bad if a queue stands.
+    private static let queuedLimit = 20
+    /// Above this it is bad anyway, and unusable.
+    private static let usableLimit = 50
+    /// Above this the cause does not matter.
+    private static let severeLimit = 333
+
+    // Counts of samples, about a second each.
+    /// So many bad ones cap repair, and so many others end congestion.
+    private static let decisionCount = 2
+    /// So many without loss lift the cap.
+    private static let cleanLimit = 5
+    /// A delay that causes no lasting loss for so long belongs to the route.
+    private static let rebaseCount = 3
+    /// The least and the most that a decision without a visible queue holds.
+    private static let patienceRange = 5...160
+
+    /// The path carries less than the stream.
+    package private(set) var isCongested = false
+    /// Unusable seconds in a row.
+    private var unusableCount = 0
+    private let mode: Mode
+    private var queue = QueueDelay()
+    private var meter: DeliveryMeter
+    private var epoch: UInt32 = 0
+    private var episode: Episode?
+    private var last = DeliveryMeter.Sample()
+    private var badCount = 0
+    private var goodCount = 0
+    private var cleanCount = 0
+    private var harmlessQueueCount = 0
+    private var patience = CongestionMonitor.patienceRange.lowerBound
+    /// Samples for which repair stays uncapped, since it has proved to help.
+    private var trustCount = 0
+    private var parentChange: (count: Int, at: Instant)?
+
+    init(_ mode: Mode, latency: Nanoseconds) {
+        self.mode = mode
+        meter = DeliveryMeter(latency: latency)
+    }
+
+    /// What repair may do now.
+    var throttle: RepairThrottle.Setting {
+        .init(queueDelay: queue.isStanding ? queue.delay : .zero, isCapped: episode != nil)
+    }
+
+    /// True when the receiver should give this stream up. In a tree the coordinator gets time to try another parent.
+    package var hasTripped: Bool {
+        guard isCongested, unusableCount >= CongestionMonitor.decisionCount else { return false }
+        if mode == .trial, last.residualPerMille > CongestionMonitor.severeLimit { return true }
+        guard let parentChange else { return unusableCount >= 5 }
+        return unusableCount >= (last.start - parentChange.at >= .seconds(1) ? 7 : 10)
+    }
+
+    /// What the path carried in the last second, for a person.
+    package var summary: String {
+        func megabits(_ kilobits: Int) -> String {
+            "\(kilobits / 1000).\(kilobits / 100 % 10)\(kilobits / 10 % 10)"
+        }
+        return
+            "the link carries \(megabits(last.kilobits)) of the stream's \(megabits(last.sentKilobits)) Mbit/s"
+    }
+
+    /// A packet came for the first time; true when ``throttle`` or ``isCongested`` may have changed.
+    @inline(__always)
+    mutating func note(_ info: PacketInfo, byteCount: Int, context: inout StageContext) -> Bool {
+        if mode == .off { return false }
+        if info.epoch != epoch { restart(info.epoch) }
+        let (number, isOriginal) = (info.extendedSequence, !info.flags.contains(.isRetransmission))
+        let hasDelay =
+            isOriginal && number > meter.highest ?? .min
+            && queue.note(info.rtpTimestamp, arrival: info.arrival)
+        guard
+            let sample = meter.note(
+                number, byteCount: byteCount, isOriginal: isOriginal, arrival: info.arrival),
+            !sample.isDisturbed
+        else { return hasDelay }
+        judge(sample, context: &context)
+        return true
+    }
+
+    /// See ``StreamNode/passRun(_:byteCount:from:lastArrival:)``.
+    mutating func pass(_ run: ClosedRange<Int64>, byteCount: Int, lastArrival: Instant) {
+        meter.pass(run, byteCount: byteCount, lastArrival: lastArrival)
+    }
+
+    /// A tree's member has had `count` parents. Another parent means another path, with a delay of its own.
+    mutating func noteParents(_ count: Int, now: Instant) {
+        guard count != parentChange?.count else { return }
+        if parentChange != nil, episode == nil { queue.rebase() }
+        parentChange = (count, now)
+    }
+
+    private mutating func restart(_ epoch: UInt32) {
+        self.epoch = epoch
+        meter.restart()
+        queue.rebase()
+    }
+
+    @inline(never)
+    private mutating func judge(_ sample: DeliveryMeter.Sample, context: inout StageContext) {
+        let (residual, wasCongested) = (sample.residualPerMille, isCongested)
+        let isBad = residual > (queue.isStanding ? Self.queuedLimit : Self.usableLimit)
+        last = sample
+        (badCount, goodCount) = isBad ? (badCount + 1, 0) : (0, goodCount + 1)
+        cleanCount = residual == 0 ? cleanCount + 1 : 0
+        unusableCount = residual > Self.usableLimit ? unusableCount + 1 : 0
+        if goodCount >= Self.decisionCount { isCongested = false }
+        if goodCount >= Self.patienceRange.upperBound { patience = Self.patienceRange.lowerBound }
+        if let episode {
+            if sample.start >= episode.start { review(episode, sample, isBad: isBad) }
+        } else {
+            watch(sample, isBad: isBad, now: context.now)
+        }
+        queue.holdsMinimum = episode != nil
+        if isCongested { context.counters.add(.congestedSeconds) }
+        guard isCongested != wasCongested else { return }
+        context.report(
+            .notice(
+                isCongested
+                    ? "congestion: \(summary), so retransmission is limited"
+                    : "the link carries the stream again"))
+    }
+
+    /// A sample with uncapped repair.
+    private mutating func watch(_ sample: DeliveryMeter.Sample, isBad: Bool, now: Instant) {
+        harmlessQueueCount = queue.isStanding && !isBad ? harmlessQueueCount + 1 : 0
+        if harmlessQueueCount >= Self.rebaseCount { queue.rebase() }
+        let isSevere = sample.residualPerMille > Self.severeLimit
+        trustCount = isSevere ? 0 : max(0, trustCount - 1)
+        guard badCount >= Self.decisionCount, trustCount == 0 else { return }
+        episode = Episode(before: sample, start: now, hadQueue: queue.isStanding)
+        if queue.isStanding || isSevere { isCongested = true }
+    }
+
+    /// A sample under the cap.
+    private mutating func review(_ current: Episode, _ sample: DeliveryMeter.Sample, isBad: Bool) {
+        let (before, residual) = (current.before, sample.residualPerMille)
+        episode?.count += 1
+        episode?.firstResidual = current.firstResidual ?? residual
+        // The retransmissions were what filled the link.
+        let hasLossFallen = before.lossPerMille > sample.lossPerMille * 3 / 2 + 100
+        let isWorse = residual > before.residualPerMille + 40 && sample.kilobits * 100 < before.kilobits * 97
+        if isWorse, !hasLossFallen, before.residualPerMille <= Self.severeLimit, current.count < 3 {
+            (isCongested, unusableCount) = (false, 0)
+            queue.rebase()
+            lift()
+            trustCount = patience
+            return
+        }
+        if isBad, queue.isStanding || hasLossFallen || residual > Self.severeLimit { isCongested = true }
+        // Loss may now be random, and stay only because of the cap.
+        let first = current.firstResidual ?? before.residualPerMille
+        let hasEased = residual > Self.usableLimit && residual * 3 < first
+        let hasDrained = !queue.isStanding && (current.hadQueue || current.count + 1 >= patience)
+        if hasEased || hasDrained || cleanCount >= Self.cleanLimit { lift() }
+    }
+
+    private mutating func lift() {
+        if episode?.hadQueue == false || !isCongested, cleanCount == 0 {
+            patience = min(patience * 2, Self.patienceRange.upperBound)
+        }
+        episode = nil
+        badCount = 0
+    }
+}

@@ -1,0 +1,55 @@
+internal import FreshetCore
+
+/// How long packets wait in a standing queue on their path, from their RTP timestamps and arrival times.
+///
+/// As in LEDBAT (RFC 6817 §2.4), the one-way delay is compared with its minimum, so the clocks need no common origin. The
+/// least delay of each interval counts, which jitter and bursts do not raise.
+struct QueueDelay {
+    /// From this delay on a queue stands.
+    static let threshold = Nanoseconds.milliseconds(20)
+    private static let interval = Nanoseconds.milliseconds(250)
+    /// The minimum rises by so much in each interval, 1000 ppm, which is more than clocks drift.
+    private static let drift = Nanoseconds.microseconds(250)
+    /// More is a jump of the timestamps.
+    private static let limit = Nanoseconds.seconds(5)
+
+    /// The delay in the last interval.
+    private(set) var delay = Nanoseconds.zero
+    /// Keeps the minimum from rising, so that a queue that stands for minutes stays visible.
+    var holdsMinimum = false
+    private var minimum: Int64?
+    private var least = Int64.max
+    private var intervalEnd: Instant?
+    private var ticks: Int64 = 0
+    private var lastTimestamp: UInt32 = 0
+
+    /// True when the delay is at least ``threshold``.
+    var isStanding: Bool { delay >= QueueDelay.threshold }
+
+    /// A first transmission came with `timestamp` of the 90 kHz clock; true when ``delay`` has a new value.
+    @inline(__always)
+    mutating func note(_ timestamp: UInt32, arrival: Instant) -> Bool {
+        ticks &+= Int64(Int32(bitPattern: timestamp &- lastTimestamp))
+        lastTimestamp = timestamp
+        least = min(least, arrival.nanoseconds &- ticks &* 100_000 / 9)
+        if let intervalEnd, arrival < intervalEnd { return false }
+        closeInterval(at: arrival)
+        return true
+    }
+
+    private mutating func closeInterval(at now: Instant) {
+        var base = min(minimum.map { $0 &+ (holdsMinimum ? 0 : QueueDelay.drift.count) } ?? least, least)
+        if !(0...QueueDelay.limit.count).contains(least &- base) { base = least }
+        delay = Nanoseconds(least &- base)
+        minimum = base
+        least = .max
+        intervalEnd = now + QueueDelay.interval
+    }
+
+    /// The present delay is that of the path itself, as after a change of route.
+    mutating func rebase() {
+        minimum = nil
+        least = .max
+        delay = .zero
+    }
+}

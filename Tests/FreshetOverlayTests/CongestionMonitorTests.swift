@@ -1,0 +1,78 @@
+import FreshetCore
+import Testing
+
+@testable import FreshetOverlay
+
+struct CongestionMonitorTests {
+    /// A receiver of 100 packets a second.
+    private final class Bench {
+        var monitor: CongestionMonitor
+        var context = StageContext(pool: PacketPool(slotCount: 4), random: PRNG(seed: 1))
+        private var number: Int64 = 0
+
+        init(_ mode: CongestionMonitor.Mode = .on) {
+            monitor = CongestionMonitor(mode, latency: .milliseconds(200))
+        }
+
+        /// Of 100 packets, `loss` are lost at first and `residual` for good; the others wait `queue` milliseconds.
+        func run(seconds: Int, queue: Int64 = 0, loss: Int64 = 0, residual: Int64 = 0) {
+            for _ in 0..<seconds * 100 {
+                number += 1
+                let draw = number * 37 % 100
+                if draw < residual { continue }
+                var info = PacketInfo()
+                info.extendedSequence = number
+                info.rtpTimestamp = UInt32(truncatingIfNeeded: number * 900 - 450_000)
+                info.arrival = .zero + .milliseconds(number * 10 + queue)
+                info.flags = draw < loss ? .isRetransmission : []
+                context.now = info.arrival
+                _ = monitor.note(info, byteCount: 1250, context: &context)
+            }
+        }
+    }
+
+    @Test("A full queue limits repair at once, caps it after two seconds, and trips the breaker after five")
+    func steps() {
+        let bench = Bench()
+        bench.run(seconds: 3)
+        #expect(!bench.monitor.throttle.isActive)
+        bench.run(seconds: 1, queue: 100, residual: 50)
+        #expect(bench.monitor.throttle.isActive && !bench.monitor.throttle.isCapped)
+        bench.run(seconds: 2, queue: 100, residual: 50)
+        #expect(bench.monitor.throttle.isCapped && bench.monitor.isCongested && !bench.monitor.hasTripped)
+        bench.run(seconds: 3, queue: 100, residual: 50)
+        #expect(bench.monitor.hasTripped)
+        #expect(bench.monitor.summary.hasPrefix("the link carries 0.5"))
+        bench.run(seconds: 4)
+        #expect(!bench.monitor.throttle.isActive && !bench.monitor.isCongested && !bench.monitor.hasTripped)
+    }
+
+    @Test("A cap under which more stays lost is lifted, and the loss is not called congestion")
+    func capThatHarms() {
+        let bench = Bench()
+        bench.run(seconds: 3, loss: 25, residual: 7)
+        #expect(bench.monitor.throttle.isCapped)
+        bench.run(seconds: 2, loss: 25, residual: 18)
+        #expect(!bench.monitor.throttle.isCapped)
+        bench.run(seconds: 8, loss: 25, residual: 7)
+        #expect(!bench.monitor.throttle.isCapped && bench.context.counters[.congestedSeconds] == 0)
+    }
+
+    @Test("A delay that costs no packets is soon taken for the route's")
+    func route() {
+        let bench = Bench()
+        bench.run(seconds: 2, loss: 20)
+        bench.run(seconds: 5, queue: 60, loss: 20)
+        #expect(!bench.monitor.throttle.isActive && !bench.monitor.isCongested)
+    }
+
+    @Test("After a pause severe loss trips the breaker sooner; switched off, nothing does")
+    func modes() {
+        for (mode, trips) in [(CongestionMonitor.Mode.trial, true), (.on, false), (.off, false)] {
+            let bench = Bench(mode)
+            bench.run(seconds: 3, residual: 50)
+            #expect(bench.monitor.hasTripped == trips)
+            #expect(bench.monitor.throttle.isCapped == (mode != .off))
+        }
+    }
+}
