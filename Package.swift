@@ -74,6 +74,7 @@ let package = Package(
                 .embedInCode("Scenarios/speed.json5"),
                 .embedInCode("Scenarios/slow-link.json5"),
                 .embedInCode("Scenarios/slow-uplink.json5"),
+                .embedInCode("Scenarios/gossip.json5"),
                 .embedInCode("Scenarios/hybrid.json5"),
                 .embedInCode("Scenarios/tree-churn.json5"),
                 .embedInCode("Scenarios/tree-churn-long.json5"),

@@ -5,7 +5,7 @@ import Glibc
 ///
 /// All text leaves the program here, and passes through `SafeText`: no secret and no control character gets out.
 enum Terminal {
-    /// The only escape sequences that are written.
+    /// The only escape sequences that are written, beside those of ``LineEditor``.
     enum Erase: String {
         case nothing = ""
         case line = "\r\u{1B}[K"
@@ -22,6 +22,10 @@ enum Terminal {
     static func print(_ text: String) { write(text + "\n", to: STDOUT_FILENO) }
     /// Writes the program's own text unmasked, such as the man page. Nothing from outside may be in it.
     static func printOwn(_ text: String) { send(text + "\n", to: STDOUT_FILENO) }
+    /// Writes one line of other people's text, such as a chat's: control characters are escaped, and nothing is masked.
+    static func printUnmasked(_ text: String) { send(SafeText.escaped(text) + "\n", to: STDOUT_FILENO) }
+    /// Writes the line editor's escape sequences, and what the user has typed.
+    static func control(_ text: String) { send(text, to: STDOUT_FILENO) }
     /// Writes a message to standard error as one line, unless that has no room for 100 ms.
     static func error(_ text: String) {
         if hasRoom(STDERR_FILENO, withinMilliseconds: 100) {

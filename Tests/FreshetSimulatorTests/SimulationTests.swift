@@ -194,7 +194,7 @@ struct SimulationTests {
 
     @Test("Every built-in scenario can be read, and says what it is")
     func builtIn() throws {
-        for (name, text) in BuiltInScenarios.all where !name.hasPrefix("tree-") {
+        for (name, text) in BuiltInScenarios.all where !name.hasPrefix("tree-") && name != "gossip" {
             let scenario = try Scenario(text, name: name, file: name)
             #expect(!scenario.summary.isEmpty)
         }

@@ -81,6 +81,7 @@ final class TreeHost {
             sourceToken = try service.sourceURL(name: url.name).sourceToken
             self.service = service
         } catch { throw error.isUsage ? .usage(error.message) : .failure(error.message) }
+        LocalTrees[name: url.name, listen: arguments.text("listen")] = url
         context.report(.notice(SafeText.exempt("join with \(url)")))
     }
 

@@ -5,7 +5,7 @@ enum ParameterFileReader {
     private static let fields = [
         "kind", "default", "help", "min", "max", "choices", "positional", "query", "list", "allowEmpty",
         "needs",
-        "excludes", "neutral", "value", "group", "example",
+        "excludes", "neutral", "value", "group", "example", "bare",
     ]
     private static let kinds: [(name: String, kind: StageParameter.Kind)] = [
         ("text", .text), ("location", .text), ("integer", .integer(0...Int.max)), ("duration", .duration),
@@ -77,6 +77,7 @@ enum ParameterFileReader {
         var details = ParameterDetails()
         details.valueName = try value["value"]?.text("value")
         details.group = try value["group"]?.text("group")
+        details.bareText = try value["bare"]?.text("bare")
         details.example = try value["example"]?.text("example")
         if case .boolean(true)? = value["positional"]?.content { details.isPositional = true }
         details.isLocation = value["kind"]?.scalarText == "location"

@@ -54,6 +54,8 @@ package struct ParameterDetails: Sendable {
     package var isLocation = false
     /// An empty value is accepted.
     package var allowsEmpty = true
+    /// The value when the option stands without one on the command line.
+    package var bareText: String?
     /// It may be given only when this holds.
     var needs: PipelineCondition?
     /// It may not be given when this holds.

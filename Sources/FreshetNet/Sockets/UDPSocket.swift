@@ -69,12 +69,17 @@ public struct UDPSocket: ~Copyable {
 
     /// How many routers a datagram may pass: TTL or hop limit, 0 to 255, for both unicast and multicast.
     public borrowing func setHopLimit(_ limit: Int) throws(SystemCallError) {
-        try check("cannot set the TTL to \(limit)") { clinux_hop_limit(number, family.code, 1, Int32(limit)) }
+        try setMulticastHopLimit(limit)
         if limit > 0 {
             try check("cannot set the TTL to \(limit)") {
                 clinux_hop_limit(number, family.code, 0, Int32(limit))
             }
         }
+    }
+
+    /// The same for multicast alone.
+    package borrowing func setMulticastHopLimit(_ limit: Int) throws(SystemCallError) {
+        try check("cannot set the TTL to \(limit)") { clinux_hop_limit(number, family.code, 1, Int32(limit)) }
     }
 
     /// Whether receivers on this host get what is sent to a group.

@@ -41,7 +41,7 @@ public struct RunReport: Sendable {
     /// One JSON object. What the run took in real time is the caller's to know: `realNanoseconds` when it was
     /// measured.
     public func json(realNanoseconds: Int64? = nil) -> String {
-        var members = ["\"scenario\": \"\(escaped(scenario))\"", "\"seed\": \(seed)"]
+        var members = ["\"scenario\": \"\(Self.escaped(scenario))\"", "\"seed\": \(seed)"]
         members += figures.map { "\"\($0.name)\": \($0.text)" }
         members.append("\"digest\": \"\(digest)\"")
         if let realNanoseconds {
@@ -51,13 +51,14 @@ public struct RunReport: Sendable {
         if let violation {
             members.append("\"violation\": \"\(violation.invariant.rawValue)\"")
             members.append("\"violationAt\": \(Self.decimal(violation.time.nanoseconds, 1_000_000_000, 6))")
-            members.append("\"violationHost\": \"\(escaped(violation.host))\"")
-            members.append("\"violationDetail\": \"\(escaped(violation.detail))\"")
+            members.append("\"violationHost\": \"\(Self.escaped(violation.host))\"")
+            members.append("\"violationDetail\": \"\(Self.escaped(violation.detail))\"")
         }
         return "{" + members.joined(separator: ", ") + "}"
     }
 
-    private func escaped(_ text: String) -> String {
+    /// `text` without the characters that would end a JSON string.
+    static func escaped(_ text: String) -> String {
         String(text.map { $0 == "\"" || $0 == "\\" ? "'" : $0 })
     }
 

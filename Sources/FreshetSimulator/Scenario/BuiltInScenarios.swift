@@ -25,6 +25,7 @@ public enum BuiltInScenarios {
             ("tree-deaf", text(PackageResources.tree_deaf_json5)),
             ("tree-flash", text(PackageResources.tree_flash_json5)),
             ("tree-scale", text(PackageResources.tree_scale_json5)),
+            ("gossip", text(PackageResources.gossip_json5)),
         ]
     }
 

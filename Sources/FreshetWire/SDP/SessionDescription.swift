@@ -54,6 +54,20 @@ public struct SessionDescription: Equatable, Sendable {
     public var clockRate: UInt32
     /// The sources that a receiver should take the group from (a=source-filter: incl); none means any.
     public var sources: [String]
+    /// How the stream is carried (m=).
+    package var transport = Transport.rtp
+    /// The URL at which Freshet receives the stream, where the other lines do not say enough (a=x-freshet).
+    package var freshetURL: String?
+
+    /// How a stream is carried. Only announcements have other transports than RTP.
+    package enum Transport: Sendable {
+        /// RTP.
+        case rtp
+        /// MPEG-TS in UDP, written as VLC does: `m=video PORT udp mpeg`.
+        case udp
+        /// A relay tree; address and port are its coordinator's.
+        case tree
+    }
 
     /// The description of MPEG-TS in RTP (payload type 33, 90 kHz) that goes to `address` and `port`.
     public init(
@@ -92,8 +106,14 @@ public struct SessionDescription: Equatable, Sendable {
             let list = sources.joined(separator: " ")
             lines.append("a=source-filter: incl IN \(address.family) \(address.text) \(list)")
         }
-        lines.append("m=video \(port) RTP/AVP \(payloadType)")
-        lines.append("a=rtpmap:\(payloadType) \(encodingName)/\(clockRate)")
+        if let freshetURL { lines.append("a=x-freshet:" + freshetURL) }
+        switch transport {
+        case .rtp:
+            lines.append("m=video \(port) RTP/AVP \(payloadType)")
+            lines.append("a=rtpmap:\(payloadType) \(encodingName)/\(clockRate)")
+        case .udp: lines.append("m=video \(port) udp mpeg")
+        case .tree: lines.append("m=application \(port) TCP freshet")
+        }
         if controlPort != port &+ 1 { lines.append("a=rtcp:\(controlPort)") }
         return lines.map { $0 + "\r\n" }.joined()
     }

@@ -27,6 +27,19 @@ extension SessionDescription {
     /// devices write: a byte order mark, any line end, blank lines, comments, extra spaces and tabs, keywords in any
     /// letter case, and the `SDP:` that FFmpeg prints first. Unknown lines are skipped.
     public init?(parsing text: String) {
+        self.init(anyTransport: text)
+        if transport != .rtp { return nil }
+    }
+
+    /// The stream that the payload of an announcement describes, which may also be raw UDP or a relay tree. What is not
+    /// valid UTF-8 is read as Latin-1.
+    package init?(announced payload: [UInt8]) {
+        self.init(
+            anyTransport: String(validating: payload, as: UTF8.self)
+                ?? String(decoding: payload.map(UInt16.init), as: UTF16.self))
+    }
+
+    private init?(anyTransport text: String) {
         guard text.utf8.count <= SessionDescription.byteCountLimit else { return nil }
         var parser = SDPParser()
         var isFirst = true
@@ -58,7 +71,7 @@ private struct SDPParser {
         var controlPort: UInt16?
         var mappings: [(payloadType: UInt8, name: Substring, clockRate: UInt32)] = []
         var sources: [String] = []
-        var isRTP: Bool
+        var transport: SessionDescription.Transport?
     }
 
     private var name = ""
@@ -66,6 +79,7 @@ private struct SDPParser {
     private var connection: (address: SessionDescription.Address, timeToLive: UInt8?)?
     private var sources: [String] = []
     private var media: [Medium] = []
+    private var freshetURL: String?
 
     private static let mediumLimit = 64
     private static let sourceLimit = 64
@@ -131,7 +145,15 @@ private struct SDPParser {
         guard let port = words[1].split(separator: "/").first.flatMap({ UInt16($0) }) else { return false }
         let isRTP = words[2].uppercased().hasPrefix("RTP/")
         let types = isRTP ? words[3...].compactMap { UInt8($0) }.filter { $0 < 128 } : []
-        media.append(Medium(port: port, payloadTypes: types, isRTP: isRTP && !types.isEmpty))
+        var medium = Medium(port: port, payloadTypes: types, transport: types.isEmpty ? nil : .rtp)
+        let format = (words[2] + " " + words[3]).lowercased()
+        if ["udp mpeg", "udp 33", "raw/raw/udp 33", "mp2t/h2221/udp 33"].contains(format) {
+            medium.transport = .udp
+        } else if format == "tcp freshet" {
+            medium.transport = .tree
+        }
+        if medium.payloadTypes.isEmpty { medium.payloadTypes = [RTPHeader.transportStreamPayloadType] }
+        media.append(medium)
         return true
     }
 
@@ -153,16 +175,21 @@ private struct SDPParser {
                 let rate = UInt32(parts[1]), media[media.count - 1].mappings.count < 128
             else { return }
             media[media.count - 1].mappings.append((type, parts[0], rate))
+        } else if name == "x-freshet" {
+            freshetURL = fields.first.map { String($0) }
         } else if name == "rtcp", !media.isEmpty {
             media[media.count - 1].controlPort = fields.first.flatMap { UInt16($0) }
         }
     }
 
-    /// The first medium of MPEG-TS; without any, the first of RTP.
+    /// The first medium of MPEG-TS in RTP; without any, the first of RTP; without any, the first of another transport.
     var best: SessionDescription? {
         var other: SessionDescription?
-        for medium in media where medium.isRTP {
-            guard let connection = medium.connection ?? connection else { continue }
+        let rtp = media.filter { $0.transport == .rtp }
+        for medium in rtp.isEmpty ? media : rtp {
+            guard let transport = medium.transport, let connection = medium.connection ?? connection else {
+                continue
+            }
             for type in medium.payloadTypes {
                 let mapping = medium.mappings.first { $0.payloadType == type }
                 // Type 33 is MPEG-TS without a word (RFC 3551 §6).
@@ -173,6 +200,8 @@ private struct SDPParser {
                     timeToLive: connection.timeToLive ?? 1,
                     sources: medium.sources.isEmpty ? sources : medium.sources,
                     sessionID: origin.id, sessionVersion: origin.version)
+                found.transport = transport
+                found.freshetURL = freshetURL
                 found.payloadType = type
                 found.controlPort = medium.controlPort ?? medium.port &+ 1
                 found.encodingName = mapping.map { String($0.name) } ?? (isStatic ? "MP2T" : "")

@@ -27,7 +27,7 @@ struct Arguments {
             } else if word == "-h" {
                 wantsHelp = true
             } else if word.hasPrefix("--") {
-                try readOption(word, &rest)
+                try readOption(word, &rest, hasOperand: !operands.isEmpty)
             } else if syntax.takesAssignments, let (name, text) = assignment(word) {
                 try add(text, to: try option(name, written: name))
             } else if let error = Suggestions(syntax).error(forSingleDash: word) {
@@ -46,11 +46,19 @@ struct Arguments {
         return option
     }
 
-    private mutating func readOption(_ word: String, _ rest: inout ArraySlice<String>) throws(PipelineError) {
+    private mutating func readOption(
+        _ word: String, _ rest: inout ArraySlice<String>, hasOperand: Bool
+    ) throws(PipelineError) {
         let (name, attached) = Arguments.split(word.dropFirst(2))
         let option = try option(name, written: "--" + name)
         if let attached { return try add(attached, to: option) }
         if option.parameter.kind == .flag { return try add("true", to: option) }
+        if let bare = option.bareText {
+            // In `send --announce clip.ts`, the word after the option is the operand.
+            let next = rest.first ?? "--"
+            let isOperand = !hasOperand && (next == "-" || next.contains("://") || TextFile.exists(next))
+            if next.hasPrefix("--") || isOperand { return try add(bare, to: option) }
+        }
         let missing = "\(syntax.name): --\(name) needs a value (\(option.valueName ?? ""))"
         guard let text = rest.popFirst() else { throw .usage(missing) }
         // The value was forgotten, or is an empty shell variable: the next option must not vanish into it.

@@ -53,6 +53,8 @@ struct Option {
     var joinsValues = false
     /// An empty value is accepted.
     var allowsEmpty = true
+    /// The value when none follows the option; `nil` if one must.
+    var bareText: String?
     /// Values that a shell offers.
     var suggestions: [String] = []
     /// A shell offers the names of files.

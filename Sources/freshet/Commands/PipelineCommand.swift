@@ -51,6 +51,7 @@ struct PipelineCommand {
             var option = Option(parameter, value: details?.valueName, group: details?.group)
             // In a user's file, text that is given twice is a list joined by commas.
             option.joinsValues = !isBuiltIn && parameter.kind == .text
+            option.bareText = details?.bareText
             option.allowsEmpty = details?.allowsEmpty ?? true
             if positionalNames.contains(parameter.name) {
                 syntax.operands.append(option)
@@ -98,8 +99,11 @@ struct PipelineCommand {
             return CommandLineTool.Status.done
         }
         if isBuiltIn { try Suggestions(arguments.syntax).checkSources(arguments) }
+        guard let given = try resolvingAnnounced(arguments, isQuiet: options.isQuiet) else {
+            return CommandLineTool.Status.done
+        }
         let pipeline = try Pipeline(
-            description, given: given(in: arguments),
+            description, given: given,
             settingFlags: options.noOverwrite ? ["no-overwrite"] : [])
         return try PipelineRun(pipeline, options: options).run()
     }

@@ -72,6 +72,7 @@ struct SimulateCommand {
         let (name, text) = try text()
         do {
             if let tree = try TreeScenario(text, name: name, file: name) { return run(tree) }
+            if let spread = try SpreadScenario(text, name: name, file: name) { return run(spread) }
             return run(try Scenario(text, name: name, file: name))
         } catch { throw .usage(error.message, at: error.location) }
     }
@@ -87,6 +88,15 @@ struct SimulateCommand {
         let took = max(1, SimulateCommand.nanoseconds - began)
         tell(result.report, result.span, took)
         return status(result.violation)
+    }
+
+    private func run(_ plan: SpreadScenario) -> Int32 {
+        var scenario = plan
+        if let nodeCount { scenario.nodeCount = nodeCount }
+        if let seconds { scenario.duration = seconds }
+        let result = SpreadResult(running: scenario, seed: seed)
+        Terminal.print(wantsJSON ? result.json : result.table)
+        return CommandLineTool.Status.done
     }
 
     private func run(_ plan: Scenario) -> Int32 {

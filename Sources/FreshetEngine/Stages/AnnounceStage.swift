@@ -1,0 +1,145 @@
+internal import FreshetCore
+internal import FreshetNet
+internal import FreshetWire
+
+/// `announce`: announces a stream by SAP while its packets pass. Each multicast destination gets an announcement, with
+/// the tree's join URL if there is one. A tree without a group gets one of its own.
+struct AnnounceStage: Stage, ~Copyable {
+    static var descriptor: StageDescriptor {
+        StageDescriptor(
+            name: "announce", summary: "announces a stream by SAP, and passes its packets on",
+            takes: [.rtp, .transportStream], gives: [.rtp, .transportStream],
+            parameters: [
+                StageParameter(
+                    "title", .text, default: "true",
+                    "the title; true: the tree's name, the file's or the group"),
+                StageParameter("to", .text, default: "", "the stream's destinations, joined by commas"),
+                StageParameter("name", .text, default: "", "the name of a tree-send before this stage"),
+                StageParameter("listen", .text, default: "", "the listen parameter of that tree-send"),
+                StageParameter(list: "file", default: "", "the input, whose name is the default title"),
+                StageParameter("ttl", .integer(0...255), default: "1", "TTL, where the URL has none"),
+                StageParameter("interface", .text, default: "", "interface, where the URL has none"),
+                StageParameter("pass", .flag, default: "true", "pass the packets to a next stage"),
+            ],
+            example:
+                "demux input=media/clip.ts ! packetize ! pace ! announce title=News to=rtp://239.77.1.1:5004 ! udp-send to=rtp://239.77.1.1:5004"
+        )
+    }
+
+    static func output(of input: PortKinds, arguments: StageArguments) -> PortKinds {
+        arguments.flag("pass") ? input : .none
+    }
+
+    /// The mean time between announcements. RFC 2974's 300 s are too slow for browsing.
+    private static let interval = Nanoseconds.seconds(5)
+    private static let titleByteCountLimit = 200
+
+    private let arguments: StageArguments
+    private let passes: Bool
+    private let groups: [StreamURL]
+    private let remoteTree: ControlURL?
+    private var announcers: [Announcer] = []
+    private var trouble: String?
+    private(set) var nextDeadline: Instant?
+
+    /// Reads the parameters; opens nothing.
+    init(arguments: StageArguments) throws(StageError) {
+        var groups: [StreamURL] = []
+        var tree: ControlURL?
+        for text in StreamURL.split(list: arguments.text("to")) {
+            if URLParts.scheme(of: text) == "freshet" {
+                do { if tree == nil { tree = try ControlURL(text) } } catch { throw .usage(error.message) }
+            } else {
+                groups.append(try StreamURL(text))
+            }
+        }
+        groups.removeAll { !$0.address.isMulticast }
+        if groups.isEmpty, tree == nil, arguments.text("name").isEmpty {
+            throw .usage(
+                "--announce needs a multicast group or a relay tree; others cannot join a unicast stream")
+        }
+        let title = arguments.text("title")
+        guard title.utf8.count <= AnnounceStage.titleByteCountLimit, SafeText.escaped(title) == title else {
+            throw .usage(
+                "--announce: a title has at most \(AnnounceStage.titleByteCountLimit) bytes of plain text")
+        }
+        self.arguments = arguments
+        self.groups = groups
+        remoteTree = tree
+        passes = arguments.flag("pass")
+    }
+
+    mutating func start(context: inout StageContext) throws(StageError) {
+        let name = arguments.text("name")
+        var tree = name.isEmpty ? remoteTree : LocalTrees[name: name, listen: arguments.text("listen")]
+        if tree == nil, !name.isEmpty { throw .usage("announce: no tree-send before it has name=\(name)") }
+        tree?.token = ""
+        tree?.sourceToken = ""
+        let title = title(tree: tree)
+        for url in groups {
+            var description = SessionDescription(
+                name: title, origin: "", address: url.address.host, port: url.address.port)
+            description.transport = url.scheme == .udp ? .udp : .rtp
+            description.freshetURL = tree?.description
+            try add(description, ttl: url.ttl, interface: url.interface, context: &context)
+        }
+        if groups.isEmpty, let tree {
+            var description = SessionDescription(name: title, origin: "", address: tree.host, port: tree.port)
+            description.transport = .tree
+            description.freshetURL = tree.description
+            try add(description, ttl: nil, interface: nil, context: &context)
+        }
+        nextDeadline = context.now
+    }
+
+    private mutating func add(
+        _ description: SessionDescription, ttl: Int?, interface: String?, context: inout StageContext
+    ) throws(StageError) {
+        let named = arguments.text("interface")
+        announcers.append(
+            try Announcer(
+                description, ttl: ttl ?? arguments.integer("ttl") ?? 1,
+                interface: interface ?? (named.isEmpty ? nil : named), random: &context.random))
+    }
+
+    /// A URL never gives the title, since any part of it may be secret.
+    private func title(tree: ControlURL?) -> String {
+        let (given, file) = (arguments.text("title"), arguments.list("file").first ?? "-")
+        if given != "true" { return given }
+        if let tree { return tree.name }
+        guard !file.contains(":"), file != "-", var name = file.split(separator: "/").last else {
+            return groups[0].address.description
+        }
+        if let dot = name.lastIndex(of: "."), dot != name.startIndex { name = name[..<dot] }
+        return String(name)
+    }
+
+    mutating func process(
+        _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
+    ) throws(StageError) {
+        guard passes else { return input.removeAll() }
+        while !output.isFull, let packet = input.popFirst() { output.append(packet) }
+    }
+
+    mutating func advance(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
+        // RFC 2974 §3.1: the interval varies by a third either way.
+        let third = AnnounceStage.interval / 3
+        nextDeadline =
+            context.now + third * 2 + Nanoseconds(Int64(context.random.below(UInt64(third.count * 2))))
+        let found = announcers.compactMap { $0.send() }.first
+        if let found, found != trouble { context.report(.notice(found)) }
+        trouble = found
+    }
+
+    /// Deletes the announcements.
+    mutating func finish(into output: inout PacketBatch, context: inout StageContext) throws(StageError)
+        -> Bool
+    {
+        announcers = []
+        nextDeadline = nil
+        return true
+    }
+}
+
+@section("freshet_stages") @used
+private let registration: StageRegistration = { register(AnnounceStage.self, in: $0) }

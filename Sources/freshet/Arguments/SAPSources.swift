@@ -1,0 +1,33 @@
+import FreshetCore
+import FreshetEngine
+import FreshetNet
+import Glibc
+
+extension PipelineCommand {
+    /// `given` with each `sap:TITLE` among the operands replaced by the announced URL; `nil` when a signal ends the wait.
+    func resolvingAnnounced(
+        _ arguments: Arguments, isQuiet: Bool
+    ) throws(PipelineError) -> [(name: String, text: String)]? {
+        var given = given(in: arguments)
+        for (index, (name, text)) in given.enumerated() {
+            guard description.details[name]?.isLocation == true, description.positionalNames.contains(name),
+                SAPSource.isOne(text), access(text, F_OK) != 0
+            else { continue }
+            let signals = try Signals()
+            do throws(StageError) {
+                let source = try SAPSource(text)
+                if !isQuiet { Terminal.error("freshet: waiting for the announcement of '\(source.title)'") }
+                let waitsForEver = arguments.flag("stay") || arguments.flag("reconnect")
+                let timeout =
+                    arguments.duration("timeout") ?? (waitsForEver ? .zero : SAPSource.defaultTimeout)
+                let url = try source.resolve(timeout: timeout) {
+                    (try? signals.wait(until: $1, orFor: $0)) ?? true
+                }
+                guard let url else { return nil }
+                if !isQuiet { Terminal.error("freshet: '\(source.title)' is \(url)") }
+                given[index].text = url
+            } catch { throw PipelineError(error, at: nil) }
+        }
+        return given
+    }
+}
