@@ -12,6 +12,7 @@ struct Reporter {
     private var last: (at: Instant, byteCount: Int)
     private var hasProgressLine = false
     private var hasSource = false
+    private var losses = LossLog()
 
     /// Opens what `--stats` names.
     init(options: RunOptions) throws(PipelineError) {
@@ -36,6 +37,8 @@ struct Reporter {
         if Terminal.hasPerson && !options.isQuiet {
             hasProgressLine = true
             Terminal.progress(ProgressText.line(totals, elapsed: now - start, bitRate: rate))
+        } else if !options.isQuiet, let line = losses.line(totals.counters, now: now) {
+            Terminal.error("freshet: \(line)")
         }
     }
 
@@ -94,6 +97,9 @@ struct Reporter {
         }
         if Terminal.hasPerson && !options.isQuiet {
             Terminal.error(ProgressText.line(totals, elapsed: elapsed, bitRate: rate))
+        }
+        if !options.isQuiet, let line = LossLog.summary(totals.counters) {
+            Terminal.error("freshet: \(line)")
         }
     }
 }

@@ -163,6 +163,7 @@ final class NodeDriver {
     func finish(into output: inout PacketBatch, context: inout StageContext) throws(StageError) -> Bool {
         guard node.tree != nil else {
             isDraining = true
+            node.endProbation(context: &context)
             deliver(into: &output)
             return !node.hasPacket
         }

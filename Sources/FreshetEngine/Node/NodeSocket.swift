@@ -16,6 +16,8 @@ final class NodeSocket {
     @exclusivity(unchecked) private(set) var scope: UInt32
     /// Which local address each peer speaks to; empty unless the socket listens on all.
     @exclusivity(unchecked) var replies = ReplyAddresses()
+    /// Splits the large datagrams of a direct path.
+    @exclusivity(unchecked) var splitter: DatagramSplitter?
     /// Where it listens.
     let address: SocketAddress
 
@@ -33,27 +35,61 @@ final class NodeSocket {
     var number: Int32 { listening.socket.number }
 
     /// Everything that has come was taken.
-    var isDrained: Bool { !isReadable && reader.isDrained }
+    var isDrained: Bool { !isReadable && reader.isDrained && splitter?.hasPiece != true }
 
     /// The next datagram with its arrival time; `nil` when there is none, `callsLeft` system calls are used up, or the
     /// pool is empty. One system call receives `limit` datagrams at most.
     @inline(__always)
     func next(limit: Int, callsLeft: inout Int, context: inout StageContext) -> Packet? {
         while true {
+            if splitter?.hasPiece == true { return nextPiece(context: &context) }
             if reader.isDrained {
                 callsLeft -= 1
                 guard callsLeft >= 0, isReadable, receive(limit: limit, context: &context) else { return nil }
             }
-            guard let packet = reader.next(pool: context.pool) else {
+            guard var packet = reader.next(pool: context.pool) else {
                 context.counters.add(.poolExhausted)
                 return nil
             }
             if port.carriesMedia { context.counters.add(.kernelDrops, reader.takeOverflowCount()) }
             packet.info.arrival = reader.arrival
+            let isLarge = reader.isOversized || packet.byteCount > DatagramSplitter.rawByteLimit
+            if isLarge || splitter?.isRenumbering == true, !reader.isForOthers,
+                split(&packet, isLarge: isLarge, context: &context)
+            {
+                continue
+            }
+            splitter?.notePassed()
             if !reader.isForOthers, !reader.isOversized { return packet }
             // These counters describe the stream, not its RTCP and FEC.
             if port.carriesMedia { context.drop(packet, reader.isForOthers ? .foreign : .oversized) }
         }
+    }
+
+    /// Shows the last datagram to the splitter; true when `packet` is not to be passed on.
+    @inline(never)
+    private func split(_ packet: inout Packet, isLarge: Bool, context: inout StageContext) -> Bool {
+        let sender = reader.sender.peerAddress
+        var isTaken = false
+        if reader.isOversized {
+            isTaken = reader.withOversizedBytes { splitter?.take($0, from: sender) ?? false } ?? false
+        } else if isLarge {
+            isTaken = splitter?.take(packet.bytes, from: sender, splitsRTP: false) ?? false
+        }
+        let isLate =
+            isTaken ? splitter?.hasPiece == false : splitter?.renumber(&packet, from: sender) == false
+        if isLate { context.counters.add(.late) }
+        return isTaken || isLate
+    }
+
+    @inline(never)
+    private func nextPiece(context: inout StageContext) -> Packet? {
+        guard let piece = splitter?.next(pool: context.pool) else {
+            context.counters.add(.poolExhausted)
+            return nil
+        }
+        piece.info.arrival = reader.arrival
+        return piece
     }
 
     /// Who sent the last datagram.

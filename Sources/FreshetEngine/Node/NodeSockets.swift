@@ -80,6 +80,9 @@ final class NodeSockets: NodeOutput {
             address, interface: url.interface ?? options.interface, source: url.source ?? options.source,
             bufferByteCount: options.bufferByteCount, sharesPort: sharesPort)
         let socket = NodeSocket(port, listening, at: address)
+        if case .media = port {
+            socket.splitter = DatagramSplitter(acceptsRaw: url.scheme == .udp || options.detectsFormat)
+        }
         all.append(socket)
         return socket
     }

@@ -17,6 +17,8 @@ struct ReceiveOptions {
     var source: SocketAddress?
     var timeout: Nanoseconds
     var stays: Bool
+    var detectsFormat: Bool
+    var probation: Int
     var batch: Nanoseconds
     var bufferByteCount: Int
     var hasControl: Bool
@@ -40,6 +42,12 @@ struct ReceiveOptions {
             StageParameter(
                 "timeout", .seconds, default: "0", "end after this long without a packet; 0: never"),
             stayParameter,
+            StageParameter(
+                "detect", .flag, default: "false",
+                "accept both RTP and raw MPEG-TS, whatever the URL's scheme; the next stages must take both"),
+            StageParameter(
+                "probation", .integer(0...256), default: "0",
+                "follow a sender without RTCP only after this many packets, which are held until then"),
             StageParameter(
                 "batch", .duration, default: "0",
                 "read the socket only this often: fewer wake-ups, more delay"),
@@ -90,6 +98,9 @@ struct ReceiveOptions {
         var node = StreamNode.Configuration()
         node.isRTP = urls[0].scheme != .udp
         node.authentication = authentication
+        // A signature shows both what a packet is and that it is no stray.
+        node.detectsFormat = detectsFormat && authentication == nil
+        node.probation = authentication == nil ? probation : 0
         node.repair = repair
         node.latency = latency
         node.hasAutomaticLatency = hasAutomaticLatency
@@ -119,6 +130,8 @@ struct ReceiveOptions {
         if timeout == .zero { timeout = urls.compactMap(\.timeout).max() ?? .zero }
         stays = arguments.flag("stay")
         congestion = CongestionParameters.mode(arguments, nil)
+        detectsFormat = arguments.flag("detect")
+        probation = arguments.integer("probation") ?? 0
         batch = arguments.duration("batch") ?? .zero
         bufferByteCount = max(arguments.integer("buffer") ?? 0, urls.compactMap(\.bufferByteCount).max() ?? 0)
         hasControl = arguments.flag("control")

@@ -15,7 +15,9 @@ extension Counters {
     private init(totalOf stages: [StageReport], behind teeCount: Int) {
         self.init()
         for stage in stages where stage.branch.count == teeCount {
-            for counter in Counter.allCases where !counter.isGauge { add(counter, stage.counters[counter]) }
+            for counter in Counter.allCases where !counter.isGauge && counter != .continuityErrors {
+                add(counter, stage.counters[counter])
+            }
         }
         let rest = stages.filter { $0.branch.count > teeCount }
         let branches = Set(rest.map { $0.branch[teeCount] }).map { number in
@@ -26,5 +28,7 @@ extension Counters {
             let isShared = Counters.streamCounters.contains(counter)
             add(counter, isShared ? counts.max() ?? 0 : counts.reduce(0, +))
         }
+        // Every stage that looks finds the same errors.
+        self[.continuityErrors] = stages.map { $0.counters[.continuityErrors] }.max() ?? 0
     }
 }

@@ -26,7 +26,9 @@ struct ReceiveStage<Place: ReceivePlace>: ReceivingStage, ~Copyable {
 
     /// RTP or bare transport stream, as the address says.
     static func output(of input: PortKinds, arguments: StageArguments) -> PortKinds {
-        guard let urls = try? Place.urls(arguments) else { return descriptor.gives }
+        guard !arguments.flag("detect"), let urls = try? Place.urls(arguments) else {
+            return descriptor.gives
+        }
         return urls[0].scheme == .udp ? .transportStream : .rtp
     }
 

@@ -32,6 +32,10 @@ public struct DatagramReader: ~Copyable {
     private var currentIndex = 0
     /// The last packet's datagram is longer than a slot.
     private var isTooLong = false
+    /// Where such a datagram stands in its message.
+    private var tooLong = 0..<0
+    /// A copy of it in one piece; allocated for the first.
+    private var joined: [UInt8] = []
     private var lastOverflowCount: UInt32 = 0
     private var clock = ClockMapping()
     /// The kernel's stamp of the first datagram of the last batch.
@@ -165,6 +169,7 @@ public struct DatagramReader: ~Copyable {
             packet.setByteCount(count)
         } else {
             isTooLong = true
+            tooLong = start..<start &+ count
         }
         advance(by: count, isLast: isLast)
         if isLast && segment < byteCount && segment != placeByteCount { adapt(to: segment) }
@@ -210,6 +215,23 @@ public struct DatagramReader: ~Copyable {
     /// The last packet's datagram was longer than a slot or its place, and is not whole.
     public var isOversized: Bool {
         isTooLong || arrivals[currentIndex].flags & UInt32(CLINUX_TRUNCATED) != 0
+    }
+
+    /// Lets `body` read the datagram that ``isOversized`` tells of; `nil` when the kernel has cut it short.
+    package mutating func withOversizedBytes<Result>(_ body: (RawSpan) -> Result) -> Result? {
+        guard isTooLong, arrivals[currentIndex].flags & UInt32(CLINUX_TRUNCATED) == 0 else { return nil }
+        var storage: [UInt8] = []
+        swap(&storage, &joined)
+        defer { swap(&storage, &joined) }
+        if storage.count < tooLong.count { storage = [UInt8](repeating: 0, count: tooLong.count) }
+        storage.withUnsafeMutableBytes {
+            guard let base = $0.baseAddress else { return }
+            copy(
+                tooLong.lowerBound, tooLong.count, from: currentIndex, placeByteCounts[currentIndex], to: base
+            )
+        }
+        let span = storage.span
+        return body(span.bytes.extracting(first: tooLong.count))
     }
 
     /// The last packet was sent to another address than the expected one; see ``expect(_:interfaceIndex:)``.

@@ -106,6 +106,15 @@ public struct GroupHoles: ~Copyable {
         return lost
     }
 
+    /// Adds a hole older than all others; false when the table is full.
+    mutating func prepend(_ hole: GroupHole) -> Bool {
+        if ring.isFull { return false }
+        ring.prepend(hole)
+        openCount &+= 1
+        wake(at: hole.due)
+        return true
+    }
+
     /// Has ``nextDue`` be no later than `instant`.
     public mutating func wake(at instant: Instant) { nextDue = earliest(nextDue, instant) }
 

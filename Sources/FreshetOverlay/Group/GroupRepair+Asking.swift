@@ -43,6 +43,26 @@ extension GroupRepair {
         if wait == .zero { advanceHoles(to: now) }
     }
 
+    /// The packets from `first` on were sent before the first one that came. They are missing if they are few and the
+    /// later stages still wait for them: a member that joins a running stream has missed nothing.
+    mutating func missHead(from first: Int64, now: Instant) {
+        guard let head, !isSource, first < head.sequence, head.sequence &- 128 <= first,
+            now - head.arrival < configuration.latency
+        else { return }
+        var due = head.arrival + configuration.latency
+        if mode == .digest {
+            nextDigest = nextDigest ?? now
+        } else {
+            due = now + reorderWait + waitBeforeAsking(.group, round: 0, noticed: head.arrival, now: now)
+        }
+        for sequence in (first..<head.sequence).reversed() {
+            let hole = GroupHole(
+                sequence: sequence, noticed: head.arrival, due: due,
+                scope: mode == .digest ? .segment : .group)
+            if holes.prepend(hole) { counts.missing &+= 1 }
+        }
+    }
+
     private mutating func append(_ hole: GroupHole) {
         var hole = hole
         if !throttle.admits(at: hole.sequence) { mute(&hole) }

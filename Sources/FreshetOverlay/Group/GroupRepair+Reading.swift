@@ -77,6 +77,8 @@ extension GroupRepair {
             noteSource(peer)
             if let sequence = near(UInt16(truncatingIfNeeded: heartbeat.highestSequence)) {
                 noteHighest(sequence, now: now)
+                missHead(from: sequence &+ 1 &- Int64(clamping: heartbeat.packetCount), now: now)
+                head = nil
             }
         } else if let advice = GroupAdvice(packet) {
             if advice.ssrc == mediaSSRC, isBelieved { read(advice, from: peer, now: now) }

@@ -103,6 +103,8 @@ public struct GroupRepair: ~Copyable {
     var throttle = RepairThrottle(percent: 2)
     /// Up to where the digests of this interval have told; `.min` between two intervals.
     var digestEnd = Int64.min
+    /// The lowest packet that came first and when, until a heartbeat has told where the stream began.
+    var head: (sequence: Int64, arrival: Instant)?
     private let inPlace = InPlace()
 
     /// A node in the role that `configuration` says. `random` gives it waits of its own: two members of a
@@ -162,6 +164,7 @@ public struct GroupRepair: ~Copyable {
         settled.removeAll()
         answers = PendingAnswers(capacity: serves ? min(256, max(1, configuration.historyCapacity)) : 1)
         highest = nil
+        head = nil
         digestEnd = .min
         hasAskingHoles = false
         wantsLossNotice = false
@@ -198,7 +201,7 @@ public struct GroupRepair: ~Copyable {
             receivedSinceReport &+= 1
         }
         guard let highest else {
-            if !isRetransmission { self.highest = sequence }
+            if !isRetransmission { (self.highest, head) = (sequence, (sequence, now)) }
             return
         }
         if sequence > highest {
@@ -208,6 +211,9 @@ public struct GroupRepair: ~Copyable {
             self.highest = sequence
         } else if let index = holes.index(of: sequence) {
             fill(index, isRetransmission: isRetransmission, isLocal: isLocal, now: now)
+        } else if let head, sequence < head.sequence, !isRetransmission {
+            missHead(from: sequence &+ 1, now: now)
+            self.head?.sequence = sequence
         }
     }
 

@@ -27,9 +27,10 @@ package struct DirectPath: ~Copyable {
     var selector = SourceSelector()
     /// Where the source's reports come from, and NACKs go to.
     var sourceControl: PeerAddress?
-    /// The last report before a source was chosen: it may be the only one.
+    /// The last report of a sender that is not the source yet: it may be the only one.
     var early: Packet?
-    var earlySender: PeerAddress?
+    /// Who sent ``early`` and when, and its SSRC if it is a sender report.
+    var earlyReport: (sender: PeerAddress, ssrc: UInt32?, arrival: Instant)?
     /// When a media packet last came by this path.
     var lastArrival = Instant.zero
     /// When its source sent BYE.

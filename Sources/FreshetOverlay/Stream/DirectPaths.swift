@@ -1,5 +1,4 @@
 package import FreshetCore
-internal import FreshetStages
 internal import FreshetWire
 
 /// The paths of a node that come straight from the source: chooses one source among the senders, reads its RTCP, runs
@@ -29,8 +28,10 @@ package struct DirectPaths: ~Copyable {
     /// The stream comes by more than one path, the tree counted.
     private let isMerged: Bool
     private var mark = RetransmissionMark()
-    private var realigner = TSRealigner()
-    private var misfit = MisfitNotice()
+    private var raw = RawReceiver()
+    var admission: SourceAdmission
+    /// Flags for the source's next packet.
+    private var nextFlags: PacketFlags = []
     private var ending = StreamEnding()
     /// The source has ended its stream, and the next has not begun.
     private var isBetweenStreams = false
@@ -43,6 +44,7 @@ package struct DirectPaths: ~Copyable {
         self.configuration = configuration
         self.output = output
         isMerged = configuration.paths.count > 1 || configuration.tree != nil
+        admission = SourceAdmission(configuration, output: output)
         rejoinDeadline = context.now + DirectPaths.rejoinInterval
         paths = FixedRing(capacity: max(1, configuration.paths.count))
         for path in configuration.paths {
@@ -80,6 +82,7 @@ package struct DirectPaths: ~Copyable {
         _ intake: inout Intake, context: inout StageContext
     ) -> PacketFlags? {
         let (ssrc, arrival) = (header.sourceSSRC, packet.info.arrival)
+        let id = SourceID(path: path, sender: sender, ssrc: ssrc)
         let isSource = sender == paths[path].selector.sender
         if isSource, RLCRepairHeader.isCarried(by: header) {
             readFECAnswer(packet.bytes, context: &context)
@@ -94,28 +97,39 @@ package struct DirectPaths: ~Copyable {
                 return nil
             }
             flags.insert(.isFromNeighbour)
-        } else if !paths[path].selector.isChosen(sender, ssrc, arrival) {
-            let isValid =
-                (header.payloadType == RTPHeader.transportStreamPayloadType || header.payloadType >= 96)
-                && (configuration.admitsAnyPayload || SignatureExtension(parsing: packet.bytes) != nil
-                    || DirectPaths.isTransportStream(
-                        packet.bytes, header.headerByteCount, header.payloadByteCount))
-                && mayFollow(ssrc, path, arrival, intake)
-            let verdict = paths[path].selector.judge(
-                sender, ssrc, arrival, isValid: isValid, isRepair: header.isRetransmission)
-            guard isNewSource(verdict, packet, path, sender, context: &context) else { return nil }
-            flags = begin(sender, ssrc, arrival, &intake, context: &context)
+        } else if paths[path].selector.isChosen(sender, ssrc, arrival) {
+            if admission.candidates.isHolding { admission.candidates.dropHeld(counters: &context.counters) }
+        } else if isBetweenStreams, ssrc == intake.ssrc, header.isRetransmission, mark.read(header.ssrc) {
+            context.counters.add(.duplicates)
+            return nil
+        } else {
+            let isTaken = admission.offer(packet, header, from: id, &paths, context: &context)
+            beginIfDue(&intake, context: &context)
+            guard isTaken else { return nil }
         }
-        if mark.read(header.ssrc) { flags.insert(.isRetransmission) }
-        guard let highest = intake.highest, intake.peek(header.sequenceNumber) <= highest else {
-            return flags
+        let sample = SequenceContinuity.Sample(
+            number: intake.peek(header.sequenceNumber), timestamp: header.timestamp, arrival: arrival)
+        if mark.read(header.ssrc) {
+            flags.insert(.isRetransmission)
+        } else if !admission.follows(sample, highest: intake.highest, counters: &context.counters) {
+            let isTaken = admission.admitJump(
+                packet, sample, from: id, paths, &intake, counters: &context.counters)
+            beginIfDue(&intake, context: &context)
+            guard isTaken else { return nil }
         }
-        if isMerged { return flags.union(.isFromSecondPath) }
-        // An old number after a silence: the source has restarted, or more packets went by than 16 bits can tell.
-        if arrival - intake.lastArrival >= SourceSelector.silenceCeiling, !flags.contains(.isRetransmission) {
-            flags.formUnion(begin(sender, ssrc, arrival, &intake, context: &context))
+        if let highest = intake.highest, intake.peek(header.sequenceNumber) <= highest {
+            if isMerged {
+                flags.insert(.isFromSecondPath)
+            } else if arrival - intake.lastArrival >= SourceSelector.silenceCeiling,
+                !flags.contains(.isRetransmission)
+            {
+                // An old number after a silence: the source has restarted.
+                admission.start = SourceAdmission.Start(id: id, arrival: arrival)
+                beginIfDue(&intake, context: &context)
+            }
         }
-        return flags
+        defer { nextFlags = [] }
+        return flags.union(nextFlags)
     }
 
     /// The flags of a retransmission on a group's RTCP port; `nil` unless it fills a gap.
@@ -139,92 +153,76 @@ package struct DirectPaths: ~Copyable {
     mutating func admitRaw(
         _ packet: consuming Packet, _ sender: PeerAddress, _ intake: inout Intake, context: inout StageContext
     ) -> Packet? {
-        let arrival = packet.info.arrival
-        if !paths[0].selector.isChosen(sender, 0, arrival) {
-            let isValid =
-                DirectPaths.isTransportStream(packet.bytes, 0, packet.byteCount)
-                || TSRealigner.isCut(packet.bytes)
-            let verdict = paths[0].selector.judge(sender, 0, arrival, isValid: isValid)
-            guard isNewSource(verdict, packet, 0, sender, context: &context) else { return nil }
-            packet.info.flags = begin(sender, 0, arrival, &intake, context: &context)
-            realigner.restart()
+        let (id, arrival) = (SourceID(path: 0, sender: sender, ssrc: SourceID.rawSSRC), packet.info.arrival)
+        if paths[0].selector.isChosen(sender, id.ssrc, arrival) {
+            if admission.candidates.isHolding { admission.candidates.dropHeld(counters: &context.counters) }
+        } else {
+            let isTaken = admission.offer(packet, nil, from: id, &paths, context: &context)
+            beginIfDue(&intake, context: &context)
+            guard isTaken else { return nil }
         }
+        packet.info.flags = nextFlags
+        nextFlags = []
         packet.info.epoch = intake.epoch
         intake.count(payloadByteCount: packet.byteCount, arrival: arrival, counters: &context.counters)
         intake.noteProgress(arrival)
         resume(context: &context)
-        return realigner.realign(packet, context: &context)
+        return raw.take(packet, context: &context)
     }
 
-    /// True for transport packets from end to end: what a sender must show to be chosen.
-    private static func isTransportStream(_ bytes: RawSpan, _ start: Int, _ byteCount: Int) -> Bool {
-        guard byteCount > 0, byteCount % TSPacket.byteCount == 0 else { return false }
-        for offset in stride(from: start, to: start + byteCount, by: TSPacket.byteCount)
-        where bytes.uint8(at: offset) != TSPacket.syncByte {
-            return false
-        }
-        return true
+    /// True when a datagram on a media port is to be read as RTP.
+    @inline(__always)
+    func isRTP(_ packet: borrowing Packet, from sender: PeerAddress) -> Bool {
+        guard configuration.detectsFormat, !isMerged else { return configuration.isRTP }
+        return admission.isRTP(packet, from: sender, on: paths[0])
     }
 
-    /// Another source is followed only when the current one is silent on all other paths.
-    private func mayFollow(_ ssrc: UInt32, _ path: Int, _ arrival: Instant, _ intake: borrowing Intake)
-        -> Bool
-    {
-        if ssrc == intake.ssrc || !intake.hasSource { return true }
-        return !indices.contains {
-            $0 != path && paths[$0].selector.sender != nil
-                && arrival - paths[$0].lastArrival <= SourceSelector.silenceCeiling
-        }
-    }
-
-    /// True when `verdict` chooses the sender; otherwise counts and reports its packet.
-    private mutating func isNewSource(
-        _ verdict: SourceSelector.Verdict, _ packet: borrowing Packet, _ path: Int, _ sender: PeerAddress,
-        context: inout StageContext
-    ) -> Bool {
-        guard case .foreign(let isNews) = verdict else { return true }
-        if isNews { context.report(.secondSource(description: output.describe(sender))) }
-        if paths[path].selector.sender == nil {
-            dropMalformed(packet, path, sender, context: &context)
-        } else {
-            context.counters.add(.foreign)
-        }
-        return false
-    }
-
-    /// Counts a packet that fits no stream, and says what it is while nothing else has come.
-    @inline(never)
+    /// Counts a packet that fits no stream.
     mutating func dropMalformed(
         _ packet: borrowing Packet, _ path: Int, _ sender: PeerAddress, context: inout StageContext
     ) {
-        context.counters.add(.malformed)
-        guard paths[path].selector.sender == nil, packet.byteCount > 0,
-            let text = misfit.explain(packet, wantsRTP: configuration.isRTP)
-        else { return }
-        context.report(.notice("\(output.describe(sender)) sends \(text)"))
+        admission.dropMalformed(packet, from: sender, on: paths[path], context: &context)
     }
 
-    /// A path has chosen a source; gives the flags of its first packet.
-    private mutating func begin(
-        _ sender: PeerAddress, _ ssrc: UInt32, _ arrival: Instant, _ intake: inout Intake,
-        context: inout StageContext
-    ) -> PacketFlags {
-        let isReplacement = intake.hasSource
-        // The current stream comes by one more path.
-        if isMerged, isReplacement, ssrc == intake.ssrc, !isBetweenStreams { return [] }
+    /// See ``SourceAdmission/review(_:isDrained:context:)``.
+    mutating func review(_ intake: inout Intake, isDrained: Bool, context: inout StageContext) {
+        guard admission.candidates.isHolding else { return }
+        admission.review(&paths, isDrained: isDrained, context: &context)
+        beginIfDue(&intake, context: &context)
+    }
+
+    /// See ``SourceAdmission/endProbation(_:hadStream:context:)``.
+    mutating func endProbation(_ intake: inout Intake, context: inout StageContext) {
+        admission.endProbation(&paths, hadStream: intake.hasSource, context: &context)
+        beginIfDue(&intake, context: &context)
+    }
+
+    private mutating func beginIfDue(_ intake: inout Intake, context: inout StageContext) {
+        guard let start = admission.start.take() else { return }
+        nextFlags = intake.hasSource ? .isDiscontinuity : []
+        if start.hasTail { countLostTail(intake, counters: &context.counters) }
         isBetweenStreams = false
-        countLostTail(intake, counters: &context.counters)
-        intake.begin(ssrc, near: nil, at: arrival, name: output.describe(sender), context: &context)
-        restart(ssrc: ssrc)
-        return isReplacement ? .isDiscontinuity : []
+        let name = output.describe(start.id.sender)
+        intake.begin(start.id.ssrc, near: nil, at: start.arrival, name: name, context: &context)
+        admission.restart(counters: &context.counters)
+        restart(ssrc: start.id.ssrc)
     }
 
     /// A new epoch begins.
     mutating func restart(ssrc: UInt32) {
         mark = RetransmissionMark()
+        raw.restart()
+        stopRepair(ssrc: ssrc)
+    }
+
+    /// Forgets what is missing of the stream, and what its source has said.
+    private mutating func stopRepair(ssrc: UInt32) {
         ending.reset()
         unicast?.restart()
-        for index in indices { paths[index].group?.restart(ssrc: ssrc) }
+        for index in indices {
+            paths[index].goodbyeAt = nil
+            paths[index].group?.restart(ssrc: ssrc)
+        }
     }
 
     // MARK: Repair
@@ -296,30 +294,42 @@ package struct DirectPaths: ~Copyable {
         _ packet: borrowing Packet, _ path: Int, _ sender: PeerAddress, _ intake: inout Intake,
         context: inout StageContext
     ) {
-        if paths[path].selector.sender != nil {
-            readEarlyControl(&intake, context: &context)
-            return read(packet, path, sender, &intake, context: &context)
+        readEarlyControl(&intake, context: &context)
+        let hasSource = paths[path].selector.sender != nil
+        if hasSource { read(packet, path, sender, &intake, context: &context) }
+        guard !hasSource || !admission.candidates.all.isEmpty,
+            var parts = CompoundPacket(parsing: packet.bytes)
+        else {
+            return
         }
-        guard var parts = CompoundPacket(parsing: packet.bytes) else { return }
-        var hasSenderReport = false
-        while let part = parts.next() { hasSenderReport = hasSenderReport || SenderReport(part) != nil }
+        var reporter: UInt32?
+        while let part = parts.next() {
+            reporter = reporter ?? SenderReport(part).map { RTPHeader.originalSSRC($0.ssrc) }
+        }
         // A RIST source may begin with receiver reports; in a group those are the other members'.
         let isUnicast = !paths[path].configuration.address.isMulticast
-        guard hasSenderReport || isUnicast else { return }
-        if hasSenderReport, isUnicast, paths[path].configuration.isRIST {
+        guard
+            hasSource
+                ? admission.candidates.all.contains(where: { $0.id.ssrc == reporter })
+                : reporter != nil || isUnicast
+        else { return }
+        if !hasSource, reporter != nil, isUnicast, paths[path].configuration.isRIST {
             unicast?.greet(sender, path: path, atMost: packet.byteCount, by: output)
         }
         paths[path].early = packet.share()
-        paths[path].earlySender = sender
+        paths[path].earlyReport = (sender, reporter, packet.info.arrival)
     }
 
-    /// Reads the reports that came before their path had chosen a source, once it has.
+    /// Reads the reports that came before their sender was the source, once it is.
     mutating func readEarlyControl(_ intake: inout Intake, context: inout StageContext) {
-        for index in indices where paths[index].earlySender != nil && paths[index].selector.sender != nil {
-            guard let sender = paths[index].earlySender.take(), let packet = paths[index].early.take() else {
-                continue
-            }
-            read(packet, index, sender, &intake, context: &context)
+        for index in indices {
+            guard let report = paths[index].earlyReport, paths[index].selector.sender != nil,
+                !admission.candidates.all.contains(where: { $0.id.path == index && $0.id.ssrc == report.ssrc }
+                ),
+                let packet = paths[index].early.take()
+            else { continue }
+            paths[index].earlyReport = nil
+            read(packet, index, report.sender, &intake, context: &context)
         }
     }
 
@@ -343,13 +353,14 @@ package struct DirectPaths: ~Copyable {
         if paths.count > 1, paths[path].goodbyeAt == nil { ending.reopen() }
         let former = ending.announcedSequence
         let isGoodbye = ending.read(
-            bytes, ssrc: configuration.isRTP ? intake.ssrc : nil, repairLatency: isRepaired ? latency : .zero,
+            bytes, ssrc: intake.isRTP ? intake.ssrc : nil, repairLatency: isRepaired ? latency : .zero,
             now: context.now)
         if isGoodbye, paths[path].goodbyeAt == nil { paths[path].goodbyeAt = context.now }
         if let sent = ending.announcedSequence {
             fec?.noteSent(sent)
             if sent != former, ending.announcedCount > 0, configuration.tree == nil {
-                intake.noteHeartbeat(sent)
+                intake.noteHeartbeat(
+                    sent, count: ending.announcedCount, arrival: arrival, counters: &context.counters)
             }
         }
         unicast?.read(bytes, ssrc: intake.ssrc, arrival: arrival, now: max(arrival, context.now))
@@ -378,11 +389,12 @@ package struct DirectPaths: ~Copyable {
             rejoinDeadline = now + DirectPaths.rejoinInterval
             for index in indices { output.rejoin(path: index) }
         }
-        if !configuration.isRTP { ending.disbelieve(after: intake.lastArrival) }
+        if !intake.isRTP { ending.disbelieve(after: intake.lastArrival) }
         guard goodbyeDeadline != nil else { return false }
         for index in indices
-        where paths[index].selector.mayGoOn(now, hasSSRC: configuration.isRTP)
+        where paths[index].selector.mayGoOn(now, hasSSRC: intake.isRTP)
             || isMerged && paths[index].goesOn(now)
+            || admission.hasStandby(now)
         {
             postponed = now + DirectPaths.goodbyeDelay
             return false
@@ -401,7 +413,7 @@ package struct DirectPaths: ~Copyable {
     private mutating func awaitNextStream(_ intake: borrowing Intake, context: inout StageContext) {
         countLostTail(intake, counters: &context.counters)
         context.report(DirectPaths.awaitingNextStream)
-        restart(ssrc: intake.ssrc)
+        stopRepair(ssrc: intake.ssrc)
         for index in indices { paths[index].forgetSource() }
         isBetweenStreams = true
         hasReportedSilence = true
@@ -442,6 +454,9 @@ package struct DirectPaths: ~Copyable {
 
     /// Counts the packets that the source announced and that never came, behind the last one that did.
     func countLostTail(_ intake: borrowing Intake, counters: inout Counters) {
-        if let highest = intake.highest { counters.add(.lost, ending.lostTail(after: highest)) }
+        guard let highest = intake.highest, ending.announcedSequence != nil else { return }
+        counters.add(
+            .lost,
+            intake.announced.map { Int(max(0, $0.number - highest)) } ?? ending.lostTail(after: highest))
     }
 }

@@ -30,6 +30,10 @@ struct Intake: ~Copyable {
     private var sequence = SequenceExtender()
     /// How often the source's numbers had wrapped where this count began; `nil` while unknown.
     private var sourceWraps: Int32?
+    /// The source's last heartbeat: its highest number in this count, and how many packets it has sent.
+    private(set) var announced: (number: Int64, count: UInt64)?
+    /// When the stream resumed after an outage whose length no heartbeat has confirmed yet.
+    private var resumedAt: Instant?
     private var window = ReceivedWindow(packetCount: Intake.windowCount)
     private var lastNew = Instant.zero
     /// A number far ahead that waits for confirmation.
@@ -40,6 +44,9 @@ struct Intake: ~Copyable {
         lastProgress = predecessor?.lastProgress ?? now
         epoch = predecessor?.nextEpoch ?? 0
     }
+
+    /// False while the source sends raw transport stream.
+    var isRTP: Bool { ssrc != SourceID.rawSSRC }
 
     /// The highest extended sequence number so far.
     var highest: Int64? { sequence.highest }
@@ -61,6 +68,8 @@ struct Intake: ~Copyable {
         window.removeAll()
         sequence.reset()
         sourceWraps = nil
+        announced = nil
+        resumedAt = nil
         if let known { realign(near: known) }
         context.counters.add(.sourceChanges)
         context.report(.sourceChanged(description: name))
@@ -72,9 +81,41 @@ struct Intake: ~Copyable {
         sourceWraps = 0
     }
 
-    /// The source's heartbeat says that its highest number is `sent`.
-    mutating func noteHeartbeat(_ sent: Int64) {
+    /// The stream goes on with packet `number` after an outage. A heartbeat will tell whether that is right.
+    mutating func resume(at number: Int64, arrival: Instant) {
+        sequence.reset(near: number - 1)
+        resumedAt = arrival
+    }
+
+    /// True when packet `number` has come, as far as is remembered.
+    func hasCome(_ number: Int64) -> Bool { window.contains(number) }
+
+    /// The packet that is numbered next has the source's number `sent`.
+    mutating func noteSourceNumber(_ sent: Int64) {
+        if let sourceWraps, resumedAt.take() != nil { sequence.reset(near: sent &- Int64(sourceWraps) << 16) }
         sourceWraps = Int32(exactly: (sent &- peek(UInt16(truncatingIfNeeded: sent))) >> 16)
+    }
+
+    /// A heartbeat that came at `arrival` says that the source has sent `count` packets, up to number `sent`.
+    mutating func noteHeartbeat(_ sent: Int64, count: UInt64, arrival: Instant, counters: inout Counters) {
+        if let resumedAt, arrival < resumedAt { return }
+        let nearest = peek(UInt16(truncatingIfNeeded: sent))
+        if let sourceWraps, let former = announced, count >= former.count {
+            let number = sent &- Int64(sourceWraps) << 16
+            // No more numbers go by than a network can carry packets.
+            if (0..<1 << 40).contains(number &- former.number) {
+                // While no media comes, 16 bits cannot place it.
+                guard arrival - lastArrival < SequenceContinuity.outageSpan else {
+                    announced = (number, count)
+                    return
+                }
+                // The outage was estimated some wraps too short or too long.
+                if resumedAt != nil { counters.add(.lost, Int(number - nearest)) }
+            }
+        }
+        sourceWraps = Int32(exactly: (sent &- nearest) >> 16)
+        announced = (nearest, count)
+        resumedAt = nil
     }
 
     /// Counts a packet of the source.

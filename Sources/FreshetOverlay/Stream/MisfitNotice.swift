@@ -46,8 +46,7 @@ package struct MisfitNotice {
     }
 
     private static func isTransportStream(_ bytes: RawSpan, from start: Int) -> Bool {
-        let count = bytes.byteCount - start
-        return count > 0 && count % TSPacket.byteCount == 0 && bytes.uint8(at: start) == TSPacket.syncByte
+        TSStride(ofWhole: bytes.extracting(droppingFirst: start)) != nil
     }
 
     /// True behind a GRE header as the main profile has it: version 0, no checksum, one of its protocols.

@@ -5,25 +5,14 @@ internal import FreshetWire
 ///
 /// A source is who sends (address and port) and, with RTP, its SSRC. Another one's packets are dropped and it
 /// is told of once a minute. When the chosen source has been silent for eight times its longest pause of late, at
-/// least 100 ms and at most 2 s, the next one with a valid packet takes its place: a new epoch. What another
-/// source sends before that is lost, also when it is the same program with a new SSRC: a packet under the old
-/// one may still come, and two sources that took turns would tear the stream apart at each packet. A program
-/// that restarts pauses for longer than that.
+/// least 100 ms and at most 2 s, the next one with a valid packet takes its place: a new epoch. Until then a packet
+/// of the old one may still come, and two sources that took turns would tear the stream apart.
 ///
 /// A source that sends again within 2 s of being replaced had not gone: it has its place back, and from then on
 /// may be silent for 2 s. Whoever fills the pauses of another gains no more than the first.
 struct SourceSelector {
-    /// What to do with a packet.
-    enum Verdict: Equatable {
-        /// It is the chosen source's.
-        case accept
-        /// It is the first packet of a newly chosen source.
-        case newSource
-        /// It is another source's; `isNews` the first time.
-        case foreign(isNews: Bool)
-    }
-
-    private static let silenceFloor = Nanoseconds.milliseconds(100)
+    /// The shortest silence after which another source may take over.
+    static let silenceFloor = Nanoseconds.milliseconds(100)
     /// The longest silence after which another source may take over, and how long the one before may then come back.
     static let silenceCeiling = Nanoseconds.seconds(2)
     /// Longer pauses are not told apart: eight times this is ``silenceCeiling``.
@@ -34,9 +23,7 @@ struct SourceSelector {
 
     private(set) var sender: PeerAddress?
     private(set) var ssrc: UInt32 = 0
-    /// Counts the sources chosen; the first is 0.
-    private(set) var epoch: UInt32 = 0
-    private var lastArrival = Instant.zero
+    private(set) var lastArrival = Instant.zero
     /// The longest time between two packets of late: it shrinks by a sixteenth of the time that passes.
     private var longestPause = Nanoseconds.milliseconds(20)
     /// The chosen source was marked as a repair when it was chosen: it may be a member that repairs another's stream.
@@ -57,17 +44,12 @@ struct SourceSelector {
         return true
     }
 
-    /// Judges a packet that is not the chosen source's; `isValid` says that it is surely a stream's, `isRepair` that its
-    /// SSRC is marked as a repair's.
-    mutating func judge(
-        _ sender: PeerAddress, _ ssrc: UInt32, _ arrival: Instant, isValid: Bool, isRepair: Bool = false
-    ) -> Verdict {
-        // Who joins a group may hear a member's repair before the source itself.
-        let isOriginal = isChosenByRepair && !isRepair && ssrc == self.ssrc
-        let isBack = replaced.map { $0.sender == sender && $0.ssrc == ssrc } ?? false && awaitsReturn(arrival)
-        guard isValid, isBack || isOriginal || self.sender == nil || isSilent(arrival) else {
-            return .foreign(isNews: isValid && isNews(sender, arrival))
-        }
+    /// Makes this sender the chosen source at `arrival`; its packets from `start` on are taken. `isRepair` says that its SSRC
+    /// is marked as a repair's.
+    mutating func choose(
+        _ sender: PeerAddress, _ ssrc: UInt32, _ arrival: Instant, isRepair: Bool, since start: Instant
+    ) {
+        let (isOriginal, isBack) = (isOriginal(ssrc, isRepair: isRepair), isBack(sender, ssrc, arrival))
         isIntermittent = isBack
         isChosenByRepair = isRepair
         if isBack || isOriginal {
@@ -75,15 +57,28 @@ struct SourceSelector {
         } else if let former = self.sender, former != sender, !awaitsReturn(arrival) {
             replaced = (former, self.ssrc, arrival)
         }
-        if self.sender != nil { epoch &+= 1 }
         self.sender = sender
         self.ssrc = ssrc
-        lastArrival = arrival
-        return .newSource
+        lastArrival = start
+    }
+
+    /// True when a valid packet of this sender would make it the chosen source.
+    func admits(_ sender: PeerAddress, _ ssrc: UInt32, _ arrival: Instant, isRepair: Bool) -> Bool {
+        self.sender == nil || isBack(sender, ssrc, arrival) || isOriginal(ssrc, isRepair: isRepair)
+            || isSilent(arrival)
+    }
+
+    /// Who joins a group may hear a member's repair before the source itself.
+    func isOriginal(_ ssrc: UInt32, isRepair: Bool) -> Bool {
+        isChosenByRepair && !isRepair && ssrc == self.ssrc
+    }
+
+    private func isBack(_ sender: PeerAddress, _ ssrc: UInt32, _ arrival: Instant) -> Bool {
+        replaced.map { $0.sender == sender && $0.ssrc == ssrc } ?? false && awaitsReturn(arrival)
     }
 
     /// True for a sender that was not told of within the last while: forged packets must not fill a log.
-    private mutating func isNews(_ sender: PeerAddress, _ arrival: Instant) -> Bool {
+    mutating func isNews(_ sender: PeerAddress, _ arrival: Instant) -> Bool {
         if let last = lastNews, arrival - last.at < SourceSelector.newsInterval {
             if last.sender == sender || arrival - last.at < .seconds(1) { return false }
         }
@@ -98,7 +93,7 @@ struct SourceSelector {
     }
 
     /// True when the chosen source has been silent at `now` for longer than its pauses explain.
-    private func isSilent(_ now: Instant) -> Bool {
+    func isSilent(_ now: Instant) -> Bool {
         let limit = isIntermittent ? SourceSelector.silenceCeiling : longestPause * 8
         return now - lastArrival > max(limit, SourceSelector.silenceFloor)
     }

@@ -23,6 +23,10 @@ package struct StreamNode: ~Copyable {
         package var admitsAnyPayload = false
         /// Set for a signed stream: no other packet is noted, forwarded or delivered.
         package var authentication: Authenticator.Configuration?
+        /// With one direct path, RTP and raw transport stream are both accepted, whatever ``isRTP`` says.
+        package var detectsFormat = false
+        /// Packets that a sender without RTCP must send to become the source. They are held until then.
+        package var probation = 0
         /// Whether the direct paths send NACKs.
         package var repair = RepairMode.auto
         /// How long a packet that a direct path lost is of use.
@@ -91,15 +95,47 @@ package struct StreamNode: ~Copyable {
     package mutating func receive(
         _ packet: consuming Packet, on port: NodePort, from sender: PeerAddress, context: inout StageContext
     ) {
+        dispatch(packet, on: port, from: sender, context: &context)
+        if direct.admission.candidates.hasReleased { takeReleased(context: &context) }
+    }
+
+    @inline(__always)
+    private mutating func dispatch(
+        _ packet: consuming Packet, on port: NodePort, from sender: PeerAddress, context: inout StageContext
+    ) {
         switch port {
         case .tree: receiveFromTree(packet, sender, context: &context)
-        case .media(let path) where configuration.isRTP: receiveRTP(packet, path, sender, context: &context)
-        case .media: receiveRaw(packet, sender, context: &context)
+        case .media(let path): receiveMedia(packet, path, sender, context: &context)
         case .control(let path): receiveControl(packet, path, sender, context: &context)
         case .fec(let path): direct.readFEC(packet.bytes, path, sender, context: &context)
         case .member(let path), .segment(let path):
             direct.paths[path].group?.read(packet.bytes, from: sender, isSource: false, now: context.now)
         }
+    }
+
+    /// Takes in the packets that were held until their sender became the source.
+    @inline(never)
+    private mutating func takeReleased(context: inout StageContext) {
+        while let held = direct.admission.candidates.nextReleased() {
+            let id = held.id
+            takeReleased(held.takePacket(), from: id, context: &context)
+        }
+    }
+
+    private mutating func takeReleased(
+        _ packet: consuming Packet, from id: SourceID, context: inout StageContext
+    ) {
+        if id.isRaw { return receiveRaw(packet, id.sender, context: &context) }
+        guard let header = RTPHeader(parsing: packet.bytes),
+            let flags = direct.admit(packet, header, id.path, id.sender, &intake, context: &context)
+        else { return }
+        take(packet, header, flags, from: .direct(id.path, .media), context: &context)
+    }
+
+    /// No more will be received: a stream too short to pass probation is delivered all the same.
+    package mutating func endProbation(context: inout StageContext) {
+        direct.endProbation(&intake, context: &context)
+        takeReleased(context: &context)
     }
 
     /// Something happened on the connection to the coordinator.
@@ -116,6 +152,14 @@ package struct StreamNode: ~Copyable {
     /// This host has `address` on the interface of direct path `path`, and the addresses `own` in all.
     package mutating func setHost(_ address: PeerAddress?, own: [PeerAddress], path: Int) {
         direct.paths[path].group?.setHost(address, own: own)
+    }
+
+    @inline(__always)
+    private mutating func receiveMedia(
+        _ packet: consuming Packet, _ path: Int, _ sender: PeerAddress, context: inout StageContext
+    ) {
+        guard direct.isRTP(packet, from: sender) else { return receiveRaw(packet, sender, context: &context) }
+        receiveRTP(packet, path, sender, context: &context)
     }
 
     private mutating func receiveRTP(
@@ -151,10 +195,12 @@ package struct StreamNode: ~Copyable {
         _ packet: borrowing Packet, _ path: Int, _ sender: PeerAddress, context: inout StageContext
     ) {
         guard let bytes = GroupRetransmission.packet(in: packet.bytes) else {
-            guard let proven = authenticator?.proven(packet, from: sender, now: context.now) else {
-                return direct.readControl(packet, path, sender, &intake, context: &context)
+            if let proven = authenticator?.proven(packet, from: sender, now: context.now) {
+                direct.readControl(proven, path, sender, &intake, context: &context)
+            } else {
+                direct.readControl(packet, path, sender, &intake, context: &context)
             }
-            return direct.readControl(proven, path, sender, &intake, context: &context)
+            return direct.review(&intake, isDrained: false, context: &context)
         }
         if authenticator?.admits(bytes, from: sender, as: .peer, context: &context) == false { return }
         // Without a free packet the gap stays open, and is requested again.
@@ -317,6 +363,9 @@ package struct StreamNode: ~Copyable {
     /// Does and sends what is due. Pass `isDrained` false while datagrams wait to be read: the node then decides neither
     /// that the stream is silent nor that it has ended.
     package mutating func advance(isDrained: Bool = true, context: inout StageContext) throws(StageError) {
+        direct.review(&intake, isDrained: isDrained, context: &context)
+        if isDrained, let due = timeoutDeadline, due <= context.now { endProbation(context: &context) }
+        if direct.admission.candidates.hasReleased { takeReleased(context: &context) }
         direct.readEarlyControl(&intake, context: &context)
         takeRecoveredByDirectPaths(context: &context)
         direct.transmit(context: &context)
@@ -338,6 +387,7 @@ package struct StreamNode: ~Copyable {
 
     private mutating func end(_ event: StageEvent, context: inout StageContext) {
         hasEnded = true
+        direct.admission.candidates.dropHeld(counters: &context.counters)
         direct.countLostTail(intake, counters: &context.counters)
         if awaitsNextStream {
             if intake.hasSource { context.report(DirectPaths.awaitingNextStream) }
@@ -379,6 +429,7 @@ package struct StreamNode: ~Copyable {
     ) {
         intake.pass(run, lastArrival: lastArrival)
         congestion.pass(run, byteCount: byteCount, lastArrival: lastArrival)
+        direct.admission.stopJudgingJumps()
         direct.paths[0].pass(run, byteCount: byteCount, from: shelf, lastArrival: lastArrival)
     }
 }

@@ -63,7 +63,7 @@ extension Intake {
     /// Takes the source's 64-bit count from an authentic packet, since heartbeats and parents may lie about it.
     mutating func follow(signed bytes: RawSpan, isInTree: Bool) {
         guard let sequence = SignatureExtension(parsing: bytes)?.sequence else { return }
-        guard isInTree else { return noteHeartbeat(sequence) }
+        guard isInTree else { return noteSourceNumber(sequence) }
         if peek(UInt16(truncatingIfNeeded: sequence)) != sequence { realign(near: sequence) }
     }
 }

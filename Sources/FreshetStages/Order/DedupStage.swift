@@ -4,19 +4,31 @@ public import FreshetCore
 /// a stream that comes by two paths goes on as one, and what is behind puts it in order.
 ///
 /// `lost` says what is missing at this moment: a packet that comes late, or is repaired, takes its own off again.
+/// With a `latency`, a packet counts only once it has been missing for that long.
 public struct DedupStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "dedup", summary: "drops duplicate RTP packets without delay, and counts losses",
-            takes: [.transportStream, .rtp], gives: [.transportStream, .rtp], parameters: [],
+            takes: [.transportStream, .rtp], gives: [.transportStream, .rtp],
+            parameters: [
+                StageParameter(
+                    "latency", .latency, default: "",
+                    "count a packet as lost only when it has been missing this long; auto: set by the receiving stage"
+                )
+            ],
             example: "multicast-receive group=239.77.1.1:5004 ! dedup ! udp-send to=rtp://192.0.2.7:5004")
     }
 
     private var arrivals = FirstArrivals()
+    private var latency: Nanoseconds?
+    /// When what was missing at the last checkpoint has had its time.
+    public private(set) var nextDeadline: Instant?
 
     /// A stage that has seen nothing.
-    public init(arguments: StageArguments) throws(StageError) {}
+    public init(arguments: StageArguments) throws(StageError) {
+        if arguments.has("latency") { latency = arguments.latency("latency") ?? .milliseconds(200) }
+    }
 
     /// Passes what there is room for.
     public mutating func process(
@@ -25,13 +37,47 @@ public struct DedupStage: Stage, ~Copyable {
         if input.isEmpty { return }
         while !output.isFull, let packet = input.popFirst() {
             let info = packet.info
+            if info.latencyMilliseconds != 0, latency != nil {
+                latency = .milliseconds(Int64(info.latencyMilliseconds))
+            }
             if info.flags.contains(.hasSequence), !arrivals.note(info, counters: &context.counters) {
                 context.drop(packet, .duplicate)
             } else {
                 output.append(packet)
             }
         }
+        count(context: &context)
+    }
+
+    /// Counts what has been missing for the latency.
+    public mutating func advance(into output: inout PacketBatch, context: inout StageContext)
+        throws(StageError)
+    {
+        count(context: &context)
+    }
+
+    /// Counts all that is missing.
+    public mutating func finish(into output: inout PacketBatch, context: inout StageContext)
+        throws(StageError) -> Bool
+    {
         context.counters[.lost] = arrivals.missingCount
+        nextDeadline = nil
+        return true
+    }
+
+    private mutating func count(context: inout StageContext) {
+        guard let latency else {
+            context.counters[.lost] = arrivals.missingCount
+            return
+        }
+        if let due = nextDeadline {
+            guard due <= context.now else { return }
+            context.counters[.lost] = arrivals.checkpoint.missingCount
+            nextDeadline = nil
+        }
+        guard arrivals.missingCount != context.counters[.lost] else { return }
+        arrivals.setCheckpoint()
+        nextDeadline = context.now + latency
     }
 }
 
@@ -51,6 +97,10 @@ private struct FirstArrivals {
     private var lowest: Int64 = 0
     private var count: Int64 = 0
     private var pastMissingCount = 0
+    /// A place, and how many packets up to it are still missing.
+    private(set) var checkpoint = (position: Int64.min, missingCount: 0)
+
+    mutating func setCheckpoint() { checkpoint = (received.highest, missingCount) }
 
     /// Packets that have not come: expected less received (RFC 3550 §6.4.1).
     var missingCount: Int { pastMissingCount + Int(max(0, received.highest &- lowest &+ 1 &- count)) }
@@ -70,6 +120,7 @@ private struct FirstArrivals {
         }
         counters.addArrival(info.flags, isBehind: position < received.highest)
         if position > received.highest { restarts.advanced(at: info.arrival) }
+        if position > lowest, position <= checkpoint.position { checkpoint.missingCount -= 1 }
         received.mark(position)
         lowest = min(lowest, position)
         count &+= 1

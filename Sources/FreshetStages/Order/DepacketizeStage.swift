@@ -8,6 +8,7 @@ import FreshetWire
 /// bit-exact, damage included. A sender whose packets have been a transport stream may send bytes that are in
 /// no packet between and behind them (payload type 33, same epoch); they pass too. A datagram of anything else
 /// is dropped as `malformed`. The end packets of a signed stream are no part of it, and an encrypted stream is refused.
+/// Of a sender's 192- or 204-byte packets the 188 bytes inside are given.
 public struct DepacketizeStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
@@ -25,6 +26,8 @@ public struct DepacketizeStage: Stage, ~Copyable {
 
     /// The epoch whose packets have been a transport stream.
     private var knownEpoch: UInt32?
+    /// How long that epoch's packets are.
+    private var stride = TSStride.plain
 
     /// A stage; it has no parameters.
     public init() {}
@@ -54,7 +57,8 @@ public struct DepacketizeStage: Stage, ~Copyable {
             if !input[0].isUnique {
                 // What is known about a packet is shared by all its tickets, and the others still have the
                 // header.
-                guard let copy = DepacketizeStage.copy(input[0], range, &context) else { return }
+                guard var copy = DepacketizeStage.copy(input[0], range, &context) else { return }
+                strip(&copy)
                 _ = input.popFirst()
                 output.append(copy)
                 continue
@@ -63,8 +67,16 @@ public struct DepacketizeStage: Stage, ~Copyable {
             packet.removeLast(packet.byteCount - range.upperBound)
             packet.removeFirst(range.lowerBound)
             DepacketizeStage.markBare(packet)
+            strip(&packet)
             output.append(packet)
         }
+    }
+
+    @inline(__always)
+    private func strip(_ payload: inout Packet) {
+        guard stride != .plain, knownEpoch == payload.info.epoch else { return }
+        var stripper = TSStripper(stride)
+        stripper.strip(&payload)
     }
 
     /// Where the payload of `packet` lies; `nil` when it is to be dropped.
@@ -72,8 +84,14 @@ public struct DepacketizeStage: Stage, ~Copyable {
         guard let range = DepacketizeStage.payload(of: packet) else { return nil }
         let info = packet.info
         let isRTP = info.flags.contains(.hasSequence) && info.headerByteCount >= RTPHeader.fixedByteCount
+        let isKnown = knownEpoch == info.epoch
+        if isRTP, !isKnown, let found = TSStride(ofWhole: packet.bytes.extracting(range)) {
+            (knownEpoch, stride) = (info.epoch, found)
+            return range
+        }
+        if isKnown, stride != .plain { return range.count % stride.rawValue == 0 ? range : nil }
         if TSFramer.areWholePackets(packet.bytes.extracting(range)) {
-            if isRTP { knownEpoch = info.epoch }
+            if isRTP { (knownEpoch, stride) = (info.epoch, .plain) }
             return range
         }
         guard isRTP, knownEpoch == info.epoch else { return nil }

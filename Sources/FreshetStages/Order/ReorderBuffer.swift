@@ -26,8 +26,6 @@ public import FreshetCore
 public struct ReorderBuffer: ~Copyable {
     /// A packet this many numbers ahead of the highest one needs another one nearby to be believed.
     public static let jumpLimit: Int64 = 128
-    /// A hole longer than this is a new numbering, not loss.
-    public static let plausibleLossLimit: Int64 = 32_768
 
     /// So many packets in a row, none missing, doubled or out of place, show a path that keeps the order: were
     /// one packet in a hundred held up on it, such a run would come once in a thousand million starts.
@@ -299,11 +297,10 @@ public struct ReorderBuffer: ~Copyable {
             return true
         }
         if position &- next >= Int64(capacity) {
-            let isLoss = position &- highest <= ReorderBuffer.plausibleLossLimit
-            guard let opened = openSegment(segments.epoch, sequence, countsLoss: isLoss, &counters) else {
+            // The receiver gives a new numbering a new epoch, so a jump within one is loss however long.
+            guard let opened = openSegment(segments.epoch, sequence, countsLoss: true, &counters) else {
                 return false
             }
-            if !isLoss { counters.add(.discontinuities) }
             position = opened
         }
         guard let suspect = suspects.remove(index) else { return true }

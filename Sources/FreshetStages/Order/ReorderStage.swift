@@ -19,6 +19,9 @@ public struct ReorderStage: Stage, ~Copyable {
                     "latency", .latency, default: "200ms",
                     "how long to wait for a missing packet; auto: set by the receiving stage"),
                 StageParameter(
+                    "start", .duration, default: "",
+                    "how long a stream's first packet waits for earlier ones; by default the latency"),
+                StageParameter(
                     "capacity", .integer(64...1_048_576), default: "",
                     "buffer size in packets; by default the latency at 100 Mbit/s, from 8192 to 65536"),
             ],
@@ -29,6 +32,7 @@ public struct ReorderStage: Stage, ~Copyable {
     }
 
     private var latency: Nanoseconds
+    private var startWait: Nanoseconds?
     private var buffer: ReorderBuffer
     private var deadline: Instant?
     private var patience = GapPatience()
@@ -51,6 +55,7 @@ public struct ReorderStage: Stage, ~Copyable {
         self.init(
             latency: arguments.latency("latency") ?? .milliseconds(200),
             capacity: ReorderBuffer.capacity(arguments))
+        startWait = arguments.duration("start")
     }
 
     /// As many as the buffer takes.
@@ -130,6 +135,9 @@ public struct ReorderStage: Stage, ~Copyable {
             _ = buffer.settleSuspect(counters: &context.counters)
         }
         buffer.forceOrderlyStart()
+        if isComplete, let start = startDeadline(), start.due <= context.now {
+            buffer.force(through: start.position)
+        }
         while !output.isFull {
             if let packet = buffer.popReady(counters: &context.counters) {
                 output.append(packet)
@@ -144,10 +152,18 @@ public struct ReorderStage: Stage, ~Copyable {
         }
     }
 
+    /// When the first packet of a stream has waited for `start`, if it is the next to go.
+    private mutating func startDeadline() -> (position: Int64, due: Instant)? {
+        guard let startWait, let head = buffer.head, !head.isReady, buffer.isFirst(head.position),
+            let oldest = buffer.oldestArrival()
+        else { return nil }
+        return (head.position, oldest.arrival + startWait)
+    }
+
     private mutating func settle(_ context: inout StageContext) {
         context.counters[.queued] = buffer.heldCount
         let oldest = earliest(buffer.oldestArrival()?.arrival, buffer.suspectArrival)
-        deadline = oldest.map { $0 + latency }
+        deadline = earliest(oldest.map { $0 + latency }, startDeadline()?.due)
         if mustLookAgain { deadline = deadline.map { max($0, context.now + Nanoseconds(1)) } }
         mustLookAgain = false
     }

@@ -41,15 +41,17 @@ import Testing
         let (bench, ports) = try pair()
         let first = try Hand("127.0.0.1", ports.0)
         let second = try Hand("127.0.0.1", ports.1)
-        for sequence in 0..<20 {
+        for sequence in 0..<19 {
             first.send(rtp(sequence))
             second.send(rtp(sequence))
         }
-        try bench.run { bench.count(.received) == 40 }
+        try bench.run { bench.count(.received) == 38 }
+        bench.hold()
         let stranger = try Hand("127.0.0.1", ports.0)
         for sequence in 500..<520 { stranger.send(rtp(sequence, ssrc: 8)) }
-        try bench.run { bench.count(.foreign) == 20 }
-        bench.hold()
+        first.send(rtp(19))
+        second.send(rtp(19))
+        try bench.run { bench.count(.foreign) == 20 && bench.count(.received) == 40 }
         second.tell(ControlDatagram(ssrc: 2, highest: 19, count: 20, isGoodbye: true))
         try bench.run { bench.nextDeadline == bench.now + StreamEnding.grace }
         bench.skip(StreamEnding.grace)

@@ -199,19 +199,18 @@ import Testing
         try bench.turn()
         let again = try Hand("127.0.0.1", port)
         var sequence = 40_000
-        // Foreign until the first has been silent for long enough.
+        // Held until the first has been silent for long enough.
         try bench.run {
-            again.send(rtp(sequence, ssrc: 6))
+            if sequence < 40_020 { again.send(rtp(sequence, ssrc: 6)) }
             sequence += 1
             return bench.seen.count > 90
         }
         let fresh = bench.seen[80...]
-        #expect(bench.count(.foreign) > 0 && bench.count(.sourceChanges) == 2)
+        #expect(bench.count(.foreign) == 0 && bench.count(.sourceChanges) == 2)
         #expect(fresh.allSatisfy { $0.epoch == 1 })
         #expect(fresh.map(\.isDiscontinuity) == [true] + Array(repeating: false, count: fresh.count - 1))
         #expect(bench.seen[..<80].allSatisfy { $0.epoch == 0 && !$0.isDiscontinuity })
-        let from = try #require(fresh.first).sequence
-        #expect(fresh.map(\.sequence) == Array(from..<from + Int64(fresh.count)))
+        #expect(fresh.map(\.sequence) == Array(40_000..<40_000 + Int64(fresh.count)))
         #expect(bench.count(.lost) == 5)
     }
 

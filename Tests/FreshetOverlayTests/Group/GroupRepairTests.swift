@@ -11,7 +11,9 @@ import Testing
         var raw = span.mutableBytes
         var writer = CompoundWriter(&raw)
         writer.writeReceiverReport(ssrc: GroupBench.mediaSSRC)
-        writer.write(Heartbeat(ssrc: GroupBench.mediaSSRC, highestSequence: highest, packetCount: 5))
+        writer.write(
+            Heartbeat(
+                ssrc: GroupBench.mediaSSRC, highestSequence: highest, packetCount: UInt64(highest - 999)))
         let length = writer.byteCount
         return Array(bytes[..<length])
     }

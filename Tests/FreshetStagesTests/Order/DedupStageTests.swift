@@ -54,6 +54,21 @@ struct DedupStageTests {
         #expect(bench.context.counters[.discontinuities] == 1)
     }
 
+    @Test("With a latency, a packet that is repaired in time is never counted as lost")
+    func latency() throws {
+        let arguments = try StageArguments(descriptor: DedupStage.descriptor, texts: [("latency", "100ms")])
+        let bench = try StageBench(DedupStage(arguments: arguments))
+        for sequence: Int64 in [1, 3, 5] { try bench.give(sequence, at: milliseconds(sequence)) }
+        try bench.give(2, at: milliseconds(90), flags: .isRetransmission)
+        try bench.run(to: milliseconds(104))
+        #expect(bench.context.counters[.lost] == 0)
+        try bench.run(to: milliseconds(210))
+        #expect(bench.context.counters[.lost] == 1)
+        try bench.give(7, at: milliseconds(211))
+        try bench.finish()
+        #expect(bench.context.counters[.lost] == 2)
+    }
+
     @Test("A packet without a number passes")
     func bare() throws {
         let bench = try bench()

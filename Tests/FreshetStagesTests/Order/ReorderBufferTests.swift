@@ -11,7 +11,7 @@ import Testing
             slotByteCount: 32)
     }
 
-    @Test(arguments: [129, 1000, 8191, 8192, 20_000, 32_000] as [Int64])
+    @Test(arguments: [129, 1000, 8191, 8192, 20_000, 32_000, 10_000_000] as [Int64])
     func anOutageIsCountedExactly(hole: Int64) throws {
         let bench = try bench()
         for index in 0..<1000 as Range<Int64> { try bench.give(index, at: milliseconds(index)) }
@@ -25,18 +25,6 @@ import Testing
         // The packets behind the hole waited no longer than the latency.
         #expect(bench.seen[1000].instant <= milliseconds(3050))
         #expect(bench.seen[1999].instant == milliseconds(3999))
-    }
-
-    @Test func aJumpThatCannotBeLossIsADiscontinuity() throws {
-        let bench = try bench()
-        for index in 0..<1000 as Range<Int64> { try bench.give(index, at: milliseconds(index)) }
-        for index in 0..<1000 as Range<Int64> {
-            try bench.give(10_000_000 + index, at: milliseconds(1000 + index))
-        }
-        try bench.finish()
-        #expect(bench.seen.count == 2000)
-        #expect(bench.context.counters[.lost] == 0)
-        #expect(bench.context.counters[.discontinuities] == 1)
     }
 
     @Test func packetsBehindAFarJumpComeInOrderToo() throws {

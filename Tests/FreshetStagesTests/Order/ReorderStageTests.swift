@@ -4,6 +4,18 @@ import Foundation
 import Testing
 
 @Suite struct ReorderStageTests {
+    @Test("With a short start, only a gap delays the stream by the latency")
+    func shortStart() throws {
+        let texts = [("latency", "1s"), ("start", "20ms")]
+        let arguments = try StageArguments(descriptor: ReorderStage.descriptor, texts: texts)
+        let bench = try StageBench(ReorderStage(arguments: arguments))
+        for (sequence, time) in [(2, 10), (1, 11), (3, 40), (5, 50), (4, 900)] as [(Int64, Int64)] {
+            try bench.give(sequence, at: milliseconds(time))
+        }
+        #expect(bench.seen.map(\.sequence) == [1, 2, 3, 4, 5])
+        #expect(bench.seen.map(\.instant) == [30, 30, 40, 900, 900].map(milliseconds))
+    }
+
     @Test func packetsInOrderPassAfterTheStart() throws {
         let bench = try StageBench(ReorderStage(latency: .milliseconds(50)))
         for index in 0..<100 { try bench.give(Int64(index), at: milliseconds(Int64(index))) }

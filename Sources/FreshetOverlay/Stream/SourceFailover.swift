@@ -1,0 +1,131 @@
+internal import FreshetCore
+internal import FreshetWire
+
+/// Decides when a sender becomes the source of a node's direct paths.
+///
+/// A sender is first on probation (RFC 3550 A.1), so that stray packets start no stream. Then the ``SourceSelector`` of its
+/// path decides, unless the node keeps a standby: one that stays, or has several paths. There a steady second sender takes
+/// over when the source falls silent or sends BYE, and the primary takes over again once it is steady.
+struct SourceFailover {
+    typealias Candidate = SourceCandidates.Candidate
+
+    /// Silence of the source after which a standby takes over, and the same after the source's BYE.
+    static let takeoverTimeout = Nanoseconds.milliseconds(300)
+    private static let goodbyeTimeout = Nanoseconds.milliseconds(50)
+    /// How long the primary must be steady to take over again.
+    static let returnInterval = Nanoseconds.seconds(2)
+    /// A slow sender passes probation with so many packets over so long a time.
+    private static let slowProbation = (count: 6, span: Nanoseconds.seconds(1))
+    /// A report tells nothing of raw transport stream but that its host sends: it counts so soon after a packet.
+    private static let reportWindow = Nanoseconds.milliseconds(100)
+
+    /// How a candidate becomes the source.
+    enum Reason {
+        /// Its path's selector admits it.
+        case selected
+        case standby
+        case primary
+        /// The source's own socket has sent nothing but another SSRC for as long as that can be held.
+        case newSSRC
+    }
+
+    let keepsStandby: Bool
+    private let probation: Int
+    /// The source that was replaced, when, and whether by a standby.
+    private var primary: (id: SourceID, lostAt: Instant, hadStandby: Bool)?
+
+    init(_ configuration: StreamNode.Configuration) {
+        // A tree's coordinator names the source.
+        keepsStandby = configuration.tree == nil && (configuration.stays || configuration.paths.count > 1)
+        probation = configuration.tree == nil ? configuration.probation : 0
+    }
+
+    /// The source, on the first path that has it.
+    static func source(of paths: borrowing FixedRing<DirectPath>) -> SourceID? {
+        for path in 0..<paths.count {
+            guard let sender = paths[path].selector.sender else { continue }
+            return SourceID(path: path, sender: sender, ssrc: paths[path].selector.ssrc)
+        }
+        return nil
+    }
+
+    /// Why `candidate` becomes the source at `now`; `nil` when it does not.
+    func reason(
+        for candidate: Candidate, holdLimit: Int, _ paths: borrowing FixedRing<DirectPath>, now: Instant
+    ) -> Reason? {
+        let (id, selector) = (candidate.id, paths[candidate.id.path].selector)
+        guard let source = SourceFailover.source(of: paths) else {
+            return hasPassed(candidate, paths[id.path]) ? .selected : nil
+        }
+        let isAdmitted = selector.admits(id.sender, id.ssrc, now, isRepair: candidate.isRepair)
+        let isSameStream = id.ssrc == source.ssrc && !id.isRaw
+        if isSameStream, selector.sender == nil || selector.isOriginal(id.ssrc, isRepair: candidate.isRepair)
+        {
+            return .selected
+        }
+        guard hasPassed(candidate, paths[id.path]) else { return nil }
+        if id.sender == selector.sender, candidate.heldCount >= max(holdLimit - 1, 16) { return .newSSRC }
+        if keepsStandby, !isSameStream || paths.count == 1 {
+            if isPrimary(candidate, beside: source, now: now) { return .primary }
+            if isStandby(candidate, now: now) { return hasFailed(paths, now: now) ? .standby : nil }
+        }
+        guard isAdmitted else { return nil }
+        for path in 0..<paths.count where path != id.path && !isSameStream {
+            if paths[path].selector.sender != nil, !paths[path].selector.isSilent(now) { return nil }
+        }
+        return .selected
+    }
+
+    /// True for a sender that runs beside the source, and could take over now.
+    func isStandby(_ candidate: Candidate, now: Instant) -> Bool {
+        keepsStandby && now - candidate.lastArrival <= SourceCandidates.pauseLimit
+            && candidate.lastArrival - candidate.steadySince >= SourceFailover.takeoverTimeout
+    }
+
+    /// `candidate` replaces `source`.
+    mutating func note(_ candidate: Candidate, replaces source: SourceID?, for reason: Reason, now: Instant) {
+        guard let source, reason != .primary else {
+            primary = nil
+            return
+        }
+        if primary?.hadStandby != true { primary = (source, now, candidate.isConcurrent) }
+    }
+
+    /// True after enough packets, or after a sender report that names the sender's stream.
+    private func hasPassed(_ candidate: Candidate, _ path: borrowing DirectPath) -> Bool {
+        let slow = SourceFailover.slowProbation
+        if candidate.packetCount >= probation { return true }
+        if candidate.packetCount >= slow.count, candidate.lastArrival - candidate.firstArrival >= slow.span {
+            return true
+        }
+        guard let report = path.earlyReport, report.sender.isSameHost(as: candidate.id.sender) else {
+            return false
+        }
+        guard candidate.id.isRaw else { return report.ssrc == candidate.id.ssrc }
+        let delay = report.arrival - candidate.lastArrival
+        return delay >= .zero && delay <= SourceFailover.reportWindow
+    }
+
+    /// The primary sends to an earlier path than the source, or is the sender that the source replaced. Restarted, that
+    /// one has only its host left to be known by.
+    private func isPrimary(_ candidate: Candidate, beside source: SourceID, now: Instant) -> Bool {
+        let id = candidate.id
+        guard candidate.lastArrival - candidate.steadySince >= SourceFailover.returnInterval,
+            isStandby(candidate, now: now), id.path <= source.path
+        else { return false }
+        if id.path < source.path { return true }
+        guard let primary, candidate.firstArrival >= primary.lostAt else { return false }
+        return id == primary.id || primary.hadStandby && id.sender.isSameHost(as: primary.id.sender)
+    }
+
+    /// True when the source has stopped on every path.
+    private func hasFailed(_ paths: borrowing FixedRing<DirectPath>, now: Instant) -> Bool {
+        for path in 0..<paths.count where paths[path].selector.sender != nil {
+            // A BYE beside raw transport stream may be any program's.
+            let hasEnded = paths[path].goodbyeAt != nil && paths[path].selector.ssrc != SourceID.rawSSRC
+            let timeout = hasEnded ? SourceFailover.goodbyeTimeout : SourceFailover.takeoverTimeout
+            if now - paths[path].selector.lastArrival < timeout { return false }
+        }
+        return true
+    }
+}
