@@ -8,7 +8,8 @@ struct CommandTests {
     @Test(
         "Every command has a page that shows how to use it",
         arguments: [
-            "send", "watch", "record", "relay", "run", "check", "stages", "coordinate", "top", "emulate",
+            "send", "watch", "record", "relay", "run", "check", "stages", "coordinate", "top", "doctor",
+            "emulate",
         ])
     func help(command: String) async throws {
         for words in [[command, "--help"], ["help", command]] {
@@ -148,7 +149,8 @@ struct CommandTests {
     @Test("The commands in the README and in CONTRIBUTING are commands")
     func pages() async throws {
         let known = [
-            "send", "watch", "record", "relay", "coordinate", "top", "emulate", "simulate", "run", "check",
+            "send", "watch", "record", "relay", "coordinate", "top", "doctor", "emulate", "simulate", "run",
+            "check",
             "stages", "help", "--help", "--version",
         ]
         for page in ["README.md", "CONTRIBUTING.md"] {

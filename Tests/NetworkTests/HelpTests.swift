@@ -6,7 +6,8 @@ import Testing
 @Suite(.timeLimit(.minutes(10)))
 struct HelpTests {
     private static let commands = [
-        "send", "watch", "record", "relay", "coordinate", "top", "run", "check", "stages", "emulate",
+        "send", "watch", "record", "relay", "coordinate", "top", "doctor", "run", "check", "stages",
+        "emulate",
         "simulate",
         "help", "manual", "completions", "version",
     ]

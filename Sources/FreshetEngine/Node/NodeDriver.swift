@@ -257,9 +257,10 @@ final class NodeDriver {
 
     /// A tree's member whose address has changed joins again at once: TCP would take 40 s to notice.
     private func followAddress(context: inout StageContext) {
-        guard let address = addresses?.follow(), let current = addresses?.current else { return }
-        context.report(.notice("this host's address is \(address.host) now"))
-        node.tree?.move(to: current, now: context.now)
+        let main = addresses?.follow()
+        if let current = addresses?.current { node.tree?.move(to: current, now: context.now) }
+        guard let main else { return }
+        context.report(.notice("this host's address is \(main.host) now"))
         if sockets.reconnect() { node.receive(.disconnected, context: &context) }
     }
 

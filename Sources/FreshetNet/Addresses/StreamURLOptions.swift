@@ -5,7 +5,7 @@ package import FreshetCore
 package enum StreamURLOptions {
     /// Freshet's own options, for help and messages.
     package static let own: [(key: String, value: String, help: String)] = [
-        ("interface", "NAME", "network interface for multicast, by name or address"),
+        ("interface", "NAME", "network interface to join on or send by, by name or address"),
         ("source", "ADDRESS", "receiver: accept only this sender (SSM); also written SOURCE@GROUP:PORT"),
         ("ttl", "N", "time to live (hop limit) of packets sent"),
         ("latency", "DURATION", "receiver: as --latency; sender: keep packets this long for retransmission"),

@@ -28,6 +28,7 @@ struct AddressAnnouncements {
 extension TreeNode {
     /// The host has `addresses` from now on. The coordinator learns them with the next join, the children at once.
     package mutating func move(to addresses: HostAddresses, now: Instant) {
+        if addresses.own == configuration.join.addresses, addresses.via == configuration.join.via { return }
         configuration.join.addresses = addresses.own
         configuration.join.via = addresses.via
         announcements = AddressAnnouncements(left: AddressAnnouncements.count, deadline: now)

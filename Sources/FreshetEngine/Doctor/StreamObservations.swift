@@ -1,0 +1,104 @@
+internal import FreshetCore
+internal import FreshetNet
+
+/// What a ``StreamProbe`` saw of a group or a local port.
+struct StreamObservations {
+    /// A network interface of this host.
+    struct Interface {
+        var name: String
+        var isUp = true
+        var mtu = 1500
+        /// 0 off, 1 strict, 2 loose.
+        var reversePathFilter = 0
+    }
+
+    /// Packets of one host to one port of the address, on one interface.
+    struct Flow {
+        var interface: String
+        var source: SocketAddress
+        var port: UInt16
+        var packetCount = 0
+        /// A socket got them; otherwise only the capture saw them.
+        var isDelivered = false
+        /// Their TTL on arrival, if they were captured.
+        var ttl: Int?
+        /// The length of a first fragment, if they were fragmented.
+        var fragmentByteCount: Int?
+    }
+
+    /// This host's route to a sender.
+    struct ReturnRoute {
+        var interface: String
+        var gateway: SocketAddress?
+    }
+
+    var url: StreamURL
+    var interfaces: [Interface] = []
+    /// The interface that a receiver joins on; `nil` without a route, and for unicast.
+    var chosen: String?
+    /// Why a receiver cannot listen there.
+    var listenFailure: String?
+    /// How long the probe listened.
+    var duration = Nanoseconds.zero
+    /// What a receiver gets.
+    var senders: [SenderTally] = []
+    /// How long before the end its last packet came.
+    var finalSilence = Nanoseconds.zero
+    /// The receive buffer that it is given, and the datagrams that overflowed it.
+    var bufferByteCount = 4 << 20
+    var overflowCount = 0
+    /// What came for the address on any interface.
+    var flows: [Flow] = []
+    /// Packets were captured before the filters.
+    var hasCapture = false
+    /// Who sent membership queries, by interface.
+    var queriers: [String: SocketAddress] = [:]
+    /// By host; a host without a route is missing.
+    var routes: [SocketAddress: ReturnRoute] = [:]
+    /// Meanwhile, of all this host's traffic: packets that the reverse-path filter dropped…
+    var reversePathDropCount = 0
+    /// …and multicast packets that passed it and did not reach UDP.
+    var filteredCount = 0
+}
+
+/// What one sender's datagrams add up to.
+struct SenderTally {
+    let address: SocketAddress
+    /// `nil` if they are not RTP.
+    let ssrc: UInt32?
+    private(set) var packetCount = 0
+    private(set) var byteCount = 0
+    private(set) var largestByteCount = 0
+    private(set) var first = Instant.zero
+    private(set) var last = Instant.zero
+    /// The highest sequence number, and how far that is from the first.
+    private var highest: UInt16 = 0
+    private var span = 0
+
+    init(_ address: SocketAddress, ssrc: UInt32?) {
+        self.address = address
+        self.ssrc = ssrc
+    }
+
+    /// A datagram came.
+    mutating func note(byteCount: Int, sequence: UInt16, at arrival: Instant) {
+        if packetCount == 0 { (first, highest) = (arrival, sequence) }
+        let step = Int(Int16(truncatingIfNeeded: sequence &- highest))
+        if step > 0 { (span, highest) = (span + step, sequence) }
+        packetCount += 1
+        self.byteCount += byteCount
+        largestByteCount = max(largestByteCount, byteCount)
+        last = arrival
+    }
+
+    /// Gaps in its sequence numbers.
+    var lostCount: Int { max(0, span + 1 - packetCount) }
+
+    /// Its bit rate; 0 if it sent too briefly to tell.
+    var bitsPerSecond: Int {
+        last - first < .milliseconds(100) ? 0 : byteCount * 8_000 / Int((last - first).count / 1_000_000)
+    }
+
+    /// True for the retransmissions of `other`'s stream, which have its SSRC with the lowest bit set.
+    func repairs(_ other: SenderTally) -> Bool { ssrc != other.ssrc && ssrc == other.ssrc.map { $0 | 1 } }
+}

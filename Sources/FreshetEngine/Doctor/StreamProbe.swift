@@ -1,0 +1,198 @@
+internal import FreshetCore
+internal import FreshetNet
+internal import FreshetOverlay
+internal import FreshetWire
+
+/// Listens as a receiver would. If nothing comes, it joins the group on every interface and for every source. Where it may,
+/// it also captures packets before the kernel's filters. It sends nothing but membership reports.
+final class StreamProbe {
+    /// One socket.
+    private final class Listener {
+        let listening: ListeningSocket
+        var reader = DatagramReader(capacity: 32)
+        /// The interface that it searches; `nil` for the socket that is like a receiver's.
+        let interface: String?
+
+        init(_ listening: consuming ListeningSocket, at address: SocketAddress, interface: String?) {
+            self.listening = listening
+            self.interface = interface
+            // An IPv6 socket also gets its group from interfaces on which others have joined it.
+            self.listening.socket.reportDestination()
+            if address.isMulticast { reader.expect(address, interfaceIndex: self.listening.interfaceIndex) }
+        }
+    }
+
+    /// The most senders and flows told apart, and interfaces searched.
+    private static let tableLimit = 64
+
+    private let url: StreamURL
+    private let doctor: Doctor
+    private var seen: StreamObservations
+    private var names: [UInt32: String] = [:]
+    private var listeners: [Listener] = []
+    private let capture: PacketCapture?
+    /// Declared last, so that it goes last: the readers hold its packets.
+    private let pool = PacketPool(slotCount: 64 * (2 * StreamProbe.tableLimit + 2))
+
+    init(_ url: StreamURL, doctor: Doctor) {
+        self.url = url
+        self.doctor = doctor
+        seen = StreamObservations(url: url)
+        capture = try? PacketCapture(to: url.address)
+    }
+
+    /// Observes for `duration`, and as long again if it has to search.
+    func run(for duration: Nanoseconds) throws(SystemCallError) -> StreamObservations {
+        let interfaces = try NetworkInterface.list()
+        for interface in interfaces { note(interface) }
+        seen.hasCapture = capture != nil
+        let (start, counters) = (MonotonicClock.now, KernelCounters.current)
+        if openReceiver() { try listen(for: duration) }
+        if seen.senders.isEmpty, url.address.isMulticast {
+            for interface in interfaces.filter(\.isUp).prefix(StreamProbe.tableLimit) {
+                search(interface.name)
+            }
+            try listen(for: duration)
+        }
+        let (end, after) = (MonotonicClock.now, KernelCounters.current)
+        seen.duration = end - start
+        seen.finalSilence = end - (seen.senders.map(\.last).max() ?? end)
+        seen.reversePathDropCount = after.growth(of: "TcpExtIPReversePathFilter", since: counters)
+        seen.filteredCount =
+            url.address.family == .ipv4
+            ? after.growth(of: "IpExtInMcastPkts", since: counters)
+                - after.growth(of: "UdpInDatagrams", "UdpInErrors", "UdpIgnoredMulti", since: counters)
+            : after.growth(of: "Ip6InMcastPkts", since: counters)
+                - after.growth(
+                    of: "Udp6InDatagrams", "Udp6InErrors", "Udp6IgnoredMulti", "Icmp6InMsgs", since: counters)
+        for host in seen.flows.map(\.source) + [url.source].compactMap({ $0 }) {
+            guard let route = try? Route(to: host) else { continue }
+            seen.routes[host] = .init(interface: names[route.interfaceIndex] ?? "", gateway: route.gateway)
+        }
+        return seen
+    }
+
+    private func note(_ interface: NetworkInterface) {
+        names[interface.index] = interface.name
+        let filter = url.address.family == .ipv4 ? KernelCounters.reversePathFilter(on: interface.name) : 0
+        seen.interfaces.append(
+            .init(
+                name: interface.name, isUp: interface.isUp, mtu: interface.mtu ?? 1500,
+                reversePathFilter: filter))
+    }
+
+    /// Opens the socket that a receiver would; false if that fails.
+    private func openReceiver() -> Bool {
+        do {
+            if url.address.isMulticast {
+                let named = try url.interface.map { (name) throws(SystemCallError) in
+                    try NetworkInterface.named(name)
+                }
+                seen.chosen =
+                    named?.name ?? (try? Route(to: url.address)).flatMap { names[$0.interfaceIndex] }
+                if seen.chosen == nil { return false }
+            }
+            let listening = try ListeningSocket(
+                url.address, interface: seen.chosen ?? url.interface, source: url.source,
+                bufferByteCount: max(seen.bufferByteCount, url.bufferByteCount ?? 0))
+            seen.bufferByteCount = listening.bufferByteCount
+            listeners.append(Listener(listening, at: url.address, interface: nil))
+            return true
+        } catch {
+            seen.listenFailure = error.message
+            return false
+        }
+    }
+
+    /// Joins on `interface` for any source, and for the URL's: routers forward an SSM group only to the latter. An
+    /// interface that cannot join carries no group either.
+    private func search(_ interface: String) {
+        for source in url.source == nil ? [nil] : [nil, url.source] {
+            guard
+                let listening = try? ListeningSocket(
+                    url.address, interface: interface, source: source, bufferByteCount: 1 << 18)
+            else { continue }
+            listeners.append(Listener(listening, at: url.address, interface: interface))
+        }
+    }
+
+    private func listen(for duration: Nanoseconds) throws(SystemCallError) {
+        var descriptors = listeners.map { $0.listening.socket.number }
+        if let number = capture.peek({ $0.number }) { descriptors.append(number) }
+        try doctor.watch(descriptors, until: MonotonicClock.now + duration) {
+            for listener in listeners { read(listener) }
+            _ = capture.peek { $0.read(limit: 256) { note($0, on: names[$1] ?? "interface \($1)") } }
+            return true
+        }
+    }
+
+    private func read(_ listener: Listener) {
+        if listener.reader.isDrained {
+            _ = listener.reader.receive(listener.listening.socket, limit: 32, pool: pool)
+        }
+        while let packet = listener.reader.next(pool: pool) {
+            if listener.reader.isForOthers { continue }
+            let sender = listener.reader.sender
+            if let interface = listener.interface {
+                update(interface, sender, port: url.address.port) {
+                    $0.isDelivered = true
+                    $0.packetCount += 1
+                }
+            } else {
+                seen.overflowCount += listener.reader.takeOverflowCount()
+                count(packet.bytes, from: sender, at: listener.reader.arrival)
+            }
+        }
+    }
+
+    private func count(_ bytes: RawSpan, from sender: SocketAddress, at arrival: Instant) {
+        // RTCP may share the port (RFC 5761 §4).
+        if bytes.byteCount > 1, bytes.uint8(at: 0) >> 6 == 2, (192...223).contains(bytes.uint8(at: 1)) {
+            return
+        }
+        // Raw TS that is cut anywhere can look like RTP, but hardly with MPEG-TS behind the header.
+        var header = RTPHeader(parsing: bytes)
+        if url.scheme == .udp, let start = header?.headerByteCount,
+            start >= bytes.byteCount || bytes.uint8(at: start) != TSPacket.syncByte
+        {
+            header = nil
+        }
+        let ssrc = header?.ssrc
+        if seen.senders.count < StreamProbe.tableLimit,
+            !seen.senders.contains(where: { $0.address == sender && $0.ssrc == ssrc })
+        {
+            seen.senders.append(SenderTally(sender, ssrc: ssrc))
+        }
+        guard let index = seen.senders.firstIndex(where: { $0.address == sender && $0.ssrc == ssrc }) else {
+            return
+        }
+        seen.senders[index].note(
+            byteCount: bytes.byteCount, sequence: header?.sequenceNumber ?? 0, at: arrival)
+    }
+
+    private func note(_ packet: CapturedPacket, on interface: String) {
+        if packet.kind == .query { return seen.queriers[interface] = packet.source }
+        // Other ports of this host's own address are other programs'.
+        guard url.address.isMulticast || packet.destination.port == url.address.port else { return }
+        update(interface, packet.source, port: packet.destination.port) {
+            $0.packetCount += 1
+            $0.ttl = packet.ttl
+            if packet.kind == .firstFragment { $0.fragmentByteCount = packet.byteCount }
+        }
+    }
+
+    private func update(
+        _ interface: String, _ sender: SocketAddress, port: UInt16,
+        _ change: (inout StreamObservations.Flow) -> Void
+    ) {
+        let host = sender.with(port: 0).with(scope: 0)
+        let index = seen.flows.firstIndex {
+            $0.interface == interface && $0.source == host && $0.port == port
+        }
+        if index == nil {
+            if seen.flows.count == StreamProbe.tableLimit { return }
+            seen.flows.append(.init(interface: interface, source: host, port: port))
+        }
+        change(&seen.flows[index ?? seen.flows.count - 1])
+    }
+}
