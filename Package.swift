@@ -104,7 +104,15 @@ let package = Package(
             swiftSettings: house),
         .target(
             name: "FreshetService",
-            dependencies: ["FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetNet", "FreshetEngine"],
+            dependencies: [
+                "FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetNet", "FreshetMedia", "FreshetEngine",
+                "FreshetPipelines", "CLinux",
+            ],
+            resources: [.embedInCode("HTTP/openapi.json")],
+            swiftSettings: house),
+        .testTarget(
+            name: "FreshetServiceTests",
+            dependencies: ["FreshetCore", "FreshetNet", "FreshetEngine", "FreshetService", "TestSupport"],
             swiftSettings: house),
         .target(
             name: "FreshetPipelines",

@@ -103,19 +103,3 @@ struct Reporter {
         }
     }
 }
-
-/// Reports as sentences.
-enum EventText {
-    /// What `event` says.
-    static func text(_ event: StageEvent) -> String {
-        switch event {
-        case .sourceChanged(let source): "the source is now \(source)"
-        case .secondSource(let source): "another source sends here and is ignored: \(source)"
-        case .silent(let span): "nothing has come for \(span.count / 1_000_000) ms"
-        case .resumed: "packets come now"
-        case .clockJump: "the stream's clock jumped"
-        case .endOfStream: "the source has ended the stream"
-        case .notice(let text): text
-        }
-    }
-}

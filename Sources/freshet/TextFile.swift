@@ -8,6 +8,12 @@ enum TextFile {
     /// True when there is something at `path`.
     static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 
+    /// True when there is a regular file at `path`.
+    static func isRegular(_ path: String) -> Bool {
+        var status = stat()
+        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+    }
+
     /// The text of the file, which has at most `limit` bytes: UTF-8, or UTF-16 with a byte order mark as Windows saves
     /// it. `hint` ends the error for a file that cannot be read.
     static func read(_ path: String, limit: Int = 16 << 20, hint: String = "") throws(PipelineError) -> String

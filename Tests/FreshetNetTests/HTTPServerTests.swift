@@ -1,8 +1,13 @@
+import FreshetCore
 import FreshetNet
 import Glibc
 import Testing
 
 @Suite struct HTTPServerTests {
+    private final class NotFound: HTTPHandler {
+        func answer(_ request: HTTPRequest) -> HTTPAnswer { .sentence(404, "not found") }
+    }
+
     /// A TCP connection from `host` to `port` of the loopback.
     private func call(_ port: Int, from host: String) throws -> Int32 {
         func place(_ host: String, _ port: Int) -> sockaddr_in {
@@ -30,7 +35,7 @@ import Testing
 
     @Test func `connections of one address that say nothing leave room for those of others`() throws {
         let server = try HTTPServer(
-            address: "127.0.0.1", port: 0, connectionLimit: 10, handler: HTTPHandler())
+            address: "127.0.0.1", port: 0, connectionLimit: 10, handler: NotFound())
         let thread = LoopThread(name: "test-http") { server.run() }
         defer {
             server.stop()

@@ -22,6 +22,12 @@ public struct JSON5Value: Sendable {
     /// Where it begins.
     public var location: TextLocation
 
+    /// A value that stands at `location`.
+    package init(content: Content, location: TextLocation) {
+        self.content = content
+        self.location = location
+    }
+
     /// The text of a string, number or boolean; `nil` for the others.
     public var scalarText: String? {
         switch content {
@@ -58,4 +64,11 @@ public struct JSON5Member: Sendable {
     public var location: TextLocation
     /// The member's value.
     public var value: JSON5Value
+
+    /// A member whose name stands at `location`.
+    package init(name: String, location: TextLocation, value: JSON5Value) {
+        self.name = name
+        self.location = location
+        self.value = value
+    }
 }

@@ -132,6 +132,9 @@ final class CoordinatorLoop {
         }
         forgetEmpty(now)
         publish()
+        while let request = start.board.pageRequests.withLock({ $0.popLast() }) {
+            request.fulfil(from: streams, cluster: router?.state, now)
+        }
         return isDry ? earliest(deadline, router?.nextDeadline) : now
     }
 

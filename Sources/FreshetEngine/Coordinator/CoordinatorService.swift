@@ -100,6 +100,14 @@ public final class CoordinatorService: Sendable {
     /// The names of the streams that have members.
     public var streamNames: [String] { board.counts.withLock { $0.keys.sorted() } }
 
+    /// The JSON page of the stream `name`, or without one the list of streams, once the coordinator's thread has made it.
+    package func page(of name: String?) -> HTTPAnswer {
+        let request = PageRequest(name: name)
+        board.pageRequests.withLock { $0.append(request) }
+        wakeup.signal()
+        return request.answer
+    }
+
     /// Connections that are open.
     public var connectionCount: Int { server.connectionCount }
 }
@@ -113,6 +121,7 @@ final class CoordinatorBoard: Sendable {
     }
 
     let isStopping = Atomic(false)
+    let pageRequests = Mutex<[PageRequest]>([])
     let counts = Mutex<[String: Counts]>([:])
 }
 

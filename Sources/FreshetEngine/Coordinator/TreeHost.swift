@@ -19,6 +19,7 @@ final class TreeHost {
     let linkAddress: SocketAddress
     private let arguments: StageArguments
     private var service: CoordinatorService?
+    private let runHost = RunHost.current
 
     /// Reads the parameters; opens nothing.
     init(_ arguments: StageArguments) throws(StageError) {
@@ -80,6 +81,7 @@ final class TreeHost {
             url.signer = signer?.text
             sourceToken = try service.sourceURL(name: url.name).sourceToken
             self.service = service
+            runHost?.noteTree(service, url: url)
         } catch { throw error.isUsage ? .usage(error.message) : .failure(error.message) }
         LocalTrees[name: url.name, listen: arguments.text("listen")] = url
         context.report(.notice(SafeText.exempt("join with \(url)")))

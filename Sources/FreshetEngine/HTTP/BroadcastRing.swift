@@ -17,6 +17,13 @@ final class BroadcastRing: @unchecked Sendable {
         fileprivate var headOffset: Int?
         /// Bytes that the reader was too slow for.
         fileprivate(set) var skippedByteCount: Int64 = 0
+        /// It waits for the next start when the newest has left the ring.
+        fileprivate var needsStart = false
+
+        /// A reader that cannot begin between keyframes, such as a remuxer.
+        static var atKeyframe: Cursor { Cursor(needsStart: true) }
+        /// A reader of the stream from its first byte.
+        static var atFirstByte: Cursor { Cursor(position: 0) }
     }
 
     /// What a read came to.
@@ -174,7 +181,7 @@ final class BroadcastRing: @unchecked Sendable {
             cursor.headOffset = mark.needsHead ? 0 : nil
             return true
         }
-        guard case .every = joints, end > 0 else { return false }
+        guard case .every = joints, end > 0, !cursor.needsStart || marks.isEmpty else { return false }
         cursor.position = end
         cursor.headOffset = 0
         return true

@@ -1,15 +1,18 @@
-internal import FreshetCore
+package import FreshetCore
 internal import FreshetNet
 
 /// Where to serve: `http://ADDR:PORT`, the address as numbers, `localhost`, or `*` or nothing for all of IPv4.
-struct ListenAddress: Equatable {
+package struct ListenAddress: Equatable, Sendable {
     /// The address as numbers.
     let address: String
     /// The port; 0 for any.
-    let port: Int
+    package let port: Int
+
+    /// `port` of the loopback.
+    package init(loopbackPort port: Int) { (address, self.port) = ("127.0.0.1", port) }
 
     /// Reads `text`; says what is wrong with it.
-    init(_ text: String) throws(StageError) {
+    package init(_ text: String) throws(StageError) {
         let help = "write http://ADDRESS:PORT, such as http://127.0.0.1:8080 or http://*:8080"
         guard URLParts.scheme(of: text) == "http" else {
             throw .usage("http-serve: listen must be an http:// URL, not '\(text)'; \(help)")
@@ -26,10 +29,13 @@ struct ListenAddress: Equatable {
             default: parts.host
             }
         self.port = Int(port)
+        if SocketAddress(address, port: port) == nil {
+            throw parts.error("'\(address)' is not a numeric IP address; use one such as 127.0.0.1")
+        }
     }
 
     /// The URL that a player on this host opens, with the port that was given.
-    func url(port: Int) -> String {
+    package func url(port: Int) -> String {
         let host = address == "0.0.0.0" ? "127.0.0.1" : address == "::" ? "[::1]" : address
         return "http://\(host.contains(":") && !host.hasPrefix("[") ? "[\(host)]" : host):\(port)/"
     }

@@ -33,14 +33,19 @@ struct StreamFeed: ~Copyable {
     private var tableRunByteCount: Int?
     private var hasStart = false
 
-    /// A feed for a line whose first packet is `first`, into a new ring of `capacity` bytes.
-    init(first: borrowing Packet, capacity: Int) {
+    /// A feed for a line whose first packet is `first`, into a new ring of `capacity` bytes, or into the ring of
+    /// the stream before it, if that was of the same kind.
+    init(first: borrowing Packet, capacity: Int, continuing earlier: (ring: BroadcastRing, kind: Kind)? = nil)
+    {
         let bytes = first.bytes
         let isStream =
             bytes.byteCount > 0 && bytes.uint8(at: 0) == TSPacket.syncByte
             && (bytes.byteCount <= StreamFeed.size || bytes.uint8(at: StreamFeed.size) == TSPacket.syncByte)
-        kind = isStream ? .transportStream : .bytes
-        ring = BroadcastRing(capacity: capacity, joints: .every(isStream ? StreamFeed.size : 1))
+        let kind: Kind = isStream ? .transportStream : .bytes
+        self.kind = kind
+        ring =
+            (earlier?.kind == kind ? earlier?.ring : nil)
+            ?? BroadcastRing(capacity: capacity, joints: .every(isStream ? StreamFeed.size : 1))
         epoch = first.info.epoch
         carry = .allocate(byteCount: StreamFeed.size, alignment: 16)
     }

@@ -110,19 +110,22 @@ struct ParameterValues {
             }
             throw .usage("\(pipeline.name) needs \(ValueTest.either(options))")
         }
-        for name in pipeline.parameters.map(\.name) where givenNames.contains(name) {
-            guard let details = pipeline.details[name] else { continue }
-            let isNeutral = values[name, default: []].allSatisfy { value in
-                details.neutralValues.contains { $0 == value.parsed }
-            }
-            if isNeutral { continue }
-            if let needs = details.needs, try !satisfy(needs, &budget) {
-                throw .usage("\(pipeline.name): \(pipeline.label(name)) needs \(needs.text(in: pipeline))")
-            }
-            if let excludes = details.excludes, try satisfy(excludes, &budget) {
-                let other = excludes.text(in: pipeline)
-                throw .usage("\(pipeline.name): \(pipeline.label(name)) cannot be used with \(other)")
-            }
+        for parameter in pipeline.parameters { try checkRules(of: parameter.name, &budget) }
+    }
+
+    /// Throws when the parameter `name` is given and breaks its `needs` or `excludes`.
+    func checkRules(of name: String, _ budget: inout WorkBudget) throws(PipelineError) {
+        guard givenNames.contains(name), let details = pipeline.details[name] else { return }
+        let isNeutral = values[name, default: []].allSatisfy { value in
+            details.neutralValues.contains { $0 == value.parsed }
+        }
+        if isNeutral { return }
+        if let needs = details.needs, try !satisfy(needs, &budget) {
+            throw .usage("\(pipeline.name): \(pipeline.label(name)) needs \(needs.text(in: pipeline))")
+        }
+        if let excludes = details.excludes, try satisfy(excludes, &budget) {
+            let other = excludes.text(in: pipeline)
+            throw .usage("\(pipeline.name): \(pipeline.label(name)) cannot be used with \(other)")
         }
     }
 }

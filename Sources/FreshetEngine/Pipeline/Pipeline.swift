@@ -30,6 +30,12 @@ public struct Pipeline: Sendable {
         stages = try planner.line(nodes, fed: nil)
     }
 
+    /// Checks stages whose parameters are filled in already.
+    package init(name: String, resolved nodes: [StageNode], registry: StageRegistry) throws(PipelineError) {
+        self.name = name
+        stages = try PipelinePlanner(registry: registry, flags: []).line(nodes, fed: nil)
+    }
+
     /// Checks a pipeline in text form.
     public init(text: String, registry: StageRegistry = StageRegistry()) throws(PipelineError) {
         let nodes = try PipelineText.stages(text, at: SourceLocation(file: "pipeline", line: 1, column: 1))

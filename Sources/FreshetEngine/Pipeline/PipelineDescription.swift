@@ -97,6 +97,23 @@ public struct StageNode: Sendable {
     }
 }
 
+extension StageNode {
+    /// A stage with the given parameters, all at `location`.
+    package init(
+        _ name: String, _ arguments: KeyValuePairs<String, String> = [:], at location: SourceLocation
+    ) {
+        self.init(
+            name: name, location: location,
+            arguments: arguments.map { StageArgumentText(name: $0.key, text: $0.value, location: location) })
+    }
+
+    /// Gives the parameter `name` the value `text`, in place of any other.
+    package mutating func set(_ name: String, to text: String) {
+        arguments.removeAll { $0.name == name }
+        arguments.append(StageArgumentText(name: name, text: text, location: location))
+    }
+}
+
 /// One `name=value` of a stage as it was written.
 public struct StageArgumentText: Sendable {
     /// The parameter's name.

@@ -10,7 +10,8 @@ public enum PipelineDiagram {
         return lines.joined(separator: "\n")
     }
 
-    private static func text(_ stages: [PlannedStage]) -> String {
+    /// `stages` as the line that `freshet run` takes.
+    package static func text(_ stages: [PlannedStage]) -> String {
         stages.map { stage in
             let arguments = stage.argumentTexts.map { " \($0.name)=\(quoted($0.text))" }.joined()
             let branches = stage.branches.map { " [ \(text($0)) ]" }.joined()

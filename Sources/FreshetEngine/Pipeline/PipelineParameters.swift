@@ -39,7 +39,8 @@ private struct StageResolver {
         var line: [StageNode] = []
         try append(nodes, to: &line)
         if var last = line.popLast() {
-            last.arguments += last.argumentsAtEnd
+            let replaced = last.argumentsAtEnd.map(\.name)
+            last.arguments = last.arguments.filter { !replaced.contains($0.name) } + last.argumentsAtEnd
             last.argumentsAtEnd = []
             line.append(last)
         }

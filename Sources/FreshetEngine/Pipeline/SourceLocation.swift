@@ -38,7 +38,7 @@ public struct PipelineError: Error, Sendable, CustomStringConvertible {
 
 extension JSON5Parser {
     /// The value of `text`; errors name `file`.
-    static func value(of text: String, file: String) throws(PipelineError) -> JSON5Value {
+    package static func value(of text: String, file: String) throws(PipelineError) -> JSON5Value {
         do { return try parse(text, file: file) } catch {
             throw PipelineError(.usage, error.message, at: error.location)
         }
@@ -47,28 +47,28 @@ extension JSON5Parser {
 
 extension JSON5Value {
     /// The elements of an array, or else the value itself.
-    var items: [JSON5Value] {
+    package var items: [JSON5Value] {
         if case .array(let items) = content { items } else { [self] }
     }
 
     /// The members of an object; `nil` for any other value.
-    var members: [JSON5Member]? {
+    package var members: [JSON5Member]? {
         if case .object(let members) = content { members } else { nil }
     }
 
     /// The text of a scalar; an error calls the value `name`.
-    func text(_ name: String) throws(PipelineError) -> String {
+    package func text(_ name: String) throws(PipelineError) -> String {
         guard let scalarText else { throw .usage("\(name) must be text, not \(kindName)", at: location) }
         return scalarText
     }
 
     /// The texts of ``items``.
-    func texts(_ name: String) throws(PipelineError) -> [String] {
+    package func texts(_ name: String) throws(PipelineError) -> [String] {
         try items.map { item throws(PipelineError) in try item.text(name) }
     }
 
     /// The value of `true` or `false`.
-    func flag(_ name: String) throws(PipelineError) -> Bool {
+    package func flag(_ name: String) throws(PipelineError) -> Bool {
         guard case .boolean(let flag) = content else {
             throw .usage("\(name) must be true or false, not \(kindName)", at: location)
         }

@@ -8,7 +8,7 @@ struct EngineBuilder {
     private let stages: [PlannedStage]
     private var random: PRNG
     private var stageCount: UInt64 = 0
-    /// Some stage holds packets until their time.
+    /// Some stage holds packets until their time, or other pipelines share the thread.
     private let keepsTime: Bool
     /// The branch that is being built: see ``StageReport/branch``.
     private var branch: [Int] = []
@@ -21,15 +21,21 @@ struct EngineBuilder {
     /// One loop for each run of blocking stages.
     private var blockingLoops: [Loop] = []
 
-    init(_ pipeline: Pipeline, options: EngineOptions, seed: UInt64, controlWakeup: Wakeup) {
+    init(
+        _ pipeline: Pipeline, options: EngineOptions, seed: UInt64, controlWakeup: Wakeup,
+        sharesThread: Bool = false
+    ) {
         self.options = options
         self.controlWakeup = controlWakeup
         stages = pipeline.stages
-        keepsTime = EngineBuilder.keepsTime(stages)
+        keepsTime = sharesThread || EngineBuilder.keepsTime(stages)
         random = PRNG(seed: seed)
         let limit = options.packetLimit + EngineBuilder.heldCount(stages)
         mainPool = PacketPool(slotCount: limit, family: family)
     }
+
+    /// True when the first of ``loops()`` is the network loop; false when every stage blocks.
+    var hasNetworkLoop: Bool { !mainLines.isEmpty }
 
     /// The loops of the pipeline: the network loop first (it may be empty of lines when everything blocks).
     mutating func loops() throws(PipelineError) -> [Loop] {

@@ -65,11 +65,14 @@ final class Loop: Napper, @unchecked Sendable {
             let now = MonotonicClock.now
             for line in lines { try line.start(now: now) }
             try watchDescriptors()
-        } catch {
-            ownFailure = error
-            for line in lines { line.abandon() }
-            publish(now: MonotonicClock.now, isDone: true)
-        }
+        } catch { abandon(because: error) }
+    }
+
+    /// Ends the loop before it has run.
+    func abandon(because error: PipelineError) {
+        ownFailure = error
+        for line in lines { line.abandon() }
+        publish(now: MonotonicClock.now, isDone: true)
     }
 
     private func watchDescriptors() throws(PipelineError) {
@@ -115,6 +118,23 @@ final class Loop: Napper, @unchecked Sendable {
         } else if !mustRunAgain || mustLook {
             wait(until: mustRunAgain ? .zero : limit)
         }
+        runLines()
+    }
+
+    /// Becomes readable when a stage's descriptor does, for a ``SharedLoop`` to wait on.
+    var descriptor: Int32 { poller.number }
+
+    /// When the next turn is due if nothing comes.
+    var nextDeadline: Instant? { mustRunAgain ? .zero : deadline(before: nil) }
+
+    /// Does what is due without waiting. `isReady` says that ``descriptor`` is readable.
+    func turn(isReady: Bool) {
+        if isReady { noteReady(poll(until: .zero)) }
+        runLines()
+    }
+
+    @inline(__always)
+    private func runLines() {
         let now = MonotonicClock.now
         if stopRequested.load(ordering: .acquiring) && !hasStopped {
             hasStopped = true
@@ -135,9 +155,14 @@ final class Loop: Napper, @unchecked Sendable {
     }
 
     private func wait(until limit: Instant?) {
+        noteReady(poll(until: deadline(before: limit)))
+    }
+
+    @inline(__always)
+    private func deadline(before limit: Instant?) -> Instant? {
         var deadline = isUnpublished ? earliest(limit, nextPublish) : limit
         for index in table.indices { deadline = earliest(deadline, table.with(index) { $0.nextDeadline }) }
-        noteReady(poll(until: deadline))
+        return deadline
     }
 
     /// How many descriptors are ready by `deadline`. A loop that cannot wait would spin, so it stops and fails.
@@ -195,6 +220,9 @@ final class Loop: Napper, @unchecked Sendable {
         nextPublish = now + Loop.publishInterval
         isUnpublished = false
         report.publish(steps)
+        if let failure = lines.first(where: { $0.isBranch && $0.failure != nil })?.failure {
+            report.branchFailure.withLock { $0 = failure }
+        }
         if isStopRequested { stopWanted.store(true, ordering: .releasing) }
         if isFatal { fatal.store(true, ordering: .releasing) }
         if isDone { finished.store(true, ordering: .releasing) }

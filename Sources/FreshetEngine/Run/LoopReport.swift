@@ -27,6 +27,8 @@ final class LoopReport: Sendable {
         var events: [StageEventReport] = []
     }
 
+    /// Why a branch has ended while the others go on.
+    let branchFailure = Mutex<PipelineError?>(nil)
     private let board: Mutex<Board>
     /// How many events may wait; more are lost.
     private static let eventLimit = 1000

@@ -38,6 +38,19 @@ package struct RunTotals: Sendable {
         }
     }
 
+    /// These totals with the counts of `earlier` runs added; gauges stay.
+    package func adding(_ earlier: RunTotals) -> RunTotals {
+        var sum = self
+        sum.byteCount += earlier.byteCount
+        for counter in Counter.allCases where !counter.isGauge {
+            sum.counters.add(counter, earlier.counters[counter])
+        }
+        for counter in DetailCounter.allCases where !counter.isGauge {
+            sum.counters.add(counter, earlier.counters[counter])
+        }
+        return sum
+    }
+
     /// Writes the members of one statistics object.
     package func write(elapsed: Nanoseconds, bitRate: Int, isFinal: Bool, into writer: inout JSONWriter) {
         writer.member("seconds", thousandths: Int(elapsed.count / 1_000_000))

@@ -7,7 +7,7 @@ public struct HTTPServeStage: Stage, ~Copyable {
     public static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "http-serve",
-            summary: "serves the stream over HTTP: a player page, /stream.ts and /stream.mp4",
+            summary: "serves the stream over HTTP: a player page, /stream.ts, /stream.mp4 and HLS",
             takes: [.transportStream, .bytes], gives: .none,
             parameters: [
                 StageParameter(
@@ -35,12 +35,14 @@ public struct HTTPServeStage: Stage, ~Copyable {
     private static let stallSpan = Nanoseconds.seconds(2)
     private static let drainSpan = Nanoseconds.seconds(30)
     private static let stopSpan = Nanoseconds.seconds(1)
+    /// Connections beside those that watch: the page, the counters, HLS, refusals.
+    private static let spareConnectionCount = 32
 
     private let place: ListenAddress
     private let clientLimit: Int
-    private let cacheByteCount: Int
+    private let board: StreamBoard
     private let servesMP4: Bool
-    private var server: WatchServer?
+    private var server: HTTPService?
     private var feed: StreamFeed?
     private var waitingByteCount = 0
     private var wakeDeadline: Instant?
@@ -52,14 +54,15 @@ public struct HTTPServeStage: Stage, ~Copyable {
     public init(arguments: StageArguments) throws(StageError) {
         place = try ListenAddress(arguments.text("listen"))
         clientLimit = arguments.integer("clients") ?? 64
-        cacheByteCount = (arguments.integer("cache") ?? 8 << 20) / 188 * 188
+        board = StreamBoard(ringByteCount: arguments.integer("cache") ?? 8 << 20, waker: ServerWaker())
         servesMP4 = arguments.flag("mp4")
     }
 
     /// Serves from now on.
     public mutating func start(context: inout StageContext) throws(StageError) {
-        let opened = try WatchServer(
-            at: place, clientLimit: clientLimit, cacheByteCount: cacheByteCount, servesMP4: servesMP4)
+        let opened = try HTTPService(
+            at: place, connectionLimit: clientLimit + HTTPServeStage.spareConnectionCount, waker: board.waker,
+            handler: WatchHandler(board, clientLimit: clientLimit, servesMP4: servesMP4))
         server = opened
         context.report(.notice("watch at \(place.url(port: opened.port))"))
     }
@@ -68,20 +71,16 @@ public struct HTTPServeStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        guard let server, !input.isEmpty else { return }
+        guard server != nil, !input.isEmpty else { return }
         var byteCount = 0
         while let packet = input.popFirst() {
-            if feed == nil {
-                let made = StreamFeed(first: packet, capacity: cacheByteCount)
-                server.board.source.withLock { $0 = (made.ring, made.kind) }
-                feed = consume made
-            }
+            if feed == nil { feed = board.feed(first: packet) }
             feed?.take(packet)
             byteCount += packet.byteCount
             context.counters.add(.packetsIn)
         }
         context.counters.add(.bytesIn, byteCount)
-        server.board.byteCount.add(byteCount, ordering: .relaxed)
+        board.byteCount.add(byteCount, ordering: .relaxed)
         waitingByteCount += byteCount
         if waitingByteCount >= HTTPServeStage.wakeByteCount {
             wake(context: &context)
@@ -100,35 +99,33 @@ public struct HTTPServeStage: Stage, ~Copyable {
     private mutating func wake(context: inout StageContext) {
         waitingByteCount = 0
         wakeDeadline = nil
-        guard let server else { return }
-        if server.board.clientCount.load(ordering: .relaxed) > 0 { server.wake() }
+        board.wakeClients()
         count(context: &context)
     }
 
     private mutating func count(context: inout StageContext) {
-        guard let board = server?.board else { return }
         let missing = feed?.missingCount ?? 0
         board.missingCount.store(missing, ordering: .relaxed)
         context.counters[.continuityErrors] = missing
         context.counters[.bytesOut] = board.sentByteCount.load(ordering: .relaxed)
         context.counters[.queueDrops] = board.skippedByteCount.load(ordering: .relaxed) / 188
-        if let notice = board.notice.withLock({ $0.take() }) { context.report(.notice(notice)) }
+        if let notice = board.takeNotice() { context.report(.notice(notice)) }
     }
 
     /// Ends the stream; false while clients still take the rest of it.
     public mutating func finish(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
-        guard let server else { return true }
+        guard server != nil else { return true }
         if drainStart == nil {
             drainStart = context.now
             lastProgress = context.now
-            server.board.isOpen.store(false, ordering: .relaxed)
+            board.isOpen.store(false, ordering: .relaxed)
             feed?.ring.close()
-            server.wake()
+            board.waker.wake()
         }
         count(context: &context)
-        let sent = server.board.sentByteCount.load(ordering: .relaxed)
+        let sent = board.sentByteCount.load(ordering: .relaxed)
         if sent != lastSentByteCount {
             lastSentByteCount = sent
             lastProgress = context.now
@@ -136,13 +133,13 @@ public struct HTTPServeStage: Stage, ~Copyable {
         let drained = context.now - (drainStart ?? context.now)
         let limit = context.isStopping ? HTTPServeStage.stopSpan : HTTPServeStage.drainSpan
         let isOver =
-            server.board.clientCount.load(ordering: .relaxed) == 0 || drained >= limit
+            board.clientCount.load(ordering: .relaxed) == 0 || drained >= limit
             || context.now - lastProgress >= HTTPServeStage.stallSpan
         if !isOver {
             wakeDeadline = context.now + HTTPServeStage.wakeInterval
             return false
         }
-        self.server = nil
+        server = nil
         wakeDeadline = nil
         return true
     }

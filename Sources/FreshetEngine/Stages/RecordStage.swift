@@ -1,5 +1,6 @@
 public import FreshetCore
 import FreshetMedia
+internal import FreshetNet
 
 /// `record`: writes the line to a file that can be played, or to several.
 public struct RecordStage: Stage, ~Copyable {
@@ -24,6 +25,12 @@ public struct RecordStage: Stage, ~Copyable {
                 StageParameter(
                     "index", .text, default: "",
                     "write a list of the files: CSV if its name ends in .csv, else JSON lines"),
+                StageParameter(
+                    "keep", .seconds, default: "0",
+                    "delete the index's files when they are this old; 0: never"),
+                StageParameter(
+                    "keep-size", .text, default: "",
+                    "delete the index's oldest files when all have more than this size, such as 50GB"),
                 StageParameter(
                     "no-overwrite", .flag, default: "false", "fail instead of replacing an existing file"),
                 StageParameter("duration", .seconds, default: "0", "end after so long; 0 for no limit"),
@@ -50,6 +57,21 @@ public struct RecordStage: Stage, ~Copyable {
         options.streams = arguments.text("streams")
         options.noOverwrite = arguments.flag("no-overwrite")
         options.transcoding = try TranscodeStage.options(arguments, mode: "transcode")
+        options.retention.age = arguments.duration("keep") ?? .zero
+        if arguments.has("keep-size") {
+            options.retention.byteCount = try ByteSize.read(
+                arguments.text("keep-size"), name: "record: keep-size")
+        }
+        if options.retention != RecordingRetention.Limits(),
+            options.indexPath.isEmpty || options.segment == .zero
+        {
+            throw .usage("record: keep and keep-size need segment and index; only listed files are deleted")
+        }
+        // A channel restarts by itself, and must not replace what it recorded before.
+        if let host = RunHost.current {
+            options.keepsExisting = true
+            options.onComplete = { host.add($0) }
+        }
         recorder = try Recorder(options)
     }
 

@@ -11,6 +11,6 @@ public enum MediaInterrupt {
     public static func request() { cffmpeg_request_interrupt() }
     /// Lets inputs wait again.
     public static func clear() { cffmpeg_clear_interrupt() }
-    /// True from ``request()`` to ``clear()``.
+    /// True from ``request()`` to ``clear()``, and on a thread whose `InterruptScope` is interrupted.
     public static var isRequested: Bool { cffmpeg_is_interrupted() != 0 }
 }

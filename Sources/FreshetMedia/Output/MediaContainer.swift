@@ -50,6 +50,12 @@ struct MediaContainer {
         settings: [("movflags", "+delay_moov+default_base_moof"), ("frag_duration", "500000")],
         needsSeeking: false)
 
+    /// HLS with MPEG-TS segments, for live output into ``MuxedFiles``.
+    static let hls = MediaContainer(name: "HLS", muxerName: "hls", settings: [], needsSeeking: false)
+    /// FLV as RTMP carries it.
+    static let flv = MediaContainer(
+        name: "RTMP", muxerName: "flv", settings: [("flvflags", "no_duration_filesize")], needsSeeking: false)
+
     /// The names that `format=` takes.
     static var names: [String] { table.map(\.container.name) }
 
@@ -74,8 +80,8 @@ struct MediaContainer {
         "3gp", "asf", "avi", "flac", "flv", "m3u8", "mpd", "mxf", "ogv", "rm", "vob", "wav", "wma", "wmv",
     ]
 
-    /// True for MPEG-TS.
-    var isTransportStream: Bool { muxerName == "mpegts" }
+    /// True for MPEG-TS, also in the segments of HLS.
+    var isTransportStream: Bool { muxerName == "mpegts" || muxerName == "hls" }
     /// True for MP4 and QuickTime.
     var isMP4: Bool { muxerName == "mp4" || muxerName == "mov" }
     /// True for a container that is one audio stream and nothing else.

@@ -48,7 +48,8 @@ final class MediaMuxer {
         self.format = format
         self.options = options
         program =
-            options.container.isTransportStream ? TransportStreamProgram(options.transport, into: bytes) : nil
+            options.container.muxerName == "mpegts"
+            ? TransportStreamProgram(options.transport, into: bytes) : nil
         self.bytes = program?.input ?? bytes
         zeroMicroseconds = program == nil ? options.zeroMicroseconds : nil
         try open(try carriedTracks(of: format))
@@ -139,6 +140,10 @@ final class MediaMuxer {
                 refused.append(track)
             } else if container.isElementary, !carried.isEmpty {
                 tell("\(container.name) holds one audio track: the others are left out")
+            } else if container.muxerName == "flv",
+                carried.contains(where: { format.tracks[$0].kind == track.kind })
+            {
+                tell("\(container.name) holds one \(track.kindName) track: the others are left out")
             } else {
                 carried.append(index)
             }

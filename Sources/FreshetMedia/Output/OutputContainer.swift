@@ -22,12 +22,13 @@ final class OutputContainer {
         self.container = container
         bridge = OutputBridge(ffmpeg, bytes)
         var made: UnsafeMutablePointer<AVFormatContext>?
-        let code = ffmpeg.calls.avformat_alloc_output_context2(&made, nil, container.muxerName, nil)
+        let files = bytes as? MuxedFiles
+        let code = ffmpeg.calls.avformat_alloc_output_context2(&made, nil, container.muxerName, files?.url)
         guard code >= 0, let made else {
             throw .failure("FFmpeg has no muxer for \(container.name): \(ffmpeg.explain(code))")
         }
         context = made
-        context.pointee.pb = bridge.context
+        if let files { files.attach(to: context) } else { context.pointee.pb = bridge.context }
     }
 
     deinit { ffmpeg.calls.avformat_free_context(context) }

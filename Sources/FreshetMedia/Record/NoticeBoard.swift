@@ -6,6 +6,7 @@ final class NoticeBoard: @unchecked Sendable {
     private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
     private var notices: [String] = []
     private var isComplete = false
+    private var files: [RecordedFile] = []
 
     /// An empty board.
     init() { pthread_mutex_init(mutex, nil) }
@@ -20,6 +21,22 @@ final class NoticeBoard: @unchecked Sendable {
         pthread_mutex_lock(mutex)
         notices += more
         pthread_mutex_unlock(mutex)
+    }
+
+    /// Adds a file that is complete.
+    func post(_ file: RecordedFile) {
+        pthread_mutex_lock(mutex)
+        files.append(file)
+        pthread_mutex_unlock(mutex)
+    }
+
+    /// The files since the last call.
+    func takeFiles() -> [RecordedFile] {
+        pthread_mutex_lock(mutex)
+        defer { pthread_mutex_unlock(mutex) }
+        let taken = files
+        files = []
+        return taken
     }
 
     /// The work has all it wanted.

@@ -29,6 +29,12 @@ public final class Recorder {
         public var noOverwrite = false
         /// Which tracks are re-encoded.
         package var transcoding = TranscodeOptions.auto
+        /// Which of the listed files are kept.
+        package var retention = RecordingRetention.Limits()
+        /// Never replace a file: a name that is taken gets `-2`, `-3` and so on, and the index is appended to.
+        package var keepsExisting = false
+        /// Gets each file when it is complete, on the stage's thread.
+        package var onComplete: (@Sendable (RecordedFile) -> Void)?
 
         /// A recording to `path`.
         public init(path: String) { self.path = path }
@@ -49,6 +55,9 @@ public final class Recorder {
     @exclusivity(unchecked) private var way = Way.undecided
     @exclusivity(unchecked) private var selection: SampleSelection
     @exclusivity(unchecked) private var isComplete = false
+    @exclusivity(unchecked) private var retention: RecordingRetention?
+    /// When the files' ages are checked next.
+    @exclusivity(unchecked) private var retentionDeadline: Instant?
 
     /// A recorder that has written nothing. Fails when `format=` is unknown, or a file may not be written.
     public init(_ options: Options) throws(StageError) {
@@ -75,12 +84,18 @@ public final class Recorder {
         }
         files = try RecordingFiles(
             name: options.path, isSegmented: options.segment.count > 0, indexPath: options.indexPath,
-            noOverwrite: options.noOverwrite
+            noOverwrite: options.noOverwrite, keepsExisting: options.keepsExisting
         ) { [board] in board.post([$0]) }
+        files.onComplete = { [board] in board.post($0) }
     }
 
     /// Opens and locks the files whose names are known, so that a second recorder is refused before a packet comes.
-    public func open() throws(StageError) { try files.open() }
+    public func open() throws(StageError) {
+        try files.open()
+        guard options.retention != RecordingRetention.Limits() else { return }
+        retention = RecordingRetention(options.retention, name: options.path, earlier: files.listedFiles)
+        retentionDeadline = .zero
+    }
 
     /// Takes packets of `input`; leaves what it has no room for.
     public func take(_ input: inout PacketBatch, context: inout StageContext) throws(StageError) {
@@ -129,8 +144,8 @@ public final class Recorder {
 
     /// When ``flushIfDue(now:)`` is wanted.
     public var nextDeadline: Instant? {
-        if case .stream(let recording) = way { return recording.deadline }
-        return nil
+        if case .stream(let recording) = way { return earliest(recording.deadline, retentionDeadline) }
+        return retentionDeadline
     }
 
     /// Gives the system what has waited for a quarter of a second.
@@ -155,6 +170,15 @@ public final class Recorder {
 
     /// Reports the notices that have gathered, and asks for the end when the recording is complete.
     public func report(context: inout StageContext) {
+        for file in board.takeFiles() {
+            options.onComplete?(file)
+            retention?.add(file)
+            if retention != nil { retentionDeadline = .zero }
+        }
+        if let deadline = retentionDeadline, deadline <= context.now {
+            board.post(retention?.apply(at: time(nil)) ?? [])
+            retentionDeadline = context.now + .seconds(10)
+        }
         let (notices, isWorkComplete) = board.take()
         for notice in notices { context.report(.notice(notice)) }
         if isWorkComplete { isComplete = true }

@@ -10,6 +10,8 @@ final class RecordingFiles {
     let name: String
     private let pattern: FileNamePattern
     private let report: (String) -> Void
+    /// Gets each file when it is complete and listed.
+    var onComplete: (RecordedFile) -> Void = { _ in }
     /// The first file, where it has an exact name and was not handed out yet.
     private var exact: OutputReservation?
     private var first: FileOutput?
@@ -21,8 +23,9 @@ final class RecordingFiles {
     private var lastPath = ""
 
     /// Reserves the files whose names are known and changes nothing on disk. `report` gets the lines for the user.
+    /// With `keepsExisting`, an exact name is treated like any other.
     init(
-        name: String, isSegmented: Bool, indexPath: String, noOverwrite: Bool,
+        name: String, isSegmented: Bool, indexPath: String, noOverwrite: Bool, keepsExisting: Bool = false,
         report: @escaping (String) -> Void
     ) throws(StageError) {
         self.name = name
@@ -30,7 +33,8 @@ final class RecordingFiles {
         pattern = FileNamePattern(name, isSegmented: isSegmented)
         let path = pattern.path(number: 1, seconds: time(nil))
         let policy = OutputReservation.Policy(noOverwrite: noOverwrite)
-        if pattern.isExact {
+        let isExact = pattern.isExact && !keepsExisting
+        if isExact {
             exact = try OutputReservation(path: path, policy: policy)
         } else {
             try Folder.checkWritable(Folder.containing(path), for: path, mayBeMissing: true)
@@ -39,7 +43,7 @@ final class RecordingFiles {
             indexPath.isEmpty
             ? nil
             : try OutputReservation(
-                path: indexPath, policy: pattern.isExact ? policy : .append, createsFolders: !pattern.isExact)
+                path: indexPath, policy: isExact ? policy : .append, createsFolders: !isExact)
         if indexReservation?.policy == .append { try RecordingIndex.checkAppendable(path: indexPath) }
     }
 
@@ -47,6 +51,9 @@ final class RecordingFiles {
 
     /// True when the files are listed.
     var hasIndex: Bool { indexReservation != nil }
+
+    /// The files that the index lists, once it is open.
+    var listedFiles: [RecordedFile] { index?.listedFiles() ?? [] }
 
     /// Opens and locks the reserved files. A named pipe is left for later: opening it waits for its reader.
     func open() throws(StageError) { try open(includingPipes: false) }
@@ -91,5 +98,8 @@ final class RecordingFiles {
         try index?.add(
             path: file.path, startMicroseconds: startMicroseconds, durationMicroseconds: durationMicroseconds,
             byteCount: file.byteCount)
+        onComplete(
+            RecordedFile(
+                path: file.path, byteCount: file.byteCount, duration: .microseconds(durationMicroseconds)))
     }
 }

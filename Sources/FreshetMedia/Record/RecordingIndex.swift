@@ -77,7 +77,7 @@ final class RecordingIndex {
         }
         let written = unended.prefix { $0 != 0 }
         let whole = row(written)
-        if let last = whole ?? earlier { (lastEarlierFile, earlierMicroseconds) = last }
+        if let last = whole ?? earlier { (lastEarlierFile, earlierMicroseconds) = (last.file.path, last.end) }
         if whole != nil {
             try file.truncate(to: offset + written.endIndex)
             lead = "\n"
@@ -89,8 +89,14 @@ final class RecordingIndex {
         report("the last line of \(file.path) was cut off and has been removed")
     }
 
+    /// The files that the index lists, oldest first.
+    func listedFiles() -> [RecordedFile] {
+        RecordingIndex.tail(of: file.path, byteCount: 1 << 30).bytes.split(separator: UInt8(ascii: "\n"))
+            .compactMap { row($0)?.file }
+    }
+
     /// The file of a complete row, and where it ends in microseconds.
-    private func row(_ bytes: ArraySlice<UInt8>) -> (file: String, end: Int64)? {
+    private func row(_ bytes: ArraySlice<UInt8>) -> (file: RecordedFile, end: Int64)? {
         let line = String(decoding: bytes.filter { $0 != UInt8(ascii: "\r") }, as: UTF8.self)
         let cells = line.split(separator: ",", omittingEmptySubsequences: false)
         guard cells.count >= 4, isTable || line.hasSuffix("}") else { return nil }
@@ -103,16 +109,20 @@ final class RecordingIndex {
         if name.first == "\"" {
             name = name.dropFirst().dropLast().replacing(isTable ? "\"\"" : "\\\"", with: "\"")
         }
-        return (String(name), Int64(((numbers[0] + numbers[1]) * 1000).rounded()) * 1000)
+        let file = RecordedFile(
+            path: String(name), byteCount: Int64(exactly: numbers[2]) ?? -1,
+            duration: .milliseconds(Int64(exactly: (numbers[1] * 1000).rounded()) ?? 0))
+        return (file, Int64(((numbers[0] + numbers[1]) * 1000).rounded()) * 1000)
     }
 
     /// The end of the regular file at `path`, and where it starts in the file.
-    private static func tail(of path: String) -> (bytes: [UInt8], offset: Int) {
+    private static func tail(of path: String, byteCount: Int = tailByteCount) -> (bytes: [UInt8], offset: Int)
+    {
         guard let status = stat.of(path), status.fileType == S_IFREG else { return ([], 0) }
         let descriptor = NamedPipe.openAtOnce(path, O_RDONLY)
         guard descriptor >= 0 else { return ([], 0) }
         defer { close(descriptor) }
-        let offset = max(0, Int(status.st_size) - tailByteCount)
+        let offset = max(0, Int(status.st_size) - byteCount)
         var bytes = [UInt8](repeating: 0, count: Int(status.st_size) - offset)
         bytes.removeLast(bytes.count - max(0, pread(descriptor, &bytes, bytes.count, off_t(offset))))
         return (bytes, offset)

@@ -10,6 +10,8 @@ final class WorkerThread: @unchecked Sendable {
     private var thread = pthread_t()
     private var isEnded = false
     private var failure: StageError?
+    /// That of the thread which starts this one.
+    private let scope = InterruptScope.current
     private let work: @Sendable () throws(StageError) -> Void
 
     /// Starts a thread for `work`.
@@ -23,7 +25,8 @@ final class WorkerThread: @unchecked Sendable {
             &thread, nil,
             { opaque in
                 guard let opaque else { return nil }
-                Unmanaged<WorkerThread>.fromOpaque(opaque).takeRetainedValue().run()
+                let worker = Unmanaged<WorkerThread>.fromOpaque(opaque).takeRetainedValue()
+                if let scope = worker.scope { scope.run(worker.run) } else { worker.run() }
                 return nil
             }, opaque)
         if code != 0 {

@@ -84,8 +84,8 @@ public struct ControlCertificate: Equatable, Sendable {
         var message = [CChar](repeating: 0, count: 256)
         let count = cws_certificate_make(&text, text.count, &message, message.count)
         guard count > 0 else { throw .failure(ControlHub.text(message)) }
-        // Written aside and then linked: two programs that start at once end up with one key.
-        let aside = "\(path).\(getpid())"
+        // Written aside and then linked: two programs or threads that start at once end up with one key.
+        let aside = "\(path).\(SystemRandom.next())"
         unlink(aside)
         let descriptor = open(aside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw failure("cannot write the certificate \(aside)") }

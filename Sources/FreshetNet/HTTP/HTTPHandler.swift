@@ -1,66 +1,126 @@
-/// What a request asks for.
-public struct HTTPRequest: Sendable {
-    /// How it asks.
-    public enum Method: Sendable {
-        /// For all.
-        case get
-        /// For what stands in front of the body only.
-        case head
-        /// For what is allowed.
-        case options
-        /// Anything else.
-        case other
+/// An HTTP request.
+package struct HTTPRequest: Sendable {
+    /// The request's method.
+    package enum Method: String, Sendable {
+        case get = "GET"
+        case head = "HEAD"
+        case options = "OPTIONS"
+        case put = "PUT"
+        case patch = "PATCH"
+        case delete = "DELETE"
+        case other = ""
     }
 
-    /// How it asks.
-    public let method: Method
-    /// What for: the path without its query.
-    public let path: String
-    /// Who asks.
-    public let client: SocketAddress
+    /// The method.
+    package let method: Method
+    /// The path without its query, percent escapes resolved.
+    package let path: String
+    /// The client's address.
+    package let client: SocketAddress
+    /// The `Host` header; empty without one.
+    package var host = ""
+    /// The `Authorization` header; empty without one.
+    package var authorization = ""
+    /// The body of a PUT or PATCH; `nil` when it is over 64 KiB or has no stated length.
+    package var body: [UInt8]? = []
 
     /// A request of `client`.
-    public init(method: Method, path: String, client: SocketAddress) {
+    package init(method: Method, path: String, client: SocketAddress) {
         self.method = method
         self.path = path
         self.client = client
     }
+
+    /// True for GET and HEAD.
+    package var isReading: Bool { method == .get || method == .head }
 }
 
-/// How a request is answered.
-public enum HTTPAnswer: Sendable {
-    /// With a whole body; copied before the handler returns.
-    case content(status: Int, type: StaticString, body: [UInt8])
-    /// With a body that is asked for piece by piece under a number of the handler's choosing, not 0.
-    case stream(type: StaticString, number: UInt64)
-}
-
-/// What there is of a streamed body.
-public enum HTTPPiece: Equatable, Sendable {
+/// The next part of a streamed body.
+package enum HTTPPiece: Equatable, Sendable {
     /// So many bytes were put in the buffer.
     case bytes(Int)
-    /// Nothing now; ``HTTPServer/wake()`` has it asked for again.
+    /// Nothing now; it is asked for again after ``HTTPServer/wake()``.
     case later
     /// That was all.
     case end
 }
 
-/// Answers the requests of an ``HTTPServer``. All calls are made on the thread that runs the server.
-open class HTTPHandler {
-    /// Who is connected to the server.
-    final var connections = SharedPlaces(limit: 0)
+/// A response body of unknown length. The server releases it when the client has gone or has had all.
+package protocol HTTPStream: AnyObject {
+    /// Puts the next bytes in `buffer`, which has room for at least 188.
+    func read(into buffer: UnsafeMutableRawBufferPointer) -> HTTPPiece
+}
 
-    /// A handler.
-    public init() {}
-
-    /// How `request` is answered.
-    open func answer(_ request: HTTPRequest) -> HTTPAnswer {
-        .content(status: 404, type: "text/plain; charset=utf-8", body: [])
+/// The response to a request.
+package struct HTTPAnswer {
+    /// What follows the headers.
+    package enum Body {
+        case bytes([UInt8])
+        case stream(any HTTPStream)
+        /// The response is not ready.
+        case later(() -> HTTPAnswer?)
     }
 
-    /// Puts the next bytes of the streamed body `number` in `buffer`.
-    open func read(_ number: UInt64, into buffer: UnsafeMutableRawBufferPointer) -> HTTPPiece { .end }
+    /// The status; 0 while the response is not ready.
+    package let status: Int
+    /// The body.
+    package let body: Body
+    /// The headers, with names in lower case.
+    package private(set) var headers = ["cache-control": "no-store", "x-content-type-options": "nosniff"]
 
-    /// The client of the streamed body `number` has gone, or has had all; called once for each.
-    open func closed(_ number: UInt64) {}
+    /// A response with a whole body.
+    package static func content(status: Int = 200, type: String, body: [UInt8]) -> HTTPAnswer {
+        HTTPAnswer(status: status, body: .bytes(body)).with(header: "content-type", type)
+    }
+
+    /// A response in JSON.
+    package static func json(status: Int = 200, _ body: [UInt8]) -> HTTPAnswer {
+        content(status: status, type: "application/json", body: body + [UInt8(ascii: "\n")])
+    }
+
+    /// One line of plain text, without secrets and control characters.
+    package static func sentence(_ status: Int, _ text: String) -> HTTPAnswer {
+        content(
+            status: status, type: "text/plain; charset=utf-8", body: Array((SafeText.line(text) + "\n").utf8))
+    }
+
+    /// A response whose body is streamed.
+    package static func stream(type: String, _ stream: any HTTPStream) -> HTTPAnswer {
+        HTTPAnswer(status: 200, body: .stream(stream)).with(header: "content-type", type)
+    }
+
+    /// A response that is not ready. The server calls `poll` every 50 ms until it gives one, which it must in time.
+    package static func later(_ poll: @escaping () -> HTTPAnswer?) -> HTTPAnswer {
+        HTTPAnswer(status: 0, body: .later(poll))
+    }
+
+    /// Status 405, or 204 for OPTIONS, naming the `allowed` methods.
+    package static func methods(_ allowed: String, for request: HTTPRequest) -> HTTPAnswer {
+        let answer =
+            request.method == .options
+            ? content(status: 204, type: "text/plain; charset=utf-8", body: [])
+            : sentence(405, "this path answers \(allowed) only")
+        return answer.with(header: "allow", allowed)
+    }
+
+    /// The same response with one header set.
+    package func with(header name: String, _ value: String) -> HTTPAnswer {
+        if case .later(let poll) = body { return .later { poll()?.with(header: name, value) } }
+        var copy = self
+        copy.headers[name] = value
+        return copy
+    }
+
+    /// The same response, readable by pages of any origin (CORS).
+    package var forAnyOrigin: HTTPAnswer {
+        with(header: "access-control-allow-origin", "*")
+            .with(header: "access-control-allow-methods", "GET, HEAD, OPTIONS")
+            .with(header: "access-control-allow-headers", "*")
+    }
+}
+
+/// Answers the requests of an ``HTTPServer``.
+package protocol HTTPHandler: AnyObject {
+    /// The response to `request`. Called on the server's thread, and must not wait.
+    func answer(_ request: HTTPRequest) -> HTTPAnswer
 }

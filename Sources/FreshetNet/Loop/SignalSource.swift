@@ -30,12 +30,18 @@ public struct SignalSource: ~Copyable {
             taking: try check("cannot watch signals") { clinux_signalfd(signals, Int32(signals.count)) })
     }
 
+    /// The number of the next signal that waits, for a program that tells SIGHUP from SIGTERM; `nil` when there is none.
+    package func nextNumber() -> Int32? {
+        let number = systemCall { clinux_signalfd_read(descriptor.number) }
+        return number > 0 ? number : nil
+    }
+
     /// The descriptor to watch for reading.
     public var number: Int32 { descriptor.number }
 
     /// The next request that waits; `nil` when there is none.
     public func next() -> Request? {
-        switch systemCall({ clinux_signalfd_read(descriptor.number) }) {
+        switch nextNumber() ?? 0 {
         case SignalSource.interruptNumber: .interrupt
         case SignalSource.terminateNumber, SignalSource.hangUpNumber: .terminate
         case SignalSource.reportNumber: .report

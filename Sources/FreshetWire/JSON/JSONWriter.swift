@@ -119,6 +119,13 @@ public struct JSONWriter: ~Copyable {
         close("}")
     }
 
+    /// The member `name`, a string or `null`.
+    package mutating func member(_ name: StaticString, orNull text: String?) {
+        separate()
+        self.name(name)
+        if let text { quote(text) } else { bytes.append(contentsOf: "null".utf8) }
+    }
+
     /// The member `name`, a truth value.
     public mutating func member(_ name: StaticString, _ flag: Bool) {
         separate()

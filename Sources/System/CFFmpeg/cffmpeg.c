@@ -202,16 +202,37 @@ void cffmpeg_clear_interrupt(void) {
     atomic_store(&is_interrupt_requested, 0);
 }
 
-int cffmpeg_is_interrupted(void) { return atomic_load(&is_interrupt_requested); }
+static _Thread_local void *thread_owner;
+static _Thread_local const int *thread_request;
+static _Thread_local int thread_descriptor = -1;
+
+void cffmpeg_set_thread_interrupt(void *owner, const int *is_requested, int descriptor) {
+    thread_owner = owner;
+    thread_request = is_requested;
+    thread_descriptor = descriptor;
+}
+
+void *cffmpeg_interrupt_owner(void) { return thread_owner; }
+
+void cffmpeg_request_thread_interrupt(int *is_requested, int descriptor) {
+    __atomic_store_n(is_requested, 1, __ATOMIC_SEQ_CST);
+    eventfd_write(descriptor, 1);
+}
+
+int cffmpeg_is_interrupted(void) {
+    return atomic_load(&is_interrupt_requested) ||
+        (thread_request != NULL && __atomic_load_n(thread_request, __ATOMIC_SEQ_CST));
+}
 
 int cffmpeg_wait_writable(int descriptor, int milliseconds) {
-    struct pollfd waiting[2] = {
+    struct pollfd waiting[3] = {
         {.fd = descriptor, .events = POLLOUT},
         {.fd = shared_interrupt_descriptor(), .events = POLLIN},
+        {.fd = thread_descriptor, .events = POLLIN},
     };
     for (;;) {
-        int is_interrupted = atomic_load(&is_interrupt_requested);
-        int count = poll(waiting, is_interrupted ? 1 : 2, is_interrupted ? milliseconds : -1);
+        int is_interrupted = cffmpeg_is_interrupted();
+        int count = poll(waiting, is_interrupted ? 1 : 3, is_interrupted ? milliseconds : -1);
         if (count < 0 && errno == EINTR) continue;
         if (count > 0 && waiting[0].revents == 0) continue;
         return count > 0;
@@ -219,16 +240,17 @@ int cffmpeg_wait_writable(int descriptor, int milliseconds) {
 }
 
 int cffmpeg_wait_readable(int descriptor, int milliseconds) {
-    struct pollfd waiting[2] = {
+    struct pollfd waiting[3] = {
         {.fd = descriptor, .events = POLLIN},
         {.fd = shared_interrupt_descriptor(), .events = POLLIN},
+        {.fd = thread_descriptor, .events = POLLIN},
     };
     for (;;) {
-        if (atomic_load(&is_interrupt_requested)) return -1;
-        int count = poll(waiting, 2, milliseconds);
+        if (cffmpeg_is_interrupted()) return -1;
+        int count = poll(waiting, 3, milliseconds);
         if (count < 0 && errno == EINTR) continue;
         if (count == 0) return 0;
-        if (waiting[1].revents != 0) continue;
+        if (waiting[1].revents != 0 || waiting[2].revents != 0) continue;
         return 1;
     }
 }

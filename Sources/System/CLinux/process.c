@@ -5,7 +5,9 @@
 #include <fcntl.h>
 #include <malloc.h>
 #include <pthread.h>
+#include <sys/prctl.h>
 #include <sys/random.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 int clinux_pipe(int ends[2]) { return pipe2(ends, O_CLOEXEC) == 0 ? 0 : -errno; }
@@ -24,6 +26,18 @@ int clinux_random(uint64_t *value) {
 size_t clinux_heap_byte_count(void) {
     struct mallinfo2 heap = mallinfo2();
     return heap.uordblks + heap.hblkhd;
+}
+
+void clinux_prepare_service(void) {
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+        limit.rlim_cur = limit.rlim_max;
+        setrlimit(RLIMIT_NOFILE, &limit);
+    }
+    // A huge page would make 2 MB of each packet pool resident with its first packet.
+    prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+    // A fixed threshold keeps pools and rings in mappings of their own, which go back to the system when a channel stops.
+    mallopt(M_MMAP_THRESHOLD, 512 * 1024);
 }
 
 int clinux_name_this_thread(const char *name) {

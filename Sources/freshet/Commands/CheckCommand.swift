@@ -1,14 +1,27 @@
 import FreshetCore
 import FreshetEngine
+import FreshetService
 
 /// `freshet check FILE [name=value …]`: checks a pipeline and draws it.
 enum CheckCommand {
     /// The command.
-    static var command: Command { Command("check", syntax: { syntax }, withPipeline: run) }
+    static var command: Command {
+        let ofPipeline = Command("check", syntax: { syntax }, withPipeline: run)
+        return Command(
+            name: "check", syntax: { syntax },
+            run: { words throws(PipelineError) in
+                // A pipe can be read only once, and is taken for a pipeline.
+                guard let path = words.first, TextFile.isRegular(path),
+                    let text = try? ServeCommand.read(path),
+                    ServiceConfiguration.isServiceFile(text)
+                else { return try ofPipeline.run(words) }
+                return try ServeCommand.check(path, Array(words.dropFirst()))
+            })
+    }
 
     private static var syntax: CommandSyntax {
         CommandSyntax(
-            name: "check", summary: "Check a pipeline and draw it, without running it",
+            name: "check", summary: "Check a pipeline or a service file and draw it, without running it",
             forms: ["FILE [name=value ...]", "'STAGE name=value ! STAGE ...'"],
             operands: [RunCommand.operand],
             examples: ["freshet check Pipelines/watch.json5 rtp://239.77.1.1:5004 out=show.ts"])

@@ -112,7 +112,8 @@
     F(avio_r8) \
     F(avio_read_partial) \
     F(avio_seek) \
-    F(avio_size)
+    F(avio_size) \
+    F(avio_write)
 
 #define CFFMPEG_AVFILTER(F) \
     F(av_buffersink_get_frame) \
@@ -157,7 +158,13 @@ void cffmpeg_take_log(char *_Nonnull text, size_t capacity);
 void cffmpeg_request_interrupt(void);
 /// Takes the request back, so that inputs can be opened again.
 void cffmpeg_clear_interrupt(void);
-/// Not 0 when an interrupt was requested.
+/// Makes `descriptor`, an event descriptor, interrupt this thread alone once it is signalled and `*is_requested` is set.
+/// `owner` is for `cffmpeg_interrupt_owner`. NULL and -1 undo it.
+void cffmpeg_set_thread_interrupt(void *_Nullable owner, const int *_Nullable is_requested, int descriptor);
+void *_Nullable cffmpeg_interrupt_owner(void);
+/// Requests such an interrupt, from any thread.
+void cffmpeg_request_thread_interrupt(int *_Nonnull is_requested, int descriptor);
+/// Not 0 when an interrupt was requested, for the process or for this thread.
 int cffmpeg_is_interrupted(void);
 
 /// Waits until `descriptor` can be read: 1, 0 after `milliseconds` (-1: no limit), or -1 when interrupted.

@@ -17,6 +17,9 @@ int clinux_random(uint64_t *value);
 // Gives instead how many bytes malloc has handed out and not got back.
 size_t clinux_heap_byte_count(void);
 
+// Sets a process up for many pipelines: as many descriptors as allowed, and memory that is resident only where it is used.
+void clinux_prepare_service(void);
+
 // Names the calling thread; the system shows 15 bytes.
 int clinux_name_this_thread(const char *name);
 

@@ -9,30 +9,43 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
-/// What a request asks for.
-enum cws_method { CWS_GET, CWS_HEAD, CWS_OPTIONS, CWS_OTHER };
+/// The most bytes of a request's body.
+enum { CWS_BODY_LIMIT = 64 * 1024 };
 
 /// A request; valid during the call that hands it over.
 struct cws_request {
-    enum cws_method method;
+    /// Such as "GET".
+    const char *_Nonnull method;
     /// The path without its query, percent escapes resolved.
     const char *_Nonnull path;
+    /// The values of these headers; "" where one is missing.
+    const char *_Nonnull host;
+    const char *_Nonnull authorization;
+    const uint8_t *_Nullable body;
+    size_t body_byte_count;
+    /// Not 0: the body was not read, since it is over the limit or has no stated length.
+    int is_body_refused;
     /// Who asks.
     const struct sockaddr *_Nonnull address;
 };
 
 /// How a request is answered.
 struct cws_answer {
-    /// The status, such as 200.
+    /// The status, such as 200; 0 when the answer is not ready.
     int status;
-    /// The body's type; a text that lives as long as the program.
-    const char *_Nonnull content_type;
+    /// Names and values, each ending in a zero byte; set by `cws_add_header`.
+    char headers[1024];
+    size_t header_byte_count;
     /// A body that ends, set by `cws_set_body`.
     uint8_t *_Nullable body;
     size_t body_byte_count;
-    /// Not 0: a body that is asked for piece by piece (`cws_handler.read`) under this number until it ends.
-    uint64_t stream;
+    /// The handler's object for a streamed body (`cws_handler.read`), or for an answer that is not ready
+    /// (`cws_handler.poll`).
+    void *_Nullable source;
 };
+
+/// Adds a header to `answer`; `name` is in lower case and ends with a colon. One that does not fit makes the status 500.
+void cws_add_header(struct cws_answer *_Nonnull answer, const char *_Nonnull name, const char *_Nonnull value);
 
 /// Gives `answer` a copy of `body`, which the server frees.
 void cws_set_body(struct cws_answer *_Nonnull answer, const uint8_t *_Nullable body, size_t byte_count);
@@ -50,21 +63,22 @@ struct cws_handler {
     /// Fills in how `request` is answered.
     void (*_Nonnull answer)(
         void *_Nonnull owner, const struct cws_request *_Nonnull request, struct cws_answer *_Nonnull answer);
-    /// Puts up to `capacity` bytes of the body `stream` in `buffer`; their number, CWS_LATER or CWS_END.
-    ptrdiff_t (*_Nonnull read)(
-        void *_Nonnull owner, uint64_t stream, uint8_t *_Nonnull buffer, size_t capacity);
-    /// The client of `stream` has gone, or has had all; called once for each.
-    void (*_Nonnull closed)(void *_Nonnull owner, uint64_t stream);
+    /// Fills in the answer that `source` stands for, or leaves its status 0. Called every few dozen milliseconds.
+    void (*_Nonnull poll)(void *_Nonnull source, struct cws_answer *_Nonnull answer);
+    /// Puts up to `capacity` bytes of the body `source` in `buffer`; their number, CWS_LATER or CWS_END.
+    ptrdiff_t (*_Nonnull read)(void *_Nonnull source, uint8_t *_Nonnull buffer, size_t capacity);
+    /// The server is done with `source`; called once for each.
+    void (*_Nonnull release)(void *_Nonnull source);
 };
 
 struct cws_server;
 
 /// Opens a server on the numeric `address` (IPv4 or IPv6) and `port` (0: any), with room for `connection_limit` connections:
 /// the handler turns further ones away. NULL when it cannot be: `code` is then an errno, or 0 where `message` tells what
-/// libwebsockets lacks.
+/// libwebsockets lacks. Streamed bodies are resumed at most every `wake_microseconds`, which makes writes fewer and larger.
 struct cws_server *_Nullable cws_open(
-    const char *_Nonnull address, int port, int connection_limit, struct cws_handler handler, int *_Nonnull code,
-    char *_Nonnull message, size_t capacity);
+    const char *_Nonnull address, int port, int connection_limit, int wake_microseconds, struct cws_handler handler,
+    int *_Nonnull code, char *_Nonnull message, size_t capacity);
 
 /// The port that the server listens on.
 int cws_port(const struct cws_server *_Nonnull server);

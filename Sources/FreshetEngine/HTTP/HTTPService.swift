@@ -1,0 +1,57 @@
+package import FreshetCore
+package import FreshetNet
+internal import Synchronization
+
+/// Wakes a server from any thread, for as long as there is one.
+package final class ServerWaker: Sendable {
+    private let server = Mutex<HTTPServer?>(nil)
+
+    /// A waker without a server.
+    package init() {}
+
+    /// The server from now on.
+    func set(_ server: HTTPServer?) { self.server.withLock { $0 = server } }
+
+    /// Clients that had nothing may have something now.
+    package func wake() { server.withLock { $0?.wake() } }
+}
+
+/// An HTTP server on a thread of its own. Ends when it is released.
+package final class HTTPService {
+    /// The port that it listens on.
+    package let port: Int
+    private let waker: ServerWaker
+    private let server: HTTPServer
+    private let thread: LoopThread
+
+    /// Serves at `place` from now on. `waker` resumes its streams, at most every `wakeInterval`.
+    package init(
+        at place: ListenAddress, connectionLimit: Int, waker: ServerWaker = ServerWaker(),
+        wakeInterval: Nanoseconds = .zero, handler: any HTTPHandler
+    ) throws(StageError) {
+        let server: HTTPServer
+        do throws(SystemCallError) {
+            server = try HTTPServer(
+                address: place.address, port: place.port, connectionLimit: connectionLimit,
+                wakeInterval: wakeInterval, handler: handler)
+        } catch {
+            let hint =
+                error.errno == .addressInUse ? ": another program listens there; choose another port" : ""
+            throw .failure(error.message + hint)
+        }
+        guard let thread = LoopThread(name: "freshet-http", { server.run() }) else {
+            throw .failure("cannot start a thread")
+        }
+        self.server = server
+        self.thread = thread
+        self.waker = waker
+        port = server.port
+        waker.set(server)
+    }
+
+    deinit {
+        server.stop()
+        thread.join()
+        waker.set(nil)
+    }
+}

@@ -1,0 +1,72 @@
+internal import FreshetCore
+internal import Synchronization
+
+/// A stream on its way to HTTP clients: what the pipeline's thread and the server's tell each other.
+package final class StreamBoard: Sendable {
+    /// The size of the stream's ring, and of the ring of its MP4.
+    let ringByteCount: Int
+    let waker: ServerWaker
+    /// The stream's ring, from its first packet on.
+    let source = Mutex<(ring: BroadcastRing, kind: StreamFeed.Kind)?>(nil)
+    /// Bytes of the stream, packets missing in it, and whether it goes on.
+    let byteCount = Atomic<Int>(0)
+    let missingCount = Atomic<Int>(0)
+    let isOpen = Atomic<Bool>(true)
+    /// Bytes given to clients, and bytes they were too slow for.
+    let sentByteCount = Atomic<Int>(0)
+    let skippedByteCount = Atomic<Int>(0)
+    /// Clients now, those of them that get MP4, clients in all, and clients turned away.
+    let clientCount = Atomic<Int>(0)
+    let movieClientCount = Atomic<Int>(0)
+    let servedCount = Atomic<Int>(0)
+    let refusedCount = Atomic<Int>(0)
+    /// What a person should be told, until it is taken; at most one.
+    let notice = Mutex<String?>(nil)
+
+    /// What the clients of a stream have got.
+    package struct Counts: Sendable {
+        /// Clients of `stream.ts` and `stream.mp4`: now, in all, and turned away.
+        package var clients = 0, served = 0, refused = 0
+        /// Bytes given to clients, and bytes they were too slow for.
+        package var sentBytes = 0, skippedBytes = 0
+    }
+
+    /// A board for a stream that has not begun.
+    package init(ringByteCount: Int, waker: ServerWaker) {
+        self.ringByteCount = ringByteCount / 188 * 188
+        self.waker = waker
+    }
+
+    /// The counts as they are now.
+    package var counts: Counts {
+        Counts(
+            clients: clientCount.load(ordering: .relaxed), served: servedCount.load(ordering: .relaxed),
+            refused: refusedCount.load(ordering: .relaxed), sentBytes: sentByteCount.load(ordering: .relaxed),
+            skippedBytes: skippedByteCount.load(ordering: .relaxed))
+    }
+
+    /// A feed for a stream that begins with `first`. Clients of the run before go on with it.
+    func feed(first: borrowing Packet) -> StreamFeed {
+        let feed = StreamFeed(first: first, capacity: ringByteCount, continuing: source.withLock { $0 })
+        let next = (ring: feed.ring, kind: feed.kind)
+        source.withLock { source in
+            if source?.ring !== next.ring { source?.ring.close() }
+            source = next
+        }
+        return feed
+    }
+
+    /// Tells the server that there is something new, if anybody waits for it.
+    func wakeClients() {
+        if clientCount.load(ordering: .relaxed) > 0 { waker.wake() }
+    }
+
+    /// Ends the stream for its clients, and frees the ring once they have gone. Another stream may follow.
+    package func endStream() {
+        source.withLock { $0.take() }?.ring.close()
+        waker.wake()
+    }
+
+    /// The line that a person should be told, once.
+    package func takeNotice() -> String? { notice.withLock { $0.take() } }
+}

@@ -1,0 +1,85 @@
+internal import FreshetCore
+internal import FreshetNet
+internal import Synchronization
+
+/// Limits the clients of one or several streams. No single address gets all places: see ``SharedPlaces``.
+package final class ClientLimit: Sendable {
+    /// The most clients.
+    let limit: Int
+    private let places: Mutex<SharedPlaces>
+
+    /// Room for `limit` clients.
+    package init(_ limit: Int) {
+        self.limit = limit
+        places = Mutex(SharedPlaces(limit: limit))
+    }
+
+    /// Why a client at `address` has no room; `nil` when it has.
+    func refusal(of address: SocketAddress) -> String? {
+        places.withLock { places in
+            guard places.count < limit else {
+                return "the limit of \(limit) clients is reached; try again later"
+            }
+            // A proxy on this host speaks for many.
+            if places.hasRoom(for: address) || address.isLoopback { return nil }
+            return "too many clients from your address; try again later"
+        }
+    }
+
+    fileprivate func add(_ address: SocketAddress) { places.withLock { $0.take(for: address) } }
+    fileprivate func remove(_ address: SocketAddress) { places.withLock { $0.giveBack(from: address) } }
+}
+
+/// One client of `stream.ts` or `stream.mp4`. It is counted while it lives.
+final class StreamClient: HTTPStream {
+    private let board: StreamBoard
+    private let ring: BroadcastRing
+    private let movie: LiveMP4?
+    private let address: SocketAddress
+    private let limits: [ClientLimit]
+    private var cursor = BroadcastRing.Cursor()
+
+    /// A reader of `ring`, which is that of `movie` if there is one.
+    init(
+        of ring: BroadcastRing, movie: LiveMP4? = nil, at address: SocketAddress, _ board: StreamBoard,
+        _ limits: [ClientLimit]
+    ) {
+        self.board = board
+        self.ring = ring
+        self.movie = movie
+        self.address = address
+        self.limits = limits
+        for limit in limits { limit.add(address) }
+        board.servedCount.add(1, ordering: .relaxed)
+        count(1)
+    }
+
+    deinit {
+        for limit in limits { limit.remove(address) }
+        count(-1)
+    }
+
+    private func count(_ change: Int) {
+        board.clientCount.add(change, ordering: .relaxed)
+        guard let movie else { return }
+        movie.readerCount.add(change, ordering: .relaxed)
+        board.movieClientCount.add(change, ordering: .relaxed)
+    }
+
+    func read(into buffer: UnsafeMutableRawBufferPointer) -> HTTPPiece {
+        let skipped = cursor.skippedByteCount
+        let outcome = ring.read(&cursor, into: buffer)
+        board.skippedByteCount.add(Int(cursor.skippedByteCount - skipped), ordering: .relaxed)
+        switch outcome {
+        case .bytes(let count):
+            board.sentByteCount.add(count, ordering: .relaxed)
+            return .bytes(count)
+        case .nothing: return .later
+        case .ended:
+            if let error = movie?.error {
+                board.notice.withLock { $0 = "cannot remux the stream to MP4: \(error.message)" }
+            }
+            return .end
+        }
+    }
+}

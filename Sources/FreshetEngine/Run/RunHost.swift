@@ -1,0 +1,62 @@
+package import FreshetMedia
+internal import FreshetNet
+internal import Glibc
+internal import Synchronization
+
+/// What the stages of a ``HostedRun`` share with the service that runs them. A stage takes ``current`` in its `init`.
+package final class RunHost: Sendable {
+    private struct Tree {
+        weak var service: CoordinatorService?
+        var url: ControlURL
+    }
+
+    private static let key = {
+        var key = pthread_key_t()
+        pthread_key_create(&key, nil)
+        return key
+    }()
+
+    /// Where `channel-serve` puts the stream.
+    let board: StreamBoard
+    private let files = Mutex<[RecordedFile]>([])
+    private let opened = Mutex<Tree?>(nil)
+
+    /// A host whose stream goes to `board`.
+    package init(board: StreamBoard) { self.board = board }
+
+    /// The host of the stages that this thread is making; `nil` outside a service.
+    static var current: RunHost? {
+        pthread_getspecific(key).map { Unmanaged<RunHost>.fromOpaque($0).takeUnretainedValue() }
+    }
+
+    /// Runs `body`, which makes stages, with this host as ``current``.
+    func whileCurrent<Made>(_ body: () throws(PipelineError) -> Made) throws(PipelineError) -> Made {
+        pthread_setspecific(RunHost.key, Unmanaged.passUnretained(self).toOpaque())
+        defer { pthread_setspecific(RunHost.key, nil) }
+        return try body()
+    }
+
+    /// A recording has completed `file`.
+    func add(_ file: RecordedFile) { files.withLock { $0.append(file) } }
+
+    /// The files completed since the last call.
+    package func takeFiles() -> [RecordedFile] {
+        files.withLock { files in
+            defer { files = [] }
+            return files
+        }
+    }
+
+    /// A stage has opened a tree, whose viewers join at `url`.
+    func noteTree(_ service: CoordinatorService, url: ControlURL) {
+        opened.withLock { $0 = Tree(service: service, url: url) }
+    }
+
+    /// The tree that a stage has opened, while its coordinator runs.
+    package var tree: (service: CoordinatorService, name: String, joinURL: String)? {
+        opened.withLock { tree in
+            guard let tree, let service = tree.service else { return nil }
+            return (service, tree.url.name, "\(tree.url)")
+        }
+    }
+}

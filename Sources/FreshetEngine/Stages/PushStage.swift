@@ -1,0 +1,116 @@
+internal import FreshetCore
+internal import FreshetNet
+internal import Synchronization
+
+/// `push`: sends the stream to an SRT or RTMP peer through FFmpeg. See ``PushConnection``.
+struct PushStage: Stage, ~Copyable {
+    static var descriptor: StageDescriptor {
+        StageDescriptor(
+            name: "push", summary: "sends the stream over SRT or RTMP, and reconnects",
+            takes: [.transportStream, .rtp], gives: [.transportStream, .rtp],
+            parameters: [
+                StageParameter(
+                    "to", .text, default: nil,
+                    "srt://HOST:PORT, srt://ADDRESS:PORT?mode=listener, or rtmp:// or rtmps:// with HOST/APP/KEY"
+                ),
+                StageParameter("pass", .flag, default: "false", "pass the packets to the next stage too"),
+            ],
+            example:
+                "demux input=media/clip.ts ! packetize ! pace ! push to=srt://192.0.2.7:9000")
+    }
+
+    static func output(of input: PortKinds, arguments: StageArguments) -> PortKinds {
+        arguments.flag("pass") ? input : .none
+    }
+
+    private static let reportInterval = Nanoseconds.milliseconds(250)
+    private static let finishInterval = Nanoseconds.milliseconds(20)
+    /// How long the rest of the stream may take to leave.
+    private static let drainTimeout = Nanoseconds.seconds(5)
+
+    private let url: String
+    private let passes: Bool
+    private var connection: PushConnection?
+    private var feed: StreamFeed?
+    private var drainDeadline: Instant?
+    private(set) var nextDeadline: Instant?
+
+    init(arguments: StageArguments) throws(StageError) {
+        let parts = try URLParts(URLParts.lowercasingScheme(arguments.text("to")))
+        guard let scheme = parts.scheme, ["srt", "rtmp", "rtmps"].contains(scheme) else {
+            throw .usage("push: to must begin with srt://, rtmp:// or rtmps://, not '\(parts.text)'")
+        }
+        // The last part of an RTMP path is the key that allows publishing.
+        if scheme != "srt", let slash = parts.path.lastIndex(of: "/") {
+            SafeText.learn(secret: String(parts.path[slash...].dropFirst()))
+        }
+        if try parts.port(from: 1) == nil, scheme == "srt" { throw parts.error("the port is missing") }
+        url = parts.text
+        passes = arguments.flag("pass")
+    }
+
+    deinit { connection?.stop() }
+
+    mutating func start(context: inout StageContext) throws(StageError) {
+        connection = try PushConnection(url: url, random: context.random.split(by: 1))
+        nextDeadline = context.now
+    }
+
+    mutating func process(
+        _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
+    ) throws(StageError) {
+        guard let connection else { return }
+        while !output.isFull, let whole = input.popFirst() {
+            var packet = whole.share()
+            packet.removeFirst(min(packet.byteCount, Int(packet.info.headerByteCount)))
+            if passes { output.append(whole) }
+            if feed == nil {
+                feed = StreamFeed(
+                    first: packet, capacity: 188, continuing: (connection.ring, .transportStream))
+                if feed?.ring !== connection.ring { throw .failure("push: the stream is not MPEG-TS") }
+            }
+            feed?.take(packet)
+            connection.byteCount.add(packet.byteCount, ordering: .relaxed)
+            context.counters.add(.packetsIn)
+            context.counters.add(.bytesIn, packet.byteCount)
+        }
+    }
+
+    mutating func advance(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
+        _ = report(context: &context)
+        nextDeadline = context.now + PushStage.reportInterval
+    }
+
+    private func report(context: inout StageContext) -> PushConnection.Status? {
+        let status = connection?.status.withLock { status in
+            defer { status.notices = [] }
+            return status
+        }
+        guard let status else { return nil }
+        for notice in status.notices { context.report(.notice(notice)) }
+        context.counters[.bytesOut] = status.sentByteCount
+        context.counters[.queueDrops] = status.skippedByteCount / 1316
+        return status
+    }
+
+    mutating func finish(into output: inout PacketBatch, context: inout StageContext) throws(StageError)
+        -> Bool
+    {
+        guard let connection, let status = report(context: &context) else { return true }
+        let deadline = drainDeadline ?? context.now + PushStage.drainTimeout
+        drainDeadline = deadline
+        if context.isStopping || context.now >= deadline {
+            connection.interrupt()
+        } else {
+            connection.close()
+        }
+        nextDeadline = status.hasEnded ? nil : context.now + PushStage.finishInterval
+        if status.hasEnded, status.sentByteCount == 0, feed != nil, !context.isStopping {
+            throw .failure("nothing was sent to \(url): \(status.failure ?? "no peer has connected")")
+        }
+        return status.hasEnded
+    }
+}
+
+@section("freshet_stages") @used
+private let registration: StageRegistration = { register(PushStage.self, in: $0) }

@@ -1,0 +1,213 @@
+import FreshetCore
+import FreshetEngine
+import FreshetMedia
+import FreshetNet
+
+/// Keeps one channel running as its definition says: starts it, restarts it with back-off, and stops it.
+final class Channel {
+    /// A run that lasted so long resets the back-off.
+    private static let stableInterval = Nanoseconds.seconds(30)
+    /// An output that has failed is tried again after so long. That interrupts the others, so it is not soon.
+    private static let degradedInterval = Nanoseconds.seconds(60)
+    /// Without packets for so long, it is waiting.
+    private static let silenceInterval = Nanoseconds.seconds(3)
+
+    /// One run, and what has been seen of it.
+    private struct Run {
+        let hosted: HostedRun
+        let start: Instant
+        /// The service has asked it to end.
+        var isStopping = false
+        var lastProgress: Instant?
+        var degradedSince: Instant?
+    }
+
+    let handle: ChannelHandle
+    /// It is to end for good.
+    var isRemoved = false
+    private let resources: ChannelResources
+    private var status: ChannelStatus
+    private var run: Run?
+    /// When it may start next; `nil` when it has ended and stays so.
+    private var startDeadline: Instant? = .zero
+    private var isRestart = false
+    private var backOff = BackOff(base: .seconds(1))
+    private var random = PRNG(seed: SystemRandom.next())
+    private var earlierTotals = RunTotals([])
+    private let created = MonotonicClock.now
+    private var lastSample: (time: Instant, byteCount: Int)
+
+    init(_ definition: ChannelDefinition, _ resources: ChannelResources) {
+        self.resources = resources
+        status = ChannelStatus(definition: definition, routes: resources.routes(for: definition))
+        handle = ChannelHandle(status)
+        lastSample = (created, 0)
+    }
+
+    var definition: ChannelDefinition { status.definition }
+
+    /// True when it is removed and its last run has ended.
+    var isGone: Bool { isRemoved && run == nil }
+
+    /// True when it runs on demand and nobody wants it.
+    func isUnwanted(at now: Instant) -> Bool { definition.linger != nil && !handle.isDemanded(at: now) }
+
+    private func log(_ level: ServiceLog.Level, _ message: String) {
+        resources.log.write(level, message, channel: definition.name)
+    }
+
+    /// Takes a new definition. It restarts only if its stages change; returns whether they do.
+    @discardableResult
+    func replace(by next: ChannelDefinition) -> Bool {
+        let isChanged = !next.runsLike(definition)
+        if !next.servesLike(definition) {
+            status.routes.board.endStream()
+            status.routes = resources.routes(for: next)
+        }
+        status.definition = next
+        isRemoved = false
+        if isChanged { stop() }
+        // A channel that has ended stays so, unless something new is asked of it.
+        if isChanged || run == nil && !status.error.isEmpty {
+            (startDeadline, isRestart) = (.zero, false)
+            backOff.reset()
+        }
+        handle.status = status
+        return isChanged
+    }
+
+    /// Does what is due; returns when to call again if nothing happens.
+    func advance(to now: Instant) -> Instant? {
+        let isWanted = !isRemoved && !isUnwanted(at: now)
+        if !isWanted { stop() }
+        let isFinished = run?.hosted.poll() ?? false
+        report()
+        if isFinished { end(at: now) }
+        guard run == nil else { return nil }
+        guard isWanted else {
+            if status.state != .idle { rest() }
+            return nil
+        }
+        if let startDeadline, startDeadline <= now { start(at: now) }
+        return run == nil ? startDeadline : nil
+    }
+
+    private func set(_ state: ChannelStatus.State) {
+        status.state = state
+        handle.status = status
+    }
+
+    private func start(at now: Instant) {
+        if isRestart { status.restartCount += 1 }
+        let host = RunHost(board: status.routes.board)
+        do {
+            let hosted = try HostedRun(
+                definition.plan.pipeline, host: host, on: try resources.loop(), slack: definition.plan.slack,
+                wakeup: resources.wakeup)
+            run = Run(hosted: hosted, start: now)
+        } catch { return planRestart(after: error, at: now) }
+        status.host = host
+        log(status.error.isEmpty ? .info : .debug, "started")
+        resources.runHook(of: definition, event: "start")
+        set(.starting)
+    }
+
+    private func stop() {
+        guard run?.isStopping == false else { return }
+        run?.isStopping = true
+        run?.hosted.stop()
+        set(.stopping)
+    }
+
+    /// Nobody wants it: its clients are let go, and the next one starts it at once.
+    private func rest() {
+        status.routes.board.endStream()
+        (startDeadline, isRestart) = (.zero, false)
+        set(.idle)
+    }
+
+    /// Logs the run's events, and runs the hook for its files.
+    private func report() {
+        guard let hosted = run?.hosted else { return }
+        for report in hosted.takeEvents() {
+            let level: ServiceLog.Level =
+                switch report.event {
+                case .silent, .secondSource: .warning
+                case .notice(let text) where text.hasPrefix("cannot "): .warning
+                default: .info
+                }
+            log(level, "\(report.stage): \(EventText.text(report.event))")
+        }
+        for file in hosted.host.takeFiles() {
+            log(.debug, "completed \(file.path)")
+            let milliseconds = file.duration.count / 1_000_000
+            let duration = "\(milliseconds / 1000).\(String(1000 + milliseconds % 1000).dropFirst())"
+            resources.runHook(
+                of: definition, event: "segment",
+                ["FILE": file.path, "BYTES": "\(file.byteCount)", "DURATION": duration])
+        }
+        if let notice = status.routes.board.takeNotice() { log(.warning, notice) }
+    }
+
+    private func end(at now: Instant) {
+        guard let ended = run.take() else { return }
+        earlierTotals = RunTotals(ended.hosted.counters()).adding(earlierTotals)
+        (status.totals, status.host) = (earlierTotals, nil)
+        var failure = ended.hosted.failure
+        // A recorder that is stopped before the first packet says so, which is no failure here.
+        if ended.isStopping, failure?.message.hasPrefix("nothing came") == true { failure = nil }
+        resources.runHook(of: definition, event: "stop", ["ERROR": SafeText.line(failure?.message ?? "")])
+        if now - ended.start >= Channel.stableInterval { backOff.reset() }
+        guard ended.isStopping else { return planRestart(after: failure, at: now) }
+        log(failure == nil ? .info : .warning, "stopped" + (failure.map { ": \($0.message)" } ?? ""))
+        (startDeadline, isRestart) = (.zero, ended.degradedSince != nil)
+    }
+
+    private func planRestart(after failure: PipelineError?, at now: Instant) {
+        let restarts = definition.restart == .always || definition.restart == .onFailure && failure != nil
+        startDeadline = restarts ? now + backOff.next(&random) : nil
+        isRestart = true
+        if !restarts { status.routes.board.endStream() }
+        let message = SafeText.line(failure?.message ?? "")
+        // A failure that repeats every few seconds is logged once.
+        let level: ServiceLog.Level = failure == nil ? .info : message == status.error ? .debug : .error
+        log(level, (failure == nil ? "ended" : message) + (restarts ? "; restarting" : ""))
+        status.error = message
+        set(failure != nil ? .failed : restarts ? .waiting : .ended)
+    }
+
+    /// Publishes the counters; called once a second.
+    func sample(at now: Instant) {
+        status.routes.releaseIdle()
+        if let linger = definition.linger, status.routes.board.counts.clients > 0 {
+            handle.demand(until: now + linger + .seconds(1))
+        }
+        if let run { status.totals = RunTotals(run.hosted.counters()).adding(earlierTotals) }
+        let byteCount = status.totals.byteCount - lastSample.byteCount
+        status.bitRate = Int(
+            Int128(byteCount) * 8_000_000_000 / Int128(max(1, (now - lastSample.time).count)))
+        status.elapsed = now - created
+        lastSample = (now, status.totals.byteCount)
+        guard var current = run, !current.isStopping else { return set(status.state) }
+        if status.totals.byteCount > earlierTotals.byteCount, byteCount > 0 { current.lastProgress = now }
+        let failure = current.hosted.branchFailure
+        if let failure, current.degradedSince == nil {
+            current.degradedSince = now
+            log(.error, "an output has failed: \(failure.message)")
+        }
+        run = current
+        if now - (current.lastProgress ?? current.start) >= Channel.silenceInterval {
+            set(.waiting)
+        } else if current.lastProgress != nil {
+            status.error = SafeText.line(failure?.message ?? "")
+            set(failure == nil ? .running : .degraded)
+        } else {
+            set(.starting)
+        }
+        if let since = current.degradedSince, now - since >= Channel.degradedInterval,
+            definition.restart != .never
+        {
+            stop()
+        }
+    }
+}

@@ -1,0 +1,72 @@
+import FreshetCore
+import FreshetNet
+import Synchronization
+
+/// What the HTTP server's thread sees of the service, and how it asks for changes.
+final class ChannelDirectory: Sendable {
+    /// A change that only the service's thread can make.
+    final class Request: Sendable {
+        enum Change: Sendable {
+            /// Add or replace a channel; merge settings into one; remove one.
+            case put(String, JSON5Value), patch(String, JSON5Value), delete(String)
+            /// Add the channel of a multicast group, unless it is there.
+            case join(GroupProxy.Group)
+        }
+
+        /// How it went: an HTTP status, and for an error its sentence.
+        struct Outcome: Sendable {
+            var status: Int
+            var message = ""
+        }
+
+        let change: Change
+        let outcome = Mutex<Outcome?>(nil)
+
+        init(_ change: Change) { self.change = change }
+    }
+
+    /// What the service has published.
+    struct Contents: Sendable {
+        var configuration: ServiceConfiguration
+        /// The channels in their order, and by name.
+        var channels: [ChannelHandle] = []
+        var byName: [String: ChannelHandle] = [:]
+        /// When the service's thread last ran; `nil` once it is stopping.
+        var lastTurn: Instant? = MonotonicClock.now
+    }
+
+    /// Wakes the service's thread.
+    let wakeup: Wakeup
+    let contents: Mutex<Contents>
+    private let requests = Mutex<[Request]>([])
+
+    init(_ configuration: ServiceConfiguration, wakeup: Wakeup) {
+        contents = Mutex(Contents(configuration: configuration))
+        self.wakeup = wakeup
+    }
+
+    /// The service file in force.
+    var configuration: ServiceConfiguration { contents.withLock { $0.configuration } }
+
+    /// The status of every channel.
+    var statuses: [ChannelStatus] { contents.withLock { $0.channels }.map(\.status) }
+
+    /// The channel called `name`.
+    subscript(name: String) -> ChannelHandle? { contents.withLock { $0.byName[name] } }
+
+    /// Asks for `change`, and answers by `respond` when it has been made or refused.
+    func request(_ change: Request.Change, respond: @escaping (Request.Outcome) -> HTTPAnswer) -> HTTPAnswer {
+        let request = Request(change)
+        requests.withLock { $0.append(request) }
+        wakeup.signal()
+        return .later { request.outcome.withLock { $0 }.map(respond) }
+    }
+
+    /// The requests since the last call, in order.
+    func takeRequests() -> [Request] {
+        requests.withLock { requests in
+            defer { requests = [] }
+            return requests
+        }
+    }
+}

@@ -1,0 +1,62 @@
+import FreshetCore
+import FreshetEngine
+import FreshetNet
+import Glibc
+
+/// What all channels of a service share: threads, the client limit, the log and the hooks.
+final class ChannelResources {
+    /// How long a request waits for a channel's first packet.
+    private static let startTimeout = Nanoseconds.seconds(10)
+    /// A thread gets this many channels before another one is started.
+    private static let channelsPerThread = 8
+
+    let log = ServiceLog()
+    let hooks: HookRunner
+    /// Wakes the service's thread.
+    let wakeup: Wakeup
+    /// Wakes the HTTP server.
+    let waker = ServerWaker()
+    /// The hook of channels that have none of their own.
+    var defaultHook: String?
+    private let clientLimit: ClientLimit
+    private let threadLimit: Int
+    private var loops: [SharedLoop] = []
+
+    init(_ fixed: ServiceConfiguration.Fixed) throws(PipelineError) {
+        do { wakeup = try Wakeup() } catch { throw PipelineError(.failure, error.description) }
+        hooks = HookRunner(log: log)
+        clientLimit = ClientLimit(fixed.clientLimit)
+        threadLimit = fixed.threadCount ?? min(8, max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))))
+    }
+
+    deinit {
+        for loop in loops { loop.stop() }
+    }
+
+    /// The thread for a channel that starts now.
+    func loop() throws(PipelineError) -> SharedLoop {
+        if let least = loops.min(by: { $0.loopCount < $1.loopCount }),
+            least.loopCount < ChannelResources.channelsPerThread || loops.count == threadLimit
+        {
+            return least
+        }
+        let loop = try SharedLoop(name: "freshet-net-\(loops.count)")
+        loops.append(loop)
+        return loop
+    }
+
+    /// New routes for the clients of a channel.
+    func routes(for definition: ChannelDefinition) -> StreamRoutes {
+        StreamRoutes(
+            StreamBoard(ringByteCount: definition.ringByteCount, waker: waker),
+            limits: (definition.clientLimit.map { [ClientLimit($0)] } ?? []) + [clientLimit],
+            startTimeout: ChannelResources.startTimeout)
+    }
+
+    /// Queues the channel's hook, if it has one.
+    func runHook(of definition: ChannelDefinition, event: String, _ values: [String: String] = [:]) {
+        // A client that asks for a group must not start programs.
+        guard let command = definition.hook ?? defaultHook, definition.origin != .udpxy else { return }
+        hooks.add(command, channel: definition.name, event: event, values)
+    }
+}

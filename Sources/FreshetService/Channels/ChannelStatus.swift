@@ -1,0 +1,81 @@
+import FreshetCore
+import FreshetEngine
+import FreshetNet
+import FreshetWire
+import Synchronization
+
+/// What the HTTP server knows of a channel.
+struct ChannelStatus: Sendable {
+    /// What a channel is doing.
+    enum State: String, CaseIterable {
+        /// It has just been started.
+        case starting
+        /// It runs, and no packets come.
+        case waiting
+        case running
+        /// Packets come, and one of its outputs has failed.
+        case degraded
+        /// It runs on demand, and has no clients.
+        case idle
+        case failed, ended, stopping
+    }
+
+    var definition: ChannelDefinition
+    var routes: StreamRoutes
+    /// That of the current run.
+    var host: RunHost?
+    var state = State.starting
+    /// The last failure, without secrets; empty once packets come again.
+    var error = ""
+    var restartCount = 0
+    /// The counters of all runs together.
+    var totals = RunTotals([])
+    var elapsed = Nanoseconds.zero
+    var bitRate = 0
+
+    /// Writes the members of the channel's object in the API.
+    func write(into writer: inout JSONWriter) {
+        let (counts, errors, tree) = (routes.board.counts, routes.errors, host?.tree)
+        writer.member("name", definition.name)
+        writer.member("title", definition.title)
+        writer.member("state", state.rawValue)
+        writer.member("error", error)
+        writer.member("source", definition.plan.source)
+        writer.member("origin", definition.origin.rawValue)
+        writer.member("onDemand", definition.linger != nil)
+        writer.member("http", definition.plan.servesHTTP)
+        writer.member("recording", definition.plan.has(stage: "record"))
+        writer.member("to", definition.plan.destinations)
+        writer.member("tree", tree != nil)
+        if let tree { writer.member("join", SafeText.line(tree.joinURL)) }
+        writer.member("clients", counts.clients)
+        writer.member("restarts", restartCount)
+        writer.member("bytesOut", counts.sentBytes)
+        writer.member("droppedBytes", counts.skippedBytes)
+        writer.member("mp4Error", SafeText.line(errors.mp4 ?? ""))
+        writer.member("hlsError", SafeText.line(errors.hls ?? ""))
+        writer.object("statistics") {
+            totals.write(elapsed: elapsed, bitRate: bitRate, isFinal: false, into: &$0)
+        }
+    }
+}
+
+/// A channel as the service's thread and the HTTP server's share it.
+final class ChannelHandle: Sendable {
+    private let published: Mutex<ChannelStatus>
+    private let demandDeadline = Atomic<Int64>(0)
+
+    init(_ status: ChannelStatus) { published = Mutex(status) }
+
+    /// The status as last published.
+    var status: ChannelStatus {
+        get { published.withLock { $0 } }
+        set { published.withLock { $0 = newValue } }
+    }
+
+    /// True while a client wants it, or has not long ago.
+    func isDemanded(at now: Instant) -> Bool { now.nanoseconds < demandDeadline.load(ordering: .relaxed) }
+
+    /// A client wants it until `deadline` at least.
+    func demand(until deadline: Instant) { demandDeadline.max(deadline.nanoseconds, ordering: .relaxed) }
+}

@@ -1,0 +1,146 @@
+import FreshetCore
+import FreshetEngine
+import FreshetNet
+
+/// A channel's settings, checked, and the pipeline that they make.
+struct ChannelDefinition: Sendable {
+    /// Who defines a channel, which decides what it may do.
+    enum Author {
+        /// The service file, which may do anything.
+        case file(ServiceConfiguration.FileReader)
+        /// A client of the API, who may start no program and is held to the folders.
+        case api(FolderRule)
+        /// A request for a multicast group.
+        case udpxy
+    }
+
+    /// What `origin` is in the API.
+    enum Origin: String { case file, api, udpxy }
+
+    /// When a channel that has ended starts again.
+    enum Restart: String, CaseIterable {
+        case always, never
+        case onFailure = "on-failure"
+    }
+
+    /// What an on-demand channel goes on for after its last client, unless it says otherwise.
+    private static let defaultLinger = Nanoseconds.seconds(10)
+    private static let reservedNames: Set = [
+        "api", "assets", "metrics", "healthz", "udp", "rtp", "channels.m3u",
+    ]
+
+    let name: String
+    let origin: Origin
+    /// The settings as they were given.
+    let value: JSON5Value
+    let title: String
+    /// How long it runs after its last client; `nil` for a channel that always runs.
+    let linger: Nanoseconds?
+    let restart: Restart
+    let hook: String?
+    /// The most HTTP clients; `nil`: as many as the service has room for.
+    let clientLimit: Int?
+    let ringByteCount: Int
+    let plan: ChannelPlan
+    /// The pipeline as text.
+    let stagesText: String
+
+    /// Reads the channel `name`, which stands at `location`.
+    init(_ name: String, at location: SourceLocation, _ value: JSON5Value, from author: Author)
+        throws(PipelineError)
+    {
+        try ChannelDefinition.check(name: name, at: location)
+        self.name = name
+        self.value = value
+        var settings = try Settings(ChannelDefinition.expanded(value), of: "channel \(name)")
+        title = try settings.text("title")?.text ?? name
+        linger = try settings.value("on-demand", ChannelDefinition.linger) ?? nil
+        let restart: Restart? = try settings.choice("restart")
+        let hook = try settings.text("hook")
+        self.hook = hook?.text
+        clientLimit = try settings.integer("clients", in: 1...50_000)
+        ringByteCount = try settings.value("http-buffer", ChannelDefinition.ringSize) ?? 1 << 20
+        let pipeline = try settings.text("pipeline")
+        var rule: FolderRule?
+        switch author {
+        case .file: origin = .file
+        case .api(let folders): (origin, rule) = (.api, folders)
+        case .udpxy: origin = .udpxy
+        }
+        if origin != .file, let program = hook ?? pipeline {
+            throw .usage(
+                "\(program.name) can start programs, so only the service file may set it",
+                at: program.location)
+        }
+        if let pipeline, case .file(let read) = author {
+            plan = try ChannelPlan(name, pipeline: pipeline, &settings, read: read)
+        } else {
+            plan = try ChannelPlan(name, at: location, &settings, rule: rule)
+        }
+        if linger != nil, !plan.servesHTTP {
+            throw .usage(
+                "on-demand needs an HTTP output, since HTTP clients start the channel", at: location)
+        }
+        self.restart = restart ?? (plan.readsFiles && linger == nil ? .onFailure : .always)
+        stagesText = PipelineDiagram.text(plan.pipeline.stages)
+    }
+
+    /// A channel may be written as its source alone.
+    static func expanded(_ value: JSON5Value) -> JSON5Value {
+        guard case .string = value.content else { return value }
+        return JSON5Value(object: [("source", value)], at: value.location)
+    }
+
+    private static func check(name: String, at location: SourceLocation) throws(PipelineError) {
+        let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
+        guard isPlain, (1...64).contains(name.count), name.first != "." else {
+            throw .usage(
+                "a channel's name has 1 to 64 ASCII letters, digits, '.', '_' and '-', and no '.' first; "
+                    + "put '\(name.prefix(64))' in its title", at: location)
+        }
+        if reservedNames.contains(name) {
+            throw .usage("'\(name)' is a path of the service; give the channel another name", at: location)
+        }
+    }
+
+    private static func linger(_ text: String) throws(StageError) -> Nanoseconds? {
+        if text == "true" || text == "false" { return text == "true" ? defaultLinger : nil }
+        let parameter = StageParameter("on-demand", .seconds, default: "", "")
+        guard case .duration(let span)? = try? ParameterReader.read(text, as: parameter, of: ""),
+            span >= .seconds(1)
+        else { throw .usage("on-demand must be true, false or a time of 1s or more, not '\(text)'") }
+        return span
+    }
+
+    private static func ringSize(_ text: String) throws(StageError) -> Int {
+        let size = try ByteSize.read(text, name: "http-buffer")
+        guard (1 << 18...1 << 30).contains(size) else {
+            throw .usage("http-buffer must be from 256KiB to 1GiB, not '\(text)'")
+        }
+        return size
+    }
+
+    /// Enters its recordings into `writers`, which has the channel that writes each path. Throws for one that is taken.
+    func claimFiles(in writers: inout [String: String]) throws(PipelineError) {
+        for stage in plan.allStages where stage.kind.descriptor.name == "record" {
+            for path in ["output", "index"].map(stage.arguments.text) where !path.isEmpty {
+                if let other = writers.updateValue(name, forKey: path) {
+                    throw .usage(
+                        "channels \(other) and \(name) both write \(path); give each its own",
+                        at: value.location)
+                }
+            }
+        }
+    }
+
+    /// True when a run of `other` is also a run of this.
+    func runsLike(_ other: ChannelDefinition) -> Bool {
+        stagesText == other.stagesText && servesLike(other)
+    }
+
+    /// True when the HTTP clients of `other` can stay.
+    func servesLike(_ other: ChannelDefinition) -> Bool {
+        clientLimit == other.clientLimit && ringByteCount == other.ringByteCount
+            && plan.servesHTTP == other.plan.servesHTTP
+    }
+}

@@ -1,0 +1,109 @@
+import FreshetCore
+import FreshetEngine
+import FreshetMedia
+import FreshetNet
+
+/// The settings of a channel that decide its stages.
+struct ChannelOptions {
+    private let name: String
+    private let location: SourceLocation
+    /// One source, or the files of a playlist.
+    private(set) var sources: [Setting]
+    private(set) var destinations: [Setting]
+    /// The options of `freshet record` that are for the recording alone, with its `output`; empty without one.
+    private(set) var recording: [Setting] = []
+    /// False for a channel that HTTP clients cannot watch.
+    let servesHTTP: Bool
+    /// The other options.
+    private(set) var others: [Setting] = []
+
+    /// Takes all that is left of `settings`, which are those of the channel `name` at `location`.
+    init(_ name: String, at location: SourceLocation, _ settings: inout Settings) throws(PipelineError) {
+        self.name = name
+        self.location = location
+        sources = try settings.texts("source")
+        destinations = try settings.texts("to")
+        servesHTTP = try settings.value("http", as: .flag) != .flag(false)
+        let (record, tree) = (settings.take("record"), try settings.text("tree"))
+        others = try settings.rest(among: BuiltInCommand.settingNames)
+        if sources.isEmpty { throw .usage("channel \(name) needs a source or a pipeline", at: location) }
+        if let tree, tree.text != "false" {
+            others.append(
+                Setting(name: "name", text: tree.text == "true" ? name : tree.text, location: tree.location))
+        }
+        try readRecording(record)
+        for setting in all {
+            // These are written as on a command line, so that their secrets are found.
+            SafeText.learn(arguments: ["--" + setting.name, setting.text])
+        }
+    }
+
+    private var all: [Setting] { sources + destinations + recording + others }
+
+    /// `record` is a path, or an object with `output` and the options of the recording.
+    private mutating func readRecording(_ value: JSON5Value?) throws(PipelineError) {
+        // Beside `record`, format and streams are those of the input.
+        func isForRecording(_ setting: Setting) -> Bool {
+            BuiltInCommand.record.group(of: setting.name) == "Recording"
+                && !BuiltInCommand.send.has(setting.name)
+        }
+        recording = others.filter(isForRecording)
+        others.removeAll(where: isForRecording)
+        guard let value else {
+            if let stray = recording.first { throw .usage("\(stray.name) needs record", at: stray.location) }
+            return
+        }
+        let object =
+            value.members == nil ? JSON5Value(object: [("output", value)], at: value.location) : value
+        var settings = try Settings(object, of: "record")
+        guard let output = try settings.text("output") else {
+            throw .usage("record needs output, the name of its files", at: value.location)
+        }
+        let names = BuiltInCommand.settingNames.filter {
+            ["Recording", "Transcoding"].contains(BuiltInCommand.record.group(of: $0))
+        }
+        for setting in try settings.rest(among: names) {
+            if recording.contains(where: { $0.name == setting.name && $0.location != setting.location }),
+                setting.name != "streams"
+            {
+                throw .usage("'\(setting.name)' is given twice", at: setting.location)
+            }
+            recording.append(setting)
+        }
+        // Retention deletes what the index lists, so it needs one.
+        if recording.contains(where: { $0.name.hasPrefix("keep") }),
+            !recording.contains(where: { $0.name == "index" })
+        {
+            let path = RecordingRetention.folder(of: output.text) + name + "-index.csv"
+            recording.append(Setting(name: "index", text: path, location: output.location))
+        }
+        recording.append(output)
+    }
+
+    /// Throws for what the API may not set, and puts relative paths into the first folder.
+    mutating func restrict(by rule: FolderRule) throws(PipelineError) {
+        // Devices and filter graphs open files by names of their own.
+        if let format = others.first(where: { $0.name == "format" }) { throw FolderRule.refusal(of: format) }
+        sources = try sources.map(rule.location)
+        destinations = try destinations.map(rule.location)
+        recording = try recording.map(rule.option)
+        others = try others.map(rule.option)
+    }
+
+    /// `error` of a built-in pipeline, in the words of a service file and at the setting that it is about.
+    func locate(_ error: PipelineError) -> PipelineError {
+        if error.location?.file.isEmpty == false { return error }
+        var message = error.message
+        for command in BuiltInCommand.allCases { message.trimPrefix("\(command): ") }
+        let mentioned = all.compactMap { setting in
+            let byValue = setting.text.count > 3 ? message.firstRange(of: setting.text) : nil
+            let range =
+                message.firstRange(of: "--\(setting.name) ") ?? byValue
+                ?? message.firstRange(of: ": \(setting.name) ")
+            return range.map { (start: $0.lowerBound, location: setting.location) }
+        }
+        let place = mentioned.min { $0.start < $1.start }?.location ?? location
+        message = (" " + message).replacing(" --", with: " ").replacing("SOURCE", with: "source")
+        return PipelineError(error.kind, "channel \(name):\(message)", at: place)
+    }
+}

@@ -1,0 +1,74 @@
+import FreshetCore
+import FreshetEngine
+import FreshetNet
+
+/// A channel's checked pipeline, and what the service shows of it.
+struct ChannelPlan: Sendable {
+    private static let registry = StageRegistry()
+
+    let pipeline: Pipeline
+    /// The source and the destinations, without secrets.
+    private(set) var source = ""
+    private(set) var destinations: [String] = []
+    /// How late its timers may be.
+    private(set) var slack = Nanoseconds.zero
+
+    /// The plan of a channel with `source`, `to`, `record` and the options of the commands, which `rule` restricts.
+    init(_ name: String, at location: SourceLocation, _ settings: inout Settings, rule: FolderRule?)
+        throws(PipelineError)
+    {
+        var options = try ChannelOptions(name, at: location, &settings)
+        if let rule { try options.restrict(by: rule) }
+        do throws(PipelineError) {
+            let composer = try ChannelComposer(options)
+            pipeline = try Pipeline(name: name, resolved: composer.stages, registry: ChannelPlan.registry)
+            slack = composer.slack
+            try HostedRun.check(pipeline)
+        } catch { throw options.locate(error) }
+        source = options.sources.map { SafeText.line($0.text) }.joined(separator: ", ")
+        destinations = options.destinations.map { SafeText.line($0.text) }
+    }
+
+    /// The plan of a channel that is a pipeline: stages as text, or a file whose parameters are the other settings.
+    init(
+        _ name: String, pipeline text: Setting, _ settings: inout Settings,
+        read: ServiceConfiguration.FileReader
+    )
+        throws(PipelineError)
+    {
+        do throws(PipelineError) {
+            var description = PipelineDescription(name: name, stages: [])
+            if text.text.contains(" ! ") {
+                var afterQuote = text.location
+                afterQuote.column += 1
+                description.stages = try PipelineText.stages(text.text, at: afterQuote)
+            } else {
+                description = try PipelineFile.read(try read(text.text), name: name, file: text.text)
+            }
+            let given = try settings.rest(among: description.parameters.map(\.name))
+            pipeline = try Pipeline(
+                description, given: given.map { ($0.name, $0.text) }, registry: ChannelPlan.registry)
+            try HostedRun.check(pipeline)
+        } catch { throw PipelineError(error.kind, error.message, at: error.location ?? text.location) }
+    }
+
+    /// The stages of all branches.
+    var allStages: [PlannedStage] {
+        func flattened(_ stages: [PlannedStage]) -> [PlannedStage] {
+            stages.flatMap { [$0] + $0.branches.flatMap(flattened) }
+        }
+        return flattened(pipeline.stages)
+    }
+
+    /// True when a stage is called `name`.
+    func has(stage name: String) -> Bool { allStages.contains { $0.kind.descriptor.name == name } }
+
+    /// True when HTTP clients can watch it.
+    var servesHTTP: Bool { has(stage: "channel-serve") }
+
+    /// True when its inputs are local files, which end.
+    var readsFiles: Bool {
+        guard let first = pipeline.stages.first, first.kind.descriptor.name == "demux" else { return false }
+        return first.arguments.list("input").allSatisfy { URLParts.scheme(of: $0) == nil }
+    }
+}

@@ -1,0 +1,119 @@
+import FreshetCore
+import FreshetEngine
+import FreshetNet
+import Glibc
+
+/// What a channel of the API may name: network URLs, and files in the configured folders.
+///
+/// An option whose value is text is refused unless its help says what kind of value it takes, and that kind is known
+/// here. So a new option is safe without a change to this file.
+struct FolderRule: Sendable {
+    /// FFmpeg's other schemes, such as `file:`, `concat:` and `unix:`, reach local files.
+    private static let schemes: Set<String> = [
+        "rtp", "rist", "udp", "freshet", "http", "https", "srt", "rtmp", "rtmps", "rtsp", "rtsps",
+    ]
+    /// What help calls values that name no file and no program.
+    private static let plainValues: Set<String> = [
+        "ADDR", "ADDRESS", "ADDRESS:PORT", "FACTOR", "HOST:PORT", "IF", "LIST", "N", "NAME", "SCHEME", "SIZE",
+        "TIME",
+        "TITLE", "TOKEN", "WHEN",
+    ]
+
+    /// Absolute paths without links, each ending in a slash.
+    let folders: [String]
+
+    /// A rule for `folders` as they are.
+    init(folders: [String]) { self.folders = folders }
+
+    /// A rule for the folders that `settings` name, which must exist.
+    init(_ settings: [Setting]) throws(PipelineError) {
+        folders = try settings.map { setting throws(PipelineError) in
+            guard let real = FolderRule.realPath(setting.text + "/.") else {
+                let reason = String(cString: strerror(errno))
+                throw PipelineError(
+                    .failure, "the folder \(setting.text) cannot be used: \(reason)", at: setting.location)
+            }
+            return real == "/" ? real : real + "/"
+        }
+    }
+
+    /// The error for a setting that the API may not use.
+    static func refusal(of setting: Setting) -> PipelineError {
+        .usage(
+            "\(setting.name) cannot be set through the API; set it in the service file", at: setting.location)
+    }
+
+    /// An option of a command, checked by what kind of value it takes.
+    func option(_ setting: Setting) throws(PipelineError) -> Setting {
+        var checked = setting
+        for command in BuiltInCommand.allCases {
+            let description = command.description
+            guard description.parameters.first(where: { $0.name == setting.name })?.kind == .text,
+                let details = description.details[setting.name]
+            else { continue }
+            let kind = details.valueName ?? ""
+            if kind == "FILE" || kind == "DIR" {
+                checked = try path(setting)
+            } else if details.isLocation || kind == "URL" {
+                checked = try location(setting)
+            } else if !FolderRule.plainValues.contains(kind) {
+                throw FolderRule.refusal(of: setting)
+            }
+        }
+        return checked
+    }
+
+    /// A network URL, or a path.
+    func location(_ setting: Setting) throws(PipelineError) -> Setting {
+        guard let scheme = URLParts.scheme(of: setting.text) else { return try path(setting) }
+        // FFmpeg takes a URL with a space in front for a path.
+        guard FolderRule.schemes.contains(scheme), setting.text.first?.isWhitespace == false else {
+            throw .usage("\(scheme):// cannot be used through the API", at: setting.location)
+        }
+        return setting
+    }
+
+    /// A path inside a folder, made absolute. A relative one is in the first folder.
+    func path(_ setting: Setting) throws(PipelineError) -> Setting {
+        guard let first = folders.first else {
+            throw .usage(
+                "\(setting.name) names a file, and the service file gives the API no folders",
+                at: setting.location)
+        }
+        var checked = setting
+        checked.text = setting.text.utf8.first == UInt8(ascii: "/") ? setting.text : first + setting.text
+        guard isInside(checked.text) else {
+            throw .usage(
+                "\(setting.name) must be a path in \(folders.joined(separator: " or ")), without '..'",
+                at: setting.location)
+        }
+        return checked
+    }
+
+    private func isInside(_ path: String) -> Bool {
+        let parts = path.utf8.split(separator: UInt8(ascii: "/")).map { String(Substring($0)) }
+        // A field of a recording's name may be empty, or contain a slash.
+        func mayBeParent(_ part: String) -> Bool {
+            Array(part.utf8).contains("..".utf8) || part.utf8.first == UInt8(ascii: ".") && part != "."
+        }
+        var existing = ""
+        var rest = parts[...]
+        var status = stat()
+        while let part = rest.first, !part.utf8.contains(UInt8(ascii: "%")),
+            lstat(existing + "/" + part, &status) == 0
+        {
+            existing += "/" + part
+            rest = rest.dropFirst()
+        }
+        guard !rest.contains(where: mayBeParent),
+            let real = FolderRule.realPath(existing.isEmpty ? "/" : existing)
+        else { return false }
+        return folders.contains { (real + "/").utf8.starts(with: $0.utf8) }
+    }
+
+    private static func realPath(_ path: String) -> String? {
+        guard let real = realpath(path, nil) else { return nil }
+        defer { free(real) }
+        return String(cString: real)
+    }
+}

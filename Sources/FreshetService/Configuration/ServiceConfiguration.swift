@@ -1,0 +1,131 @@
+import FreshetCore
+package import FreshetEngine
+import FreshetNet
+
+/// A service file, read and checked.
+package struct ServiceConfiguration: Sendable {
+    /// Returns the text of the file at a path.
+    package typealias FileReader = @Sendable (String) throws(PipelineError) -> String
+
+    /// The most channels of a service.
+    static let channelLimit = 4096
+
+    /// What cannot change while the service runs.
+    struct Fixed: Equatable {
+        var listen: ListenAddress
+        /// The most HTTP clients of all channels together.
+        var clientLimit: Int
+        /// The most threads for the channels' network loops; `nil`: by the number of processors.
+        var threadCount: Int?
+    }
+
+    let fixed: Fixed
+    /// Where each member of the file stands.
+    private let locations: [String: SourceLocation]
+    /// What stands before the paths in `/channels.m3u`; `nil`: the request's `Host`.
+    let publicURL: String?
+    let logFormat: ServiceLog.Format
+    let logLevel: ServiceLog.Level
+    /// The command for events of channels that have none of their own.
+    let hook: String?
+    /// The token that the API needs for changes; empty when it allows none.
+    private(set) var token = ""
+    /// What the API may read and write.
+    private(set) var folders = FolderRule(folders: [])
+    private(set) var udpxy: GroupProxy?
+    private(set) var channels: [ChannelDefinition] = []
+
+    /// True when `text` is a service file rather than a pipeline file.
+    package static func isServiceFile(_ text: String) -> Bool {
+        guard let root = try? JSON5Parser.parse(text, file: ""), root["stages"] == nil else { return false }
+        return ["channels", "listen", "udpxy", "api"].contains { root[$0] != nil }
+    }
+
+    /// Reads the service file at `path`, and the pipeline files that it names, by `read`.
+    package init(path: String, read: @escaping FileReader) throws(PipelineError) {
+        let root = try JSON5Parser.value(of: try read(path), file: path)
+        var settings = try Settings(root, of: "a service file")
+        var locations = Dictionary(settings.members.map { ($0.name, $0.value.location) }) { first, _ in first
+        }
+        locations[""] = root.location
+        self.locations = locations
+        fixed = Fixed(
+            listen: try settings.value("listen", ServiceConfiguration.address)
+                ?? ListenAddress(loopbackPort: 8080),
+            clientLimit: try settings.integer("clients", in: 1...50_000) ?? 1000,
+            threadCount: try settings.integer("threads", in: 1...256))
+        publicURL = try settings.value("public-url", ServiceConfiguration.baseURL)
+        logFormat = try settings.choice("log") ?? .text
+        logLevel = try settings.choice("log-level") ?? .info
+        hook = try settings.text("hook")?.text
+        let (api, proxy, list) = (settings.take("api"), settings.take("udpxy"), settings.take("channels"))
+        try settings.finish()
+        try readAPI(api)
+        if let proxy { udpxy = try GroupProxy(proxy) }
+        if let list { try readChannels(list, read: read) }
+    }
+
+    /// `ADDRESS:PORT`, with or without `http://`; a port alone is one of the loopback.
+    private static func address(_ text: String) throws(StageError) -> ListenAddress {
+        if let port = UInt16(text) { return ListenAddress(loopbackPort: Int(port)) }
+        let scheme = URLParts.scheme(of: text)
+        guard scheme == nil || scheme == "http" else {
+            throw .usage("listen must be ADDRESS:PORT, not '\(text)'; for TLS, put a proxy in front")
+        }
+        return try ListenAddress(scheme == nil ? "http://" + text : text)
+    }
+
+    private static func baseURL(_ text: String) throws(StageError) -> String {
+        guard ["http", "https"].contains(URLParts.scheme(of: text)), text.utf8.allSatisfy({ $0 > 0x20 })
+        else {
+            throw .usage("public-url must be an http:// or https:// URL, not '\(text)'")
+        }
+        return text.hasSuffix("/") ? text : text + "/"
+    }
+
+    private mutating func readAPI(_ value: JSON5Value?) throws(PipelineError) {
+        var (given, file): (Setting?, Setting?)
+        if let value {
+            var settings = try Settings(value, of: "api")
+            (given, file) = (try settings.text("token"), try settings.text("token-file"))
+            folders = try FolderRule(try settings.texts("folders"))
+            try settings.finish()
+        }
+        do { token = try Token.find("api-token", given: [given?.text ?? ""], file: file?.text ?? "") } catch {
+            throw PipelineError(error, at: (file ?? given)?.location)
+        }
+    }
+
+    private mutating func readChannels(_ value: JSON5Value, read: @escaping FileReader) throws(PipelineError)
+    {
+        let members = try Settings(value, of: "channels").members
+        if members.count > ServiceConfiguration.channelLimit {
+            throw .usage(
+                "a service has at most \(ServiceConfiguration.channelLimit) channels", at: value.location)
+        }
+        var writers: [String: String] = [:]
+        for member in members {
+            let channel = try ChannelDefinition(
+                member.name, at: member.location, member.value, from: .file(read))
+            try channel.claimFiles(in: &writers)
+            channels.append(channel)
+        }
+    }
+
+    /// Throws when this file differs from the `running` one in what a reload cannot change.
+    func checkReload(of running: ServiceConfiguration) throws(PipelineError) {
+        guard fixed != running.fixed else { return }
+        let name =
+            fixed.listen != running.fixed.listen
+            ? "listen" : fixed.clientLimit != running.fixed.clientLimit ? "clients" : "threads"
+        throw .usage(
+            "\(name) cannot change in a reload; restart the service", at: locations[name] ?? locations[""])
+    }
+
+    /// The channels and their stages, for `freshet check`.
+    package var diagram: String {
+        let count = channels.count == 1 ? "1 channel" : "\(channels.count) channels"
+        let head = "\(count) at \(fixed.listen.url(port: fixed.listen.port))"
+        return ([head] + channels.map { "\($0.name): \($0.stagesText)" }).joined(separator: "\n")
+    }
+}

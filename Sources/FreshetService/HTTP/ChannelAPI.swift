@@ -1,0 +1,104 @@
+import FreshetCore
+import FreshetEngine
+import FreshetNet
+import FreshetWire
+
+/// The JSON API under `/api`, which `openapi.json` describes. Anyone may read; changes need the token.
+struct ChannelAPI {
+    let directory: ChannelDirectory
+
+    /// The response to `request`; `nil` when its path is not under `/api`.
+    func answer(_ request: HTTPRequest) -> HTTPAnswer? {
+        let parts = request.path.split(separator: "/").map { String($0) }
+        guard parts.first == "api" else { return nil }
+        let isChannel = parts.count == 3 && parts[1] == "channels"
+        if isChannel, [.put, .patch, .delete].contains(request.method) {
+            return change(parts[2], by: request)
+        }
+        guard request.isReading else {
+            return .methods(
+                isChannel ? "GET, HEAD, OPTIONS, PUT, PATCH, DELETE" : "GET, HEAD, OPTIONS", for: request)
+        }
+        if isChannel { return channel(parts[2]) }
+        if parts == ["api", "channels"] { return list() }
+        if parts == ["api", "openapi.json"] {
+            return .content(type: "application/json", body: PackageResources.openapi_json)
+        }
+        guard parts.count == 4, parts[1] == "channels", parts[3] == "tree" else {
+            return ChannelAPI.error(404, "there is no such path; see /api/openapi.json")
+        }
+        guard let tree = directory[parts[2]]?.status.host?.tree else {
+            return ChannelAPI.error(404, "there is no channel '\(parts[2])' with a tree")
+        }
+        return tree.service.page(of: tree.name)
+    }
+
+    private static func error(_ status: Int, _ message: String) -> HTTPAnswer {
+        var writer = JSONWriter()
+        writer.object { $0.member("error", SafeText.line(message)) }
+        return .json(status: status, writer.bytes)
+    }
+
+    private func list() -> HTTPAnswer {
+        var writer = JSONWriter()
+        writer.object { writer in
+            writer.array("channels") { writer in
+                for status in directory.statuses { writer.object { status.write(into: &$0) } }
+            }
+        }
+        return .json(writer.bytes)
+    }
+
+    private func channel(_ name: String, status: Int = 200) -> HTTPAnswer {
+        guard let channel = directory[name]?.status else {
+            return ChannelAPI.error(404, "there is no channel '\(name)'")
+        }
+        var writer = JSONWriter()
+        writer.object { channel.write(into: &$0) }
+        return .json(status: status, writer.bytes)
+    }
+
+    private func change(_ name: String, by request: HTTPRequest) -> HTTPAnswer {
+        if let refusal = refusal(of: request) { return refusal }
+        var change = ChannelDirectory.Request.Change.delete(name)
+        if request.method != .delete {
+            guard let body = request.body else {
+                return ChannelAPI.error(413, "the body must have a Content-Length of at most 64 KiB")
+            }
+            guard let text = String(validating: body, as: UTF8.self) else {
+                return ChannelAPI.error(400, "the body is not UTF-8")
+            }
+            do {
+                let value = try JSON5Parser.parse(text, file: "body")
+                change = request.method == .put ? .put(name, value) : .patch(name, value)
+            } catch { return ChannelAPI.error(400, error.description) }
+        }
+        return directory.request(change) { outcome in
+            switch outcome.status {
+            case 200, 201: channel(name, status: outcome.status)
+            case 204: .content(status: 204, type: "application/json", body: [])
+            default: ChannelAPI.error(outcome.status, outcome.message)
+            }
+        }
+    }
+
+    /// The response to a request that lacks the token.
+    private func refusal(of request: HTTPRequest) -> HTTPAnswer? {
+        let token = Array(directory.configuration.token.utf8)
+        if token.isEmpty {
+            return ChannelAPI.error(
+                403, "changes are disabled: give the service api.token, api.token-file or FRESHET_API_TOKEN")
+        }
+        let isBearer = request.authorization.lowercased().hasPrefix("bearer ")
+        let shown = Array(request.authorization.utf8.dropFirst("bearer ".count).drop { $0 == 0x20 })
+        // The time taken must not tell how much of the token was right.
+        let difference = shown.enumerated().reduce(shown.count ^ token.count) {
+            $0 | Int($1.element ^ token[$1.offset % token.count])
+        }
+        if isBearer, difference == 0 { return nil }
+        return ChannelAPI.error(
+            401, "changes need the API's token, as a Bearer token in the Authorization header"
+        )
+        .with(header: "www-authenticate", "Bearer")
+    }
+}

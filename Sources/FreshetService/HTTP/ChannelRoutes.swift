@@ -1,0 +1,88 @@
+import FreshetCore
+import FreshetEngine
+import FreshetNet
+
+/// The paths for players: the files of each channel, `/channels.m3u`, and udpxy's `/udp/…` and `/rtp/…`.
+struct ChannelRoutes {
+    /// An HLS player is not connected between its requests.
+    private static let hlsLinger = Nanoseconds.seconds(30)
+
+    let directory: ChannelDirectory
+
+    /// The response to `request`; `nil` when its path is none of these.
+    func answer(_ request: HTTPRequest) -> HTTPAnswer? {
+        let parts = request.path.split(separator: "/")
+        let respond: () -> HTTPAnswer
+        if parts == ["channels.m3u"] {
+            respond = { playlist(host: request.host) }
+        } else if parts.count == 2, parts[0] == "udp" || parts[0] == "rtp" {
+            respond = { group(parts[1], scheme: String(parts[0]), for: request.client) }
+        } else if parts.count == 2, StreamRoutes.has(String(parts[1])) {
+            respond = { file(String(parts[1]), of: String(parts[0]), for: request.client) }
+        } else {
+            return nil
+        }
+        return (request.isReading ? respond() : .methods("GET, HEAD, OPTIONS", for: request)).forAnyOrigin
+    }
+
+    private func file(_ file: String, of name: String, for client: SocketAddress) -> HTTPAnswer {
+        guard let handle = directory[name] else {
+            return .sentence(404, "there is no channel '\(name.prefix(64))'; /channels.m3u lists them")
+        }
+        let status = handle.status
+        guard status.definition.plan.servesHTTP else {
+            return .sentence(404, "channel \(name) has no HTTP output")
+        }
+        if status.state == .ended { return .sentence(503, "channel \(name) has ended") }
+        func demand() {
+            guard let linger = status.definition.linger else { return }
+            let now = MonotonicClock.now
+            let wasDemanded = handle.isDemanded(at: now)
+            handle.demand(
+                until: now
+                    + (file.hasPrefix("stream.")
+                        ? linger + .seconds(1) : max(linger, ChannelRoutes.hlsLinger)))
+            if !wasDemanded { directory.wakeup.signal() }
+        }
+        demand()
+        let answer = status.routes.answer(file, from: client)
+        guard case .later(let poll) = answer.body else { return answer }
+        return .later {
+            demand()
+            return poll()
+        }
+    }
+
+    private func group(_ text: Substring, scheme: String, for client: SocketAddress) -> HTTPAnswer {
+        guard let proxy = directory.configuration.udpxy else {
+            return .sentence(403, "no groups are allowed: the service file has no udpxy section")
+        }
+        guard let group = GroupProxy.Group(scheme: scheme, text) else {
+            return .sentence(
+                400, "write /\(scheme)/GROUP:PORT with a multicast group, such as /\(scheme)/239.1.1.1:5004")
+        }
+        guard proxy.allows(group) else {
+            return .sentence(403, "\(group.address) is not among the allowed groups")
+        }
+        return directory.request(.join(group)) { outcome in
+            guard outcome.status == 200 else { return .sentence(outcome.status, outcome.message) }
+            return file("stream.ts", of: group.channelName, for: client)
+        }
+    }
+
+    private func playlist(host: String) -> HTTPAnswer {
+        let configuration = directory.configuration
+        let isPlain = host.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_:[]".contains($0)) }
+        let listen = configuration.fixed.listen
+        let base =
+            configuration.publicURL
+            ?? (isPlain && !host.isEmpty ? "http://\(host)/" : listen.url(port: listen.port))
+        var text = "#EXTM3U\n"
+        for channel in directory.statuses.map(\.definition)
+        where channel.plan.servesHTTP && channel.origin != .udpxy {
+            text += "#EXTINF:-1 tvg-id=\"\(channel.name)\",\(SafeText.escaped(channel.title))\n"
+            text += "\(base)\(channel.name)/stream.ts\n"
+        }
+        return .content(type: "audio/x-mpegurl; charset=utf-8", body: Array(text.utf8))
+    }
+}

@@ -1,0 +1,81 @@
+import FreshetCore
+package import FreshetNet
+package import FreshetWire
+import Synchronization
+
+/// The paths of a service's HTTP server. It knows no channels, so a coordinator can have one too.
+package final class Site: HTTPHandler {
+    /// Answers a request, or returns `nil` for a path that is not its own.
+    package typealias Route = (HTTPRequest) -> HTTPAnswer?
+
+    private let metrics: (inout PrometheusWriter) -> Void
+    private let health: (inout JSONWriter) -> Bool
+    private let routes: [Route]
+    private let start = WallTime.now
+
+    /// A site with `routes` beside its own. `metrics` writes `/metrics`. `health` writes the members of `/healthz`, and
+    /// returns whether all is well.
+    package init(
+        metrics: @escaping (inout PrometheusWriter) -> Void, health: @escaping (inout JSONWriter) -> Bool,
+        routes: [Route]
+    ) {
+        self.metrics = metrics
+        self.health = health
+        self.routes = routes
+    }
+
+    /// The response to `request`.
+    package func answer(_ request: HTTPRequest) -> HTTPAnswer {
+        for route in routes {
+            if let answer = route(request) { return answer }
+        }
+        guard let answer = own(request.path) else {
+            return .sentence(404, "\(request.path.prefix(80)) was not found")
+        }
+        return request.isReading ? answer : .methods("GET, HEAD, OPTIONS", for: request)
+    }
+
+    private func own(_ path: String) -> HTTPAnswer? {
+        switch path {
+        case "/metrics":
+            var writer = PrometheusWriter()
+            metrics(&writer)
+            writer.writeProcess(startedAt: start)
+            return .content(type: "text/plain; version=0.0.4; charset=utf-8", body: Array(writer.text.utf8))
+        case "/healthz":
+            var writer = JSONWriter()
+            var isWell = true
+            writer.object { writer in
+                isWell = health(&writer)
+                writer.member("ok", isWell)
+            }
+            return .json(status: isWell ? 200 : 503, writer.bytes)
+        default: return Site.page(path)
+        }
+    }
+
+    /// The pages for people: `/` and `/assets/…`.
+    private static func page(_ path: String) -> HTTPAnswer? {
+        path == "/" ? .sentence(200, "Freshet: see /channels.m3u, /api/channels, /metrics and /healthz") : nil
+    }
+}
+
+extension Site {
+    /// If the service's thread has not run for so long, it is stuck.
+    private static let healthTimeout = Nanoseconds.seconds(15)
+
+    /// The site of the channels in `directory`.
+    convenience init(_ directory: ChannelDirectory) {
+        self.init(
+            metrics: { ChannelMetrics.write(directory.statuses, into: &$0) },
+            health: { writer in
+                let states = directory.statuses.map(\.state)
+                writer.member("channels", states.count)
+                writer.member("running", states.count { $0 == .running })
+                writer.member("failed", states.count { $0 == .failed || $0 == .degraded })
+                let lastTurn = directory.contents.withLock { $0.lastTurn }
+                return lastTurn.map { MonotonicClock.now - $0 < Site.healthTimeout } ?? false
+            },
+            routes: [ChannelAPI(directory: directory).answer, ChannelRoutes(directory: directory).answer])
+    }
+}

@@ -1,0 +1,66 @@
+import FreshetNet
+import FreshetWire
+import Glibc
+
+/// The service's log on standard error: one line for each event, with time, level and channel.
+final class ServiceLog {
+    /// How lines are written.
+    enum Format: String, CaseIterable { case text, json }
+
+    /// How much a line matters, from least to most.
+    enum Level: String, CaseIterable {
+        case debug, info, warning, error
+
+        fileprivate var rank: Int { Level.allCases.firstIndex(of: self) ?? 0 }
+    }
+
+    var format = Format.text
+    /// Lines below this level are left out.
+    var level = Level.info
+    /// Lines that standard error had no room for.
+    private var droppedCount = 0
+
+    /// Writes `message`, without its secrets. A reader that has stopped does not hold up the service.
+    func write(_ level: Level, _ message: String, channel: String? = nil) {
+        guard level.rank >= self.level.rank else { return }
+        var room = pollfd(fd: STDERR_FILENO, events: Int16(POLLOUT), revents: 0)
+        guard poll(&room, 1, droppedCount == 0 ? 100 : 0) > 0 else {
+            droppedCount += 1
+            return
+        }
+        var text = ""
+        if droppedCount > 0 {
+            text = line(
+                .warning, "\(droppedCount) lines were dropped: the log was not read", channel: nil, at: .now)
+            droppedCount = 0
+        }
+        text += line(level, message, channel: channel, at: .now)
+        _ = Glibc.write(STDERR_FILENO, text, text.utf8.count)
+    }
+
+    /// One line, with its end.
+    func line(_ level: Level, _ message: String, channel: String?, at time: WallTime) -> String {
+        let (time, message) = (ServiceLog.text(of: time), SafeText.line(message))
+        guard format == .json else {
+            return "\(time) \(level.rawValue) \(channel.map { "[\($0)] " } ?? "")\(message)\n"
+        }
+        var writer = JSONWriter()
+        writer.object { writer in
+            writer.member("time", time)
+            writer.member("level", level.rawValue)
+            if let channel { writer.member("channel", channel) }
+            writer.member("message", message)
+        }
+        return String(decoding: writer.bytes, as: UTF8.self) + "\n"
+    }
+
+    /// RFC 3339 in UTC, with milliseconds.
+    private static func text(of time: WallTime) -> String {
+        var (seconds, parts) = (time_t(time.nanoseconds / 1_000_000_000), tm())
+        gmtime_r(&seconds, &parts)
+        var buffer = [UInt8](repeating: 0, count: 32)
+        let count = strftime(&buffer, buffer.count, "%Y-%m-%dT%H:%M:%S", &parts)
+        let milliseconds = String(1000 + time.nanoseconds / 1_000_000 % 1000).dropFirst()
+        return String(decoding: buffer[..<count], as: UTF8.self) + ".\(milliseconds)Z"
+    }
+}

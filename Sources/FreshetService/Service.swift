@@ -1,0 +1,126 @@
+import CLinux
+import FreshetCore
+package import FreshetEngine
+import FreshetNet
+import Glibc
+import Synchronization
+
+/// `freshet serve`: the channels of a service file in one process, behind one HTTP server.
+///
+/// The calling thread starts and stops channels, logs and runs hooks. No packet passes through it.
+package final class Service {
+    private static let sampleInterval = Nanoseconds.seconds(1)
+    /// How often hooks that run are looked after.
+    private static let hookInterval = Nanoseconds.milliseconds(20)
+    /// How long channels and hooks may take to end.
+    private static let stopTimeout = Nanoseconds.seconds(20)
+    /// A second signal so soon after the first is the same request: `timeout` signals the process and its group.
+    private static let repeatInterval = Nanoseconds.milliseconds(500)
+    /// Clients are written to at this interval. A write costs about as much whatever its size.
+    private static let writeInterval = Nanoseconds.milliseconds(40)
+    /// Connections beside the clients of streams: pages, the API, HLS, refusals.
+    private static let spareConnectionCount = 256
+
+    private let path: String
+    private let read: ServiceConfiguration.FileReader
+    private let signals: SignalSource
+    private let resources: ChannelResources
+    private let directory: ChannelDirectory
+    private let channels: ChannelSet
+    private var stopStart: Instant?
+
+    /// Reads the service file at `path` by `read`. To be called before any thread is started.
+    package init(path: String, read: @escaping ServiceConfiguration.FileReader) throws(PipelineError) {
+        self.path = path
+        self.read = read
+        // SIGHUP reloads also under nohup.
+        signal(SIGHUP, SIG_DFL)
+        signal(SIGPIPE, SIG_IGN)
+        do { signals = try SignalSource() } catch { throw PipelineError(.failure, error.description) }
+        clinux_prepare_service()
+        let configuration = try ServiceConfiguration(path: path, read: read)
+        resources = try ChannelResources(configuration.fixed)
+        directory = ChannelDirectory(configuration, wakeup: resources.wakeup)
+        channels = ChannelSet(resources, directory)
+    }
+
+    /// Runs until SIGINT or SIGTERM.
+    package func run() throws(PipelineError) {
+        let configuration = directory.configuration
+        _ = apply(configuration)
+        let server: HTTPService
+        do {
+            server = try HTTPService(
+                at: configuration.fixed.listen,
+                connectionLimit: configuration.fixed.clientLimit * 5 / 4 + Service.spareConnectionCount,
+                waker: resources.waker, wakeInterval: Service.writeInterval, handler: Site(directory))
+        } catch { throw PipelineError(error, at: nil) }
+        resources.log.write(.info, "serving at \(configuration.fixed.listen.url(port: server.port))")
+        do { try turnUntilStopped() } catch { throw PipelineError(.failure, error.description) }
+        // The clients get the end of their streams.
+        usleep(useconds_t(Service.writeInterval.count / 1000 * 3))
+        withExtendedLifetime(server) { resources.log.write(.info, "stopped") }
+    }
+
+    private func turnUntilStopped() throws(SystemCallError) {
+        var poller = try Poller()
+        try poller.add(signals.number, tag: 0)
+        try poller.add(resources.wakeup.number, tag: 1, onEdge: true)
+        var sampleDeadline = MonotonicClock.now + Service.sampleInterval
+        while true {
+            while let number = signals.nextNumber() {
+                if number != SIGHUP { stop() } else if stopStart == nil { reload() }
+            }
+            let now = MonotonicClock.now
+            channels.serveRequests(at: now, isStopping: stopStart != nil)
+            if now >= sampleDeadline {
+                sampleDeadline = now + Service.sampleInterval
+                channels.sample(at: now)
+                directory.contents.withLock { $0.lastTurn = stopStart == nil ? now : nil }
+                // The server closes stalled and departed clients when it is woken.
+                resources.waker.wake()
+            }
+            var deadline = earliest(sampleDeadline, channels.advance(to: now))
+            resources.hooks.advance()
+            if !resources.hooks.isIdle { deadline = earliest(deadline, now + Service.hookInterval) }
+            if let stopStart {
+                if channels.isEmpty, resources.hooks.isIdle { return }
+                if now - stopStart > Service.stopTimeout { abandon() }
+            }
+            _ = try poller.wait(until: deadline)
+        }
+    }
+
+    private func apply(_ configuration: ServiceConfiguration) -> String {
+        (resources.log.format, resources.log.level) = (configuration.logFormat, configuration.logLevel)
+        resources.defaultHook = configuration.hook
+        return channels.apply(configuration)
+    }
+
+    private func reload() {
+        do {
+            let configuration = try ServiceConfiguration(path: path, read: read)
+            try configuration.checkReload(of: directory.configuration)
+            let changes = apply(configuration)
+            resources.log.write(.info, "reloaded \(path): \(changes)")
+        } catch { resources.log.write(.error, "not reloaded: \(error)") }
+    }
+
+    private func stop() {
+        let now = MonotonicClock.now
+        if let stopStart {
+            if now - stopStart >= Service.repeatInterval { abandon() }
+            return
+        }
+        stopStart = now
+        directory.contents.withLock { $0.lastTurn = nil }
+        channels.removeAll()
+    }
+
+    /// Threads that are stuck cannot be joined, so the process ends here.
+    private func abandon() -> Never {
+        resources.log.write(
+            .error, "stopped without waiting for the \(channels.isEmpty ? "hooks" : "channels")")
+        _exit(1)
+    }
+}
