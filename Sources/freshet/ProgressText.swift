@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetEngine
+import FreshetWire
 
 /// A run's counters as text for people.
 enum ProgressText {
@@ -17,9 +18,20 @@ enum ProgressText {
         if counters[.latencyNanoseconds] != 0 {
             parts.append("latency \(decimal(millionths: counters[.latencyNanoseconds], places: 1)) ms")
         }
+        if let path = FeedPath(rawValue: counters[.feedPath]) { parts.append(paths(counters, fed: path)) }
         if counters[.late] != 0 { parts.append("late \(counters[.late])") }
         if counters[.queueDrops] != 0 { parts.append("dropped \(counters[.queueDrops])") }
         return parts.joined(separator: "  ")
+    }
+
+    /// The path that feeds a member of a tree, and where multicast has had a part, the packets by path.
+    private static func paths(_ counters: Counters, fed: FeedPath) -> String {
+        let text = "via \(fed.name)" + (counters[.bridging] != 0 ? " as bridge" : "")
+        let counts = zip(
+            FeedPath.allCases, [DetailCounter.receivedByTree, .receivedByGroup, .receivedByIsland]
+        )
+        .filter { $0 == .tree || counters[$1] != 0 }.map { "\($0.name) \(counters[$1])" }
+        return counts.count > 1 ? "\(text) (\(counts.joined(separator: ", ")))" : text
     }
 
     /// One stage's counters that are not zero.

@@ -19,6 +19,8 @@ package enum DetailCounter: Int, CaseIterable, Sendable {
     case served, fetched, healed
     /// Gauge: the path that feeds this host.
     case feedPath
+    /// Gauge: 1 while this host is its island's bridge.
+    case bridging
 
     /// True for a value that is set rather than added to.
     package var isGauge: Bool { rawValue >= DetailCounter.feedPath.rawValue }

@@ -62,6 +62,7 @@ enum StreamPage {
     private static func counts(_ stream: CoordinatedStream, _ writer: inout JSONWriter) {
         let tally = stream.coordinator.tally
         writer.member("highest", stream.coordinator.highestSequence)
+        stream.coordinator.multicast.write(into: &writer)
         writer.member("moved", tally.movedCount)
         writer.member("regrafted", tally.regraftCount)
         writer.member("promoted", tally.promotionCount)
@@ -91,6 +92,7 @@ enum StreamPage {
         writer.member("lost", record.lostCount)
         writer.member("repaired", record.repairedCount)
         writer.member("latency", record.latencyMilliseconds)
+        if record.role != .source { record.paths.write(into: &writer) }
         writer.member("echo", record.probeMicroseconds)
         writer.member("children", record.childCount)
         writer.member("slots", record.slotLimit)

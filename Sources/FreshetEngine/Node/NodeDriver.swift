@@ -34,6 +34,8 @@ final class NodeDriver {
     private static let stallLimit = Nanoseconds.milliseconds(30)
     /// Tags of the control poller beside the indexes of sockets.
     private static let (monitorTag, channelTag) = (UInt64.max, UInt64.max - 1)
+    /// That of a socket beside the tree is this plus its descriptor.
+    private static let multicastTag: UInt64 = 1 << 32
 
     // Unchecked exclusivity here and below: a driver belongs to one stage on one thread.
     @exclusivity(unchecked) var node: StreamNode
@@ -85,6 +87,8 @@ final class NodeDriver {
                 let own = MemberAddresses(bound: options.address.with(port: port), coordinator: options.via)
                 configuration.tree = options.configuration(at: own.current)
                 addresses = own
+                sockets.multicast.interface = options.interface
+                sockets.multicast.coordinator = options.coordinator
             }
             controlPoller = try Poller()
         } catch { throw .failure(error.message) }
@@ -114,10 +118,20 @@ final class NodeDriver {
         mediaPoller = consume poller
     }
 
+    /// The descriptors that the loop waits on cannot change, so sockets that open later join the control poller.
+    private func watchMulticast() throws(StageError) {
+        while let socket = sockets.multicast.unwatched.popLast() {
+            if batch > .zero, socket.port.carriesMedia { continue }
+            do {
+                try controlPoller.add(socket.number, tag: NodeDriver.multicastTag + UInt64(socket.number))
+            } catch { throw .failure(error.message) }
+        }
+    }
+
     /// Becomes readable with media; -1 when media is read at intervals.
     var pollDescriptor: Int32 { batch > .zero ? -1 : mediaPoller?.number ?? media[0].number }
 
-    /// Becomes readable with RTCP, FEC, the coordinator's messages and changes of the network.
+    /// Becomes readable with RTCP, FEC, the groups beside a tree, the coordinator's messages and changes of the network.
     var controlDescriptor: Int32 { controlPoller.number }
 
     /// When ``run(into:context:)`` is due if nothing comes.
@@ -148,7 +162,8 @@ final class NodeDriver {
             // A heartbeat may have made NACKs due for packets that wait in the socket.
             if batch > .zero { readMedia(into: &output, context: &context) }
         }
-        try node.advance(isDrained: !context.isReadable, context: &context)
+        try node.advance(isDrained: !context.isReadable && sockets.multicast.isDrained, context: &context)
+        if !sockets.multicast.unwatched.isEmpty { try watchMulticast() }
         sockets.report(context: &context)
         deliver(into: &output)
         if node.hasEnded, !node.awaitsNextStream, !node.hasPacket || isStalled,
@@ -213,6 +228,16 @@ final class NodeDriver {
             }
         }
         if context.isReadable { readDeadline = min(readDeadline, now + batch) }
+        guard batch > .zero else { return }
+        for socket in sockets.multicast.listening { socket.isReadable = true }
+        readMulticast(into: &output, context: &context)
+    }
+
+    private func readMulticast(into output: inout PacketBatch, context: inout StageContext) {
+        for socket in sockets.multicast.listening {
+            read(socket, within: .unlimited, into: &output, context: &context)
+            if !socket.isDrained { context.isControlReadable = true }
+        }
     }
 
     /// The time between two reads of the media. Without repair, packets that the pipeline is in no hurry for may wait in
@@ -250,6 +275,9 @@ final class NodeDriver {
                 sockets.confirm()
                 sockets.tellAddresses(to: &node)
                 followAddress(context: &context)
+            case let tag where tag >= NodeDriver.multicastTag:
+                sockets.multicast.listening.first { $0.number == tag - NodeDriver.multicastTag }?.isReadable =
+                    true
             case let tag: sockets.all[Int(tag)].isReadable = true
             }
         }
@@ -266,6 +294,7 @@ final class NodeDriver {
 
     private func readControl(into output: inout PacketBatch, context: inout StageContext) {
         context.isControlReadable = false
+        readMulticast(into: &output, context: &context)
         for socket in sockets.all where !socket.port.carriesMedia {
             read(socket, within: .unlimited, into: &output, context: &context)
             if !socket.isDrained { context.isControlReadable = true }

@@ -147,7 +147,10 @@ final class NodeSocket {
 extension NodePort {
     /// True for the ports that carry the stream itself.
     var carriesMedia: Bool {
-        if case .media = self { true } else { self == .tree }
+        switch self {
+        case .media, .tree, .multicast(.group), .multicast(.island): true
+        default: false
+        }
     }
 }
 

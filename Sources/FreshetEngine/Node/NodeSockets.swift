@@ -17,6 +17,8 @@ final class NodeSockets: NodeOutput {
     @exclusivity(unchecked) private(set) var tree: NodeSocket?
     /// The connection to the tree's coordinator.
     @exclusivity(unchecked) private(set) var channel: MemberChannel?
+    /// Those of the groups beside the tree, which are not among ``all``.
+    let multicast = MulticastSockets()
     /// What waits for the children, by stripe.
     @exclusivity(unchecked) private var queues: [SendQueue] = []
     /// The direct paths that are members of a group, and the interface that each has named.
@@ -146,6 +148,7 @@ final class NodeSockets: NodeOutput {
     /// Interfaces or addresses have changed.
     func confirm() {
         for socket in all { socket.confirm() }
+        multicast.confirm()
     }
 
     /// Counts and reports what the kernel refused to send, and says where a silent group is joined.
@@ -172,7 +175,9 @@ final class NodeSockets: NodeOutput {
             }
         let scope = all.first { $0.port == heardOn }?.scope ?? 0
         let destination = SocketAddress(address, scope: scope)
-        let failure = all.first { $0.port == port }?.send(bytes, to: destination)
+        let failure =
+            port == .multicast(.bridge)
+            ? multicast.send(bytes, to: address) : all.first { $0.port == port }?.send(bytes, to: destination)
         failures.note(failure, to: destination)
         return failure != .wouldBlock && failure != .noBuffers
     }
@@ -213,6 +218,13 @@ final class NodeSockets: NodeOutput {
             socket.rejoin()
         }
     }
+
+    func open(_ port: MulticastPort, group: PeerAddress, source: PeerAddress?) -> String? {
+        do { try multicast.open(port, group: group, source: source) } catch { return error.message }
+        return nil
+    }
+
+    func close(_ port: MulticastPort) { multicast.close(port) }
 
     func describe(_ address: PeerAddress) -> String { SocketAddress(address).description }
 }

@@ -15,6 +15,8 @@ struct TreeOptions {
     var coordinator: SocketAddress?
     /// Set for a signed stream.
     var authentication: Authenticator.Configuration?
+    /// The interface for the groups beside the tree; `nil`: as the routes say.
+    var interface: String?
 
     static let parameters = [
         StageParameter(

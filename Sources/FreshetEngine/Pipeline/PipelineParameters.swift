@@ -3,6 +3,7 @@ internal import FreshetCore
 /// A pipeline with values for its parameters: puts them in place of `$name` and `${name}`, and keeps the stages whose
 /// conditions hold.
 ///
+/// `${name*}` is all values of a list, also inside a `when` or `each` that narrows it.
 /// `$$` is a dollar sign. A value that comes out empty leaves the stage's parameter at its own default. Values are
 /// put in after the text is parsed, so none of their characters has a meaning.
 public struct PipelineParameters {
@@ -21,7 +22,7 @@ public struct PipelineParameters {
     /// The pipeline's stages with every `$name` replaced and every condition decided. Branches that this leaves without
     /// stages are left out. Throws when a parameter's rule is broken.
     public func resolvedStages() throws(PipelineError) -> [StageNode] {
-        var resolver = StageResolver(values: values)
+        var resolver = StageResolver(values: values, given: values)
         let line = try resolver.line(stages)
         // A refusal among the stages is about a wrong value, which may be why a rule is broken: it goes first.
         try values.checkRules(&resolver.budget)
@@ -32,6 +33,8 @@ public struct PipelineParameters {
 /// One pass over a pipeline's stages.
 private struct StageResolver {
     var values: ParameterValues
+    /// The same before any list was narrowed.
+    let given: ParameterValues
     var budget = WorkBudget()
 
     /// A whole line: the pipeline, or a branch.
@@ -173,7 +176,8 @@ private struct StageResolver {
                 continue
             }
             let name = StageResolver.takeName(&rest)
-            guard let value = values[name]?.map(\.text).joined(separator: ",") else {
+            let list = name.hasSuffix("*") ? given[String(name.dropLast())] : values[name]
+            guard let value = list?.map(\.text).joined(separator: ",") else {
                 throw .usage("the pipeline has no parameter '\(name)'", at: location)
             }
             try budget.spend(value.utf8.count)

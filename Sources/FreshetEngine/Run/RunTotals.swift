@@ -66,6 +66,10 @@ package struct RunTotals: Sendable {
         writer.member("jitterMs", thousandths: counters[.jitterNanoseconds] / 1000)
         writer.member("driftPpm", thousandths: counters[.clockDriftPartsPerBillion])
         // Only members of a tree have these.
+        if let path = FeedPath(rawValue: counters[.feedPath]) {
+            writer.member("fed", path.name)
+            writer.member("bridge", counters[.bridging] != 0)
+        }
         if counters[.firstPacketNanoseconds] != 0 {
             writer.member("firstPacketMs", thousandths: counters[.firstPacketNanoseconds] / 1000)
         }

@@ -33,7 +33,7 @@ struct TreeReceiveStage: ReceivingStage, ~Copyable {
                 StageParameter(
                     "timeout", .seconds, default: "0", "end after this long without a packet; 0: never"),
                 ReceiveOptions.stayParameter,
-            ] + CongestionParameters.all + TreeOptions.parameters,
+            ] + MulticastOptions.receiving + CongestionParameters.all + TreeOptions.parameters,
             example:
                 "tree-receive url=freshet://192.0.2.7:7400/show ! reorder latency=500 ! depacketize ! record output=show.ts"
         )
@@ -54,6 +54,7 @@ struct TreeReceiveStage: ReceivingStage, ~Copyable {
     init(arguments: StageArguments) throws(StageError) {
         let given: ControlURL
         do { given = try ControlURL(arguments.text("url")) } catch { throw .usage("\(error)") }
+        _ = try MulticastOptions.use(arguments)
         url = try given.withToken(arguments)
         self.arguments = arguments
     }
@@ -77,6 +78,8 @@ struct TreeReceiveStage: ReceivingStage, ~Copyable {
         }
         options.coordinator = coordinator
         options.authentication = try Authenticator.Configuration(url)
+        options.member.multicast = try MulticastOptions.use(arguments)
+        options.interface = try MulticastOptions.interface(arguments)
         var plan = NodeDriver.Plan(
             tree: (options, try CoordinatorChannel(url, random: &context.random)), delivers: delivers,
             timeout: arguments.duration("timeout") ?? .zero, batch: arguments.duration("batch") ?? .zero)

@@ -41,7 +41,7 @@ struct TreeSendStage: Stage, ~Copyable {
                 StageParameter(
                     "pass", .flag, default: "true",
                     "pass the packets to the next stage too; false: to the tree only"),
-            ] + TreeOptions.parameters,
+            ] + MulticastOptions.sending + TreeOptions.parameters,
             example:
                 "demux input=media/clip.ts ! packetize ! pace ! tree-send name=show listen=:7400 pass=false")
     }
@@ -56,6 +56,7 @@ struct TreeSendStage: Stage, ~Copyable {
     private let arguments: StageArguments
     private let passes: Bool
     private let host: TreeHost
+    private let groups: AnnouncedGroups
     private var driver: NodeDriver?
     private var destination: DestinationCheck
     private var isWaiting: Bool
@@ -72,9 +73,11 @@ struct TreeSendStage: Stage, ~Copyable {
         self.arguments = arguments
         passes = arguments.flag("pass")
         isWaiting = (arguments.integer("wait-viewers") ?? 0) > 0
+        let groups = try AnnouncedGroups(arguments)
         let host = try TreeHost(arguments)
         destination = try DestinationCheck(signer: host.url.signer)
         self.host = host
+        self.groups = groups
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
@@ -129,6 +132,7 @@ struct TreeSendStage: Stage, ~Copyable {
         options.member.node.join.role = .source
         options.member.node.join.sourceToken = host.sourceToken
         options.member.node.join.epoch = first.ssrc
+        options.member.node.join.multicast = groups.offer(context: &context)
         // Its own coordinator is on this host: it has nothing to tell.
         if !host.isOwn { options.coordinator = host.address }
         if arguments.text("address").isEmpty, host.isOwn { options.address = host.linkAddress }

@@ -51,6 +51,8 @@ public struct Coordinator: ~Copyable {
     var standbys: [Int] = []
     /// The stream's SSRC; 0 while there is no source.
     public internal(set) var epoch: UInt32 = 0
+    /// The groups that carry the stream too, as its source has named them.
+    package internal(set) var multicast = MulticastOffer()
     /// The stream's rate as the source told it, kilobits a second.
     public internal(set) var streamKilobits: UInt32 = 0
     /// How far the stream has come.
@@ -349,7 +351,9 @@ public struct Coordinator: ~Copyable {
         if awaitsNext(member) {
             return StreamStateMessage(epoch: 0, hasEnded: false, highestSequence: 0, era: era)
         }
-        return StreamStateMessage(
+        var state = StreamStateMessage(
             epoch: epoch, hasEnded: hasEnded, highestSequence: highestSequence, era: era)
+        state.multicast = multicast
+        return state
     }
 }

@@ -83,6 +83,7 @@ extension Coordinator {
         {
             return "the source's token is wrong: the coordinator prints a URL for the source, with source=…"
         }
+        if let problem = join.multicast.problem { return problem }
         if hasEnded, isLate(join) { return "the stream is over" }
         // Who comes back may still be in.
         if memberCount >= configuration.memberLimit, indexOfMember[join.resuming] == nil {
@@ -148,6 +149,8 @@ extension Coordinator {
         message.member = records[index].id
         let state = state(for: index)
         message.epoch = state.epoch
+        message.multicast = state.multicast
+        message.features.insert(.hybrid)
         message.stripeCount = configuration.stripeCount
         message.hasParity = configuration.hasParity
         message.slotLimit = UInt32(records[index].slotLimit)
@@ -169,6 +172,7 @@ extension Coordinator {
         let former = source
         source = index
         beginStream(join.epoch)
+        multicast = join.multicast
         records[index].home = nil
         records[index].isMature = true
         forest.plant(index)

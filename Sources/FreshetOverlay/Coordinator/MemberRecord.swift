@@ -73,6 +73,9 @@ public struct MemberRecord: Sendable {
     /// Packets that had to be repaired, in all.
     public private(set) var repairedCount: UInt64 = 0
 
+    /// By which paths the stream reaches it.
+    package private(set) var paths = PathReport()
+
     /// The stripe it forwards; every stripe when `nil`.
     var home: Int?
     /// Its branch has grown: it gets other backups in a moment.
@@ -141,6 +144,7 @@ public struct MemberRecord: Sendable {
 
     mutating func note(_ delivery: DeliveryReport) {
         kilobits = delivery.kilobits
+        paths = delivery.paths
         latencyMilliseconds = delivery.latencyMilliseconds
         lostCount &+= UInt64(delivery.lostCount)
         repairedCount &+= UInt64(delivery.repairedCount)

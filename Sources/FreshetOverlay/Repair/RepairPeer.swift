@@ -10,6 +10,8 @@ struct RepairPeer: Sendable {
     var wantsEcho = false
     /// True once it sent one of Freshet's requests: it understands heartbeats.
     var isFreshet = false
+    /// It gets the stream by multicast, so it is sent nothing that it has not requested.
+    var isParked = false
     var nextEcho = Instant.zero
     var owed: (stamp: UInt64, arrival: Instant)?
     var queuedCount = 0

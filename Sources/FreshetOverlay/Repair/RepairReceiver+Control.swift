@@ -31,7 +31,7 @@ extension RepairReceiver {
         let step =
             UInt16(truncatingIfNeeded: heartbeat.highestSequence) &- UInt16(truncatingIfNeeded: highest)
         let last = highest &+ Int64(Int16(bitPattern: step))
-        noteHighest(last, now: now)
+        if followsHeartbeats { noteHighest(last, now: now) }
         guard configuration.wantsHead, !isHeadKnown, heartbeat.packetCount < 1 << 20 else { return }
         isHeadKnown = true
         let first = last &+ 1 &- Int64(heartbeat.packetCount)

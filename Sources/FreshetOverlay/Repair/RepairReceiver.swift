@@ -122,6 +122,8 @@ public struct RepairReceiver: ~Copyable {
     var firstSequence: Int64 = 0
     var firstArrival = Instant.zero
     var isHeadKnown = false
+    /// Packets up to a heartbeat's number that have not come are lost.
+    var followsHeartbeats = true
     /// How long to wait before asking, since packets overtake each other that much.
     var tolerance = Nanoseconds.zero
     var askCursor: Int64 = .min

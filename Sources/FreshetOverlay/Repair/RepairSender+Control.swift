@@ -4,10 +4,12 @@ internal import FreshetWire
 extension RepairSender {
     // MARK: Control that comes in
 
-    /// An RTCP datagram came from `peer`: requests, round trip requests and answers.
-    public mutating func read(_ control: RawSpan, from peer: Peer, now: Instant) {
+    /// An RTCP datagram came from `peer`: requests, round trip requests and answers. A peer that `isParked` gets the
+    /// stream by multicast: what it requests and is missing here too is sent when it comes.
+    public mutating func read(_ control: RawSpan, from peer: Peer, isParked: Bool = false, now: Instant) {
         guard var packets = CompoundPacket(parsing: control, allowsReducedSize: true) else { return }
         let place = place(of: peer, now)
+        peers[place].isParked = isParked
         while let packet = packets.next() {
             if let request = RepairRequest(packet) {
                 take(request, packet, place, now)
@@ -49,6 +51,7 @@ extension RepairSender {
             return peers.append(new)
         }
         new.queuedCount = peers[place].queuedCount
+        deferred.forget(place)
         roll[place] = peer
         peers[place] = new
         settlePeers()
@@ -77,7 +80,9 @@ extension RepairSender {
             peers[place].toldRoundTrip = RepairRequest.span(tenths: request.roundTrip)
         }
         // A receiver that joined late may count from another multiple of 2^16.
-        let isNear = request.base <= highest && highest &- request.base < 1 << 15
+        // Multicast may reach a parked peer sooner than this sender.
+        let newest = highest &+ (peers[place].isParked ? Int64(history.capacity) : 0)
+        let isNear = request.base <= newest && request.base > highest &- 1 << 15
         let base = isNear ? request.base : history.extend(UInt16(truncatingIfNeeded: request.base)) ?? highest
         let spacing = RepairRequest.span(tenths: request.spacing)
         for index in 0..<min(packet.repairEntryCount, RepairRequest.entryLimit) {
@@ -94,7 +99,11 @@ extension RepairSender {
         let window = RepairRequest.span(tenths: entry.window)
         let holdOff = RoundHoldOff(roundTrip: peers[place].toldRoundTrip, window: window)
         while mask != 0 {
-            if mask & 1 != 0, mayAsk(sequence, place, now) {
+            if mask & 1 != 0, peers[place].isParked, !history.contains(sequence) {
+                if peers[place].takeAllowance(now) {
+                    deferred.add(sequence, for: place, until: now + window, now: now)
+                }
+            } else if mask & 1 != 0, mayAsk(sequence, place, now) {
                 let peer = roll[place].number
                 if !isUnderWay(sequence, place, now),
                     answers.take(
@@ -131,10 +140,18 @@ extension RepairSender {
         }
     }
 
+    /// Packet `sequence` has come: the parked peers that wait for it get it.
+    @inline(never)
+    mutating func answerDeferred(_ sequence: Int64, _ now: Instant) {
+        while let request = deferred.take(sequence, now: now) {
+            enqueue(sequence, 1, .zero, due: now, end: request.deadline, request.place)
+        }
+    }
+
     /// True when this relay got the packet late itself and sent it on so short a while ago that the peer cannot have
     /// missed it: it asked before.
     private func isUnderWay(_ sequence: Int64, _ place: Int, _ now: Instant) -> Bool {
-        guard let sent = history.lateSince(sequence) else { return false }
+        guard !peers[place].isParked, let sent = history.lateSince(sequence) else { return false }
         let told = peers[place].toldRoundTrip
         // A little more: the last request may have left just before the packet came.
         let trip = told == .zero ? RepairSender.unknownRoundTrip : told + told / 8

@@ -112,6 +112,7 @@ public struct RepairSender: ~Copyable {
     let configuration: Configuration
     var random: PRNG
     var answers: AnswerTable
+    var deferred = DeferredRequests()
     var parity: ParityMaker?
     private let inPlace = InPlace()
 
@@ -147,6 +148,7 @@ public struct RepairSender: ~Copyable {
         packetCount &+= 1
         statistics.mediaBytes &+= packet.byteCount
         lastMedia = now
+        if !deferred.isEmpty { answerDeferred(info.extendedSequence, now) }
     }
 
     /// The lowest and the highest number kept; `nil` when nothing is.
@@ -166,6 +168,7 @@ public struct RepairSender: ~Copyable {
         packetCount = 0
         history.removeAll()
         answers.removeAll()
+        deferred.removeAll()
         queue.removeAll()
         parity?.reset()
         for index in peers.indices { peers[index].queuedCount = 0 }

@@ -15,6 +15,8 @@ package enum NodePort: Hashable, Sendable {
     case member(Int)
     /// A group member's own socket with a hop limit of 1.
     case segment(Int)
+    /// A socket of the groups beside a tree.
+    case multicast(MulticastPort)
 }
 
 /// Everything that a ``StreamNode`` does to the world. The driver implements it with sockets, the simulator with virtual
@@ -36,8 +38,22 @@ package protocol NodeOutput: AnyObject {
     func reconnect() -> Bool
     /// Joins the multicast groups of direct path `path` again.
     func rejoin(path: Int)
+    /// Opens `port` for `group`, and joins that: for any source, or for `source`. Returns why that failed.
+    func open(_ port: MulticastPort, group: PeerAddress, source: PeerAddress?) -> String?
+    /// Leaves the group of `port`, and closes it.
+    func close(_ port: MulticastPort)
     /// `address` as a person would write it.
     func describe(_ address: PeerAddress) -> String
+}
+
+extension NodeOutput {
+    /// A host without multicast joins no group.
+    package func open(_ port: MulticastPort, group: PeerAddress, source: PeerAddress?) -> String? {
+        "this host has no multicast"
+    }
+
+    /// And has none to leave.
+    package func close(_ port: MulticastPort) {}
 }
 
 /// Space for one control datagram between being written and being sent, or for a packet wrapped in one.

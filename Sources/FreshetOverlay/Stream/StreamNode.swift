@@ -105,6 +105,9 @@ package struct StreamNode: ~Copyable {
     ) {
         switch port {
         case .tree: receiveFromTree(packet, sender, context: &context)
+        case .multicast(.group): receiveMulticast(packet, by: .group, sender, context: &context)
+        case .multicast(.island): receiveMulticast(packet, by: .island, sender, context: &context)
+        case .multicast: tree?.multicast?.readNotice(packet.bytes, from: sender, now: context.now)
         case .media(let path): receiveMedia(packet, path, sender, context: &context)
         case .control(let path): receiveControl(packet, path, sender, context: &context)
         case .fec(let path): direct.readFEC(packet.bytes, path, sender, context: &context)
@@ -248,6 +251,41 @@ package struct StreamNode: ~Copyable {
         takeRecoveredByTree(context: &context)
     }
 
+    /// RTP came from a group beside the tree. While the group is on probation, its packets are held back.
+    private mutating func receiveMulticast(
+        _ packet: consuming Packet, by path: FeedPath, _ sender: PeerAddress, context: inout StageContext
+    ) {
+        guard let header = RTPHeader(parsing: packet.bytes), header.payloadByteCount > 0 else {
+            return context.drop(packet, .malformed)
+        }
+        guard let feed = tree?.multicast?.feed(path, from: sender) else {
+            return context.drop(packet, .foreign)
+        }
+        if authenticator?.admits(packet.bytes, from: sender, as: .peer, context: &context) == false { return }
+        guard followsTree(header, context: &context) else { return context.drop(packet, .foreign) }
+        let (sequence, highest) = (intake.peek(header.sequenceNumber), tree?.node.highestSequence)
+        guard feed.isTaken else { return feed.hold(packet, sequence, highest: highest, now: context.now) }
+        take(packet, header, [], from: .multicast(path), context: &context)
+        // A packet that the intake has refused shows nothing about the group.
+        if tree?.node.hasReceived(sequence) == true { feed.note(sequence, now: context.now) }
+        takeRecoveredByTree(context: &context)
+    }
+
+    /// A group has passed its probation: takes the packets by which it is ahead of the tree.
+    private mutating func takeHeld(context: inout StageContext) {
+        guard let feed = tree?.multicast?.takenFeed else { return }
+        while !queue.isFull, let packet = feed.nextHeld() {
+            take(held: packet, by: feed.path, context: &context)
+        }
+    }
+
+    private mutating func take(held packet: consuming Packet, by path: FeedPath, context: inout StageContext)
+    {
+        guard let header = RTPHeader(parsing: packet.bytes) else { return }
+        packet.info.arrival = context.now
+        take(packet, header, [], from: .multicast(path), context: &context)
+    }
+
     /// True when `header` is of the source that the coordinator names, and that source's numbers are known.
     @inline(__always)
     private mutating func followsTree(_ header: RTPHeader, context: inout StageContext) -> Bool {
@@ -268,6 +306,7 @@ package struct StreamNode: ~Copyable {
         case direct(Int, RetransmissionPort)
         /// By this link.
         case tree(Int)
+        case multicast(FeedPath)
         case fec
     }
 
@@ -305,6 +344,8 @@ package struct StreamNode: ~Copyable {
             ?? intake.insert(info.extendedSequence, arrival: info.arrival)
         // A new epoch forgets what has come, but a signed packet is delivered once.
         if authenticator?.note(packet.bytes, now: context.now) == false { isNew = false }
+        if isNew, link != nil { tree?.count(.tree, in: &context.counters) }
+        if isNew, case .multicast(let feed) = origin { tree?.count(feed, in: &context.counters) }
         if isNew, congestion.note(info, byteCount: packet.byteCount, context: &context) {
             direct.setThrottle(congestion.throttle)
             tree?.follow(&congestion, now: context.now)
@@ -370,6 +411,8 @@ package struct StreamNode: ~Copyable {
         takeRecoveredByDirectPaths(context: &context)
         direct.transmit(context: &context)
         let hasSignedEnd = authenticator?.advance(&tree, isDrained: isDrained, context: &context) == true
+        if isDrained { tree?.judgeMulticast(context: &context) }
+        takeHeld(context: &context)
         try tree?.advance(context: &context)
         if hasEnded { return }
         let isOver = direct.judge(&intake, isDrained: isDrained, context: &context)

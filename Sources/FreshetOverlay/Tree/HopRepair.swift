@@ -133,11 +133,13 @@ public struct HopRepair: ~Copyable {
         _ control: RawSpan, from link: Int, node: borrowing TreeNode, arrival: Instant, now: Instant
     ) {
         for stripe in stripes where node.repairLink(stripe: stripe, detour: 0) == link && node.isAbove(link) {
+            // A parked parent may be ahead of the group: its heartbeat shows no loss.
+            receivers[stripe].followsHeartbeats = !node.isParked(stripe)
             receivers[stripe].read(control, arrival: arrival, now: max(arrival, now))
         }
         guard node.isBelow(link) else { return }
         lastAsked = now
-        sender.read(control, from: Peer(UInt32(link)), now: now)
+        sender.read(control, from: Peer(UInt32(link)), isParked: node.hasParkedChild(at: link), now: now)
     }
 
     /// Does what an event of `node` means for repair; most mean nothing.

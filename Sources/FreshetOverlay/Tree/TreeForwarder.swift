@@ -56,9 +56,11 @@ struct TreeForwarder {
     mutating func updateChildren(_ node: borrowing TreeNode, _ output: any NodeOutput, now: Instant) {
         guard haveChildrenChanged else { return }
         haveChildrenChanged = false
-        for job in replay.jobs { replay.stop(job.link, keeping: node.stripesSent(to: Int(job.link))) }
+        for job in replay.jobs { replay.stop(job.link, keeping: node.stripesFed(to: Int(job.link))) }
         for stripe in 0..<node.totalStripes {
-            let live = node.forwardLinks(of: stripe).filter { !replay.isCatchingUp($0, stripe) }
+            let live = node.forwardLinks(of: stripe).filter {
+                node.stripesFed(to: Int($0)).has(stripe) && !replay.isCatchingUp($0, stripe)
+            }
             output.setChildren(live.compactMap { node.address(of: Int($0)) }, stripe: stripe, now: now)
         }
     }

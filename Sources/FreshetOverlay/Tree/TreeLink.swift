@@ -60,8 +60,10 @@ struct DownLink {
     var nonce: UInt64
     /// What the ticket allows.
     var ticket: Ticket
-    /// The stripes that are sent.
+    /// The stripes that it has a slot for.
     var stripes: StripeSet = []
+    /// Those of them that it gets by multicast, and is not sent.
+    var parked: StripeSet = []
     /// The stripes not sent for now because the child cannot keep up.
     var thinned: StripeSet = []
     /// The stripes that the coordinator has given it elsewhere: their places are another's when one is needed.
@@ -75,6 +77,9 @@ struct DownLink {
     var heard: Instant
     var pulsed: Instant
     var budget = ChildBudget()
+
+    /// The stripes that are sent.
+    var fed: StripeSet { stripes.subtracting(parked) }
 }
 
 /// How many children a member has places for.

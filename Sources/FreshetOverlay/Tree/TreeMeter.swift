@@ -52,7 +52,7 @@ struct TreeMeter {
             isChildLosing = isChildLosing || $1 > 0
         }
         for link in node.links.indices where node.address(of: link) != nil {
-            let stripes = node.stripesSent(to: link)
+            let stripes = node.stripesFed(to: link)
             let missed = repair.sender.takeMissedCount(of: Peer(UInt32(link)))
             if stripes.isEmpty || replay.isCatchingUp(UInt16(link)) { continue }
             let sent = received * stripes.count / max(1, node.stripeCount)

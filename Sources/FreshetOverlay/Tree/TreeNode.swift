@@ -12,7 +12,7 @@ public import FreshetWire
 /// history stay with the edge; so does repair, hop by hop, for which links are numbered as peers.
 ///
 /// The child's side is in TreeNodeUpstream.swift, the parent's in TreeNodeDownstream.swift, the coordinator in
-/// TreeNodeControl.swift, what time brings in TreeNodeUpkeep.swift.
+/// TreeNodeControl.swift, what time brings in TreeNodeUpkeep.swift, parking in TreeNodeParking.swift.
 public struct TreeNode: ~Copyable {
     // What every packet needs comes first, in few lines of the caches.
     var now: Instant
@@ -160,6 +160,9 @@ public struct TreeNode: ~Copyable {
     /// The highest extended sequence number that has come; `nil` before the first.
     public var highestSequence: Int64? { window.highest }
 
+    /// True if packet `sequence` has come lately.
+    func hasReceived(_ sequence: Int64) -> Bool { window.contains(sequence) }
+
     // MARK: Packets
 
     /// What ``note(_:isParity:from:now:)`` found.
@@ -199,7 +202,9 @@ public struct TreeNode: ~Copyable {
     }
 
     private mutating func noteArrival(_ sequence: Int64, _ stripe: Int, from link: Int) {
-        if let last = stripes[stripe].packetAt {
+        if link == stripes[stripe].parkedLink {
+            stripes[stripe].hasParkedParentSent = true
+        } else if let last = stripes[stripe].packetAt {
             let gap = min(1_000_000_000, (now - last).count)
             stripes[stripe].gap += (gap - stripes[stripe].gap) / 8
         }
@@ -230,7 +235,7 @@ public struct TreeNode: ~Copyable {
         stripes[stripe].coldCallCount = 0
     }
 
-    /// The links to forward a packet of `stripe` to; changes only when a child comes or goes.
+    /// The children in `stripe`, parked ones too; changes only when a child comes or goes.
     public func forwardLinks(of stripe: Int) -> [UInt16] { stripes[stripe].children }
 
     /// Where link `link` leads; `nil` when it is gone.

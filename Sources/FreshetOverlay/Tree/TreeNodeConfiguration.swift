@@ -28,6 +28,10 @@ public struct TreeNodeConfiguration: Sendable {
     public var retryLimit = 5
     /// Neighbours are asked for a sign of life so often; keeps NAT mappings open too (they last 15 s and more).
     public var pingInterval: Nanoseconds = .seconds(2)
+    /// A parked parent is asked so often…
+    package var parkedPingInterval: Nanoseconds = .milliseconds(400)
+    /// …and replaced after so long without an answer.
+    package var parkedSilenceLimit: Nanoseconds = .seconds(2)
     /// A neighbour that said nothing for so long is forgotten.
     public var neighbourLimit: Nanoseconds = .seconds(7)
     /// While backups do not help, the coordinator is told so often.

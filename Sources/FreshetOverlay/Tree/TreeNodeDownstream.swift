@@ -30,6 +30,7 @@ extension TreeNode {
         let old = links[link]?.down
         links[link]?.down = DownLink(
             token: token, nonce: asked.nonce, ticket: asked.ticket, stripes: old?.stripes ?? [],
+            parked: old?.parked ?? [],
             leaving: old?.leaving ?? [], borrowed: old?.borrowed ?? [], stopDeadline: old?.stopDeadline,
             heard: now, pulsed: now)
         if old == nil { linkDeadline = earliest(linkDeadline, now + configuration.neighbourLimit) }
@@ -93,7 +94,9 @@ extension TreeNode {
     private mutating func admit(_ wanted: StripeSet, to link: Int, nonce: UInt64, from: Int64?) {
         guard let down = links[link]?.down, let address = links[link]?.address else { return }
         let added = wanted.subtracting(down.stripes)
+        let started = wanted.subtracting(down.fed)
         links[link]?.down?.stripes.formUnion(added)
+        links[link]?.down?.parked.subtract(wanted)
         links[link]?.down?.leaving.subtract(added)
         links[link]?.down?.isGone = false
         links[link]?.down?.pulsed = now
@@ -108,11 +111,11 @@ extension TreeNode {
             .accept(
                 token: down.token,
                 Acceptance(
-                    nonce: nonce, stripes: down.stripes.union(added),
+                    nonce: nonce, stripes: down.fed.union(wanted),
                     backupStripes: down.ticket.backupStripes.subtracting(added), starvingStripes: starving,
                     highestSequence: highestTold)), to: address)
         for stripe in stripes.indices where wanted.has(stripe) { tellPath(stripe, to: link) }
-        if !added.isEmpty { events.append(.serve(link: link, stripes: added, from: from)) }
+        if !started.isEmpty { events.append(.serve(link: link, stripes: started, from: from)) }
     }
 
     mutating func noteActivation(_ link: Int, _ asked: Activation) {
@@ -167,6 +170,7 @@ extension TreeNode {
             stripes[stripe].children.removeAll { $0 == UInt16(link) }
         }
         links[link]?.down?.stripes.subtract(gone)
+        links[link]?.down?.parked.subtract(gone)
         if !gone.isEmpty { events.append(.childrenChanged) }
     }
 
@@ -205,7 +209,7 @@ extension TreeNode {
         if due.isEmpty { return }
         let told = tellPathsAgain(of: due)
         for stripe in stripes.indices where due.has(stripe) && !isSource {
-            let heard = stripes[stripe].heard
+            let heard = stripes[stripe].isParked ? now : stripes[stripe].heard
             if stripes[stripe].isStarving || now - heard >= configuration.silenceLimit / 2 {
                 starving.insert(StripeSet(stripe))
                 if stripes[stripe].stayingSince != nil { level = max(level, stripes[stripe].stayLevel + 1) }
@@ -213,7 +217,7 @@ extension TreeNode {
         }
         for link in links.indices {
             guard let down = links[link]?.down, let address = links[link]?.address else { continue }
-            if down.stripes.isDisjoint(with: due) { continue }
+            if down.fed.isDisjoint(with: due) { continue }
             links[link]?.down?.pulsed = now
             for stripe in stripes.indices where told.has(stripe) && down.stripes.has(stripe) {
                 tellPath(stripe, to: link)
@@ -222,7 +226,7 @@ extension TreeNode {
                 .pulse(
                     token: down.token,
                     Pulse(
-                        stripes: down.stripes, starvingStripes: starving.intersection(down.stripes),
+                        stripes: down.fed, starvingStripes: starving.intersection(down.fed),
                         starvingLevel: UInt8(clamping: level), highestSequence: highestTold)),
                 to: address)
         }

@@ -73,6 +73,7 @@ extension TreeNode {
         }
         let isFromParent = links[link]?.up.map { $0.phase != .greeting && $0.token == token } ?? false
         let isFromChild = links[link]?.down?.token == token
+        if isFromParent { noteParkedParent(link) }
         switch message {
         case .accept(_, var acceptance) where isFromParent:
             if epoch != self.epoch { acceptance.highestSequence = 0 }
@@ -85,6 +86,7 @@ extension TreeNode {
         case .handover(_, let leaving, _) where isFromParent: noteHandover(link, leaving)
         case .pong(_, let stamp, let place) where isFromParent: notePong(link, stamp, place)
         case .ping(_, let stamp) where isFromChild: noteChildPing(link, stamp: stamp)
+        case .park(_, let parked) where isFromChild: notePark(link, parked)
         case .activate(_, let asked) where isFromChild: noteActivation(link, asked)
         case .leave(_, let leaving, let keeps) where isFromChild: noteLeave(link, leaving, keepsPlace: keeps)
         default: tally.rejectedCount += 1
@@ -176,6 +178,9 @@ extension TreeNode {
 
     /// When the parent, if it says nothing more until then, is to be replaced.
     private func parentDeadline(_ stripe: Int) -> Instant {
+        if stripes[stripe].isParked {
+            return max(stripes[stripe].heard + configuration.parkedSilenceLimit, stripes[stripe].excusedUntil)
+        }
         let gaps = Nanoseconds(configuration.silentGapCount * stripes[stripe].gap)
         var deadline = stripes[stripe].heard + max(configuration.silenceLimit, gaps)
         if let since = stripes[stripe].stayingSince {
@@ -285,10 +290,12 @@ extension TreeNode {
         for stripe in stripes where stripe.parent == link { heard = max(heard, stripe.heard) }
         if heard + configuration.neighbourLimit <= now { return giveUp(link) }
         // Who does not know yet where it is asks more often.
-        let interval =
+        var interval =
             sampleCount < TreeNode.firstSampleCount && coordinate.errorPerMille > TreeNode.uncertainPerMille
             ? configuration.pingInterval / 8 : configuration.pingInterval
+        if isParked(at: link) { interval = min(interval, configuration.parkedPingInterval) }
         if up.pinged + interval <= now {
+            repeatPark(link)
             links[link]?.up?.pinged = now
             links[link]?.up?.pingStamp = now
             send(.ping(token: up.token, stamp: UInt64(bitPattern: now.nanoseconds)), to: address)

@@ -200,7 +200,7 @@ extension TreeNode {
             {
                 completeMove(stripe, to: link)
             }
-            guard stripes[stripe].parent == link else { continue }
+            guard stripes[stripe].parent == link, !stripes[stripe].isParked else { continue }
             guard pulse.stripes.has(stripe) else {
                 // It does not know that it should send: ask again.
                 if links[link]?.up?.accepted.has(stripe) == true {
@@ -358,6 +358,9 @@ extension TreeNode {
 
     mutating func sendLeave(_ link: Int, _ leaving: StripeSet, keepsPlace: Bool) {
         guard let up = links[link]?.up, let address = links[link]?.address else { return }
+        for stripe in stripes.indices where leaving.has(stripe) && stripes[stripe].parkedLink == link {
+            stripes[stripe].parkedLink = -1
+        }
         links[link]?.up?.wanted.subtract(leaving)
         links[link]?.up?.accepted.subtract(leaving)
         guard up.phase != .greeting else { return }

@@ -2,7 +2,7 @@ package import FreshetCore
 package import FreshetWire
 
 /// A node's membership in a relay tree: joins ``TreeNode`` (who sends to whom), ``HopRepair`` (history and NACKs) and
-/// forwarding. The history, the children and the pipeline share each packet; none is copied.
+/// forwarding, and the ``MulticastPaths`` beside the tree. The history, the children and the pipeline share each packet; none is copied.
 package struct TreePath: ~Copyable {
     /// The parameters of its parts.
     package struct Configuration {
@@ -10,6 +10,8 @@ package struct TreePath: ~Copyable {
         package var node = TreeNodeConfiguration()
         /// Repair and history.
         package var repair = HopRepair.Configuration()
+        /// What the member does with the groups that the source names.
+        package var multicast = MulticastUse.off
 
         /// The defaults.
         package init() {}
@@ -38,6 +40,10 @@ package struct TreePath: ~Copyable {
     package private(set) var hasLeft = false
     private(set) var forwarder = TreeForwarder()
     private(set) var parity: ParityStripe?
+    /// The groups; `nil` while the stream has none, or the member uses none.
+    private(set) var multicast: MulticastPaths?
+    private let multicastUse: MulticastUse
+    private var offer = MulticastOffer()
     private var session = CoordinatorSession()
     private var meter: TreeMeter
     private var starvation = StarvationNotice()
@@ -52,6 +58,7 @@ package struct TreePath: ~Copyable {
     init(_ configuration: Configuration, output: any NodeOutput, context: inout StageContext) {
         self.output = output
         latency = configuration.repair.latency
+        multicastUse = configuration.multicast
         meter = TreeMeter(now: context.now)
         let isSource = configuration.node.join.role == .source
         node = TreeNode(
@@ -89,6 +96,7 @@ package struct TreePath: ~Copyable {
             parity = ParityStripe(stripeCount: node.stripeCount, isSource: node.isSource)
         }
         parity?.note(packet)
+        multicast?.bridge?.forward(packet, now: now)
         return true
     }
 
@@ -128,6 +136,7 @@ package struct TreePath: ~Copyable {
         congestion.noteParents(node.tally.moveCount, now: now)
         repair.setThrottle(congestion.throttle)
         node.congestion.isCongested = congestion.isCongested
+        multicast?.isSuspended = congestion.isCongested
     }
 
     /// A new epoch begins: nothing of the one before is kept.
@@ -202,6 +211,7 @@ package struct TreePath: ~Copyable {
         if case .connected = event, isLeaving { return }
         let former = (node.stripeCount, node.hasParityStripe)
         session.receive(event, &node, context: &context)
+        if case .message(let message) = event { noteGroups(in: message, context: &context) }
         // Another coordinator may use other stripes.
         guard former != (node.stripeCount, node.hasParityStripe) else { return }
         repair.split(into: node.stripeCount)
@@ -211,6 +221,29 @@ package struct TreePath: ~Copyable {
     /// This host has other addresses from now on.
     package mutating func move(to addresses: HostAddresses, now: Instant) {
         node.move(to: addresses, now: now)
+    }
+
+    /// Follows the groups that the coordinator names. One that has restarted and waits for its source knows of none.
+    private mutating func noteGroups(in message: ControlMessage, context: inout StageContext) {
+        let named: MulticastOffer
+        switch message {
+        case .welcome(let welcome) where node.isSource:
+            if welcome.features.contains(.hybrid) || node.configuration.join.multicast.isEmpty { return }
+            return context.report(
+                .notice(
+                    "the coordinator is too old to tell viewers of multicast groups; they use only the tree"))
+        case .welcome(let welcome) where welcome.epoch != 0: named = welcome.multicast
+        case .streamState(let state) where state.epoch != 0: named = state.multicast
+        default: return
+        }
+        guard multicastUse != .off, named != offer || multicast?.epoch != node.epoch else { return }
+        if multicastUse == .bridge, named.island == nil, multicast == nil {
+            context.report(.notice("this viewer cannot be a bridge: the source was started without --island"))
+        }
+        offer = named
+        multicast?.close(&node, now: context.now)
+        multicast = MulticastPaths(
+            named, use: multicastUse, epoch: node.epoch, latency: latency, output: output, context: &context)
     }
 
     private mutating func handleEvents(context: inout StageContext) {
@@ -257,6 +290,32 @@ package struct TreePath: ~Copyable {
         if let failure = session.failure { throw .failure(failure) }
     }
 
+    /// Chooses the path that feeds the member. All datagrams must have been read, or a group would seem silent.
+    mutating func judgeMulticast(context: inout StageContext) {
+        if node.isSource { return }
+        multicast?.advance(&node, history: repair.sender, context: &context)
+        node.delivery.paths.fed = multicast?.feedPath ?? .tree
+        node.delivery.paths.isBridge = multicast?.bridge?.isSending == true
+        context.counters[.feedPath] = node.delivery.paths.fed.rawValue
+        context.counters[.bridging] = node.delivery.paths.isBridge ? 1 : 0
+    }
+
+    /// `path` has brought a new packet.
+    @inline(__always)
+    mutating func count(_ path: FeedPath, in counters: inout Counters) {
+        switch path {
+        case .tree:
+            node.delivery.paths.byTree &+= 1
+            counters.add(.receivedByTree)
+        case .group:
+            node.delivery.paths.byGroup &+= 1
+            counters.add(.receivedByGroup)
+        case .island:
+            node.delivery.paths.byIsland &+= 1
+            counters.add(.receivedByIsland)
+        }
+    }
+
     private mutating func run(context: inout StageContext) {
         let now = context.now
         // A child hears of a change before the packets that follow from it, here and below.
@@ -281,6 +340,7 @@ package struct TreePath: ~Copyable {
             isComplete = hasAll || node.isSource || now >= last.at + latency + TreePath.endGrace
             if isComplete { node.releaseParents(now: now) }
         }
+        if isComplete || hasLeft { multicast?.close(&node, now: now) }
         transmit()
     }
 
@@ -326,7 +386,7 @@ package struct TreePath: ~Copyable {
         var deadline = isReadAtIntervals ? repair.nextDeadlineInFlow : repair.nextDeadline
         deadline = earliest(earliest(deadline, node.nextDeadline), forwarder.replay.deadline)
         if let last, !isComplete { deadline = earliest(deadline, last.at + latency + TreePath.endGrace) }
-        return earliest(earliest(deadline, session.deadline), departure)
+        return earliest(earliest(deadline, session.deadline), earliest(departure, multicast?.nextDeadline))
     }
 
     // MARK: The end
@@ -334,6 +394,7 @@ package struct TreePath: ~Copyable {
     /// Leaves the tree after handing the children over; without children, at once.
     package mutating func leave(context: inout StageContext) {
         isLeaving = true
+        multicast?.resign(node)
         node.leave(now: context.now)
         node.advance(to: context.now)
         run(context: &context)

@@ -60,6 +60,13 @@ struct UpstreamStripe {
     /// When the children were last told of the path though it had not changed.
     var pathTold = Instant.zero
     var reportedHighest: Int64?
+    /// Link index of the parent while it is parked; -1 while it is not.
+    var parkedLink = -1
+    /// The parked parent has sent a packet since it was last told to stop.
+    var hasParkedParentSent = false
+
+    /// Multicast brings the stripe, and the parent sends only retransmissions.
+    var isParked: Bool { parkedLink >= 0 && parkedLink == parent }
 
     /// The coordinator has named another parent; the old one is there, as far as is known.
     var isMovingAtLeisure: Bool { candidate >= 0 && parent >= 0 && reason == nil && starvingSince == nil }

@@ -11,6 +11,7 @@ struct Checkers {
     private(set) var packets: PacketLedger
     private(set) var players: [PlayerRecord]
     private(set) var totals = Totals()
+    var paths: PathLedger
 
     private let names: [String]
     private let limits: Limits
@@ -31,6 +32,7 @@ struct Checkers {
     ) {
         self.names = names
         packets = PacketLedger(receiverCount: receiverCount)
+        paths = PathLedger(scenario, hostCount: names.count, segmentCount: segmentCount)
         limits = scenario.limits
         latency = scenario.latency
         interval = scenario.stream.interval
@@ -76,8 +78,13 @@ struct Checkers {
     /// Packets up to `last` reached `host`, each right behind the one before.
     mutating func sawRun(_ last: Int64, at host: Int32) { players[Int(host)].highest = last }
 
-    /// The tree has brought a receiver a packet that it did not have.
-    mutating func cameByTree() { totals.treeCount += 1 }
+    /// A member of the tree has got a new packet, and says that `path` feeds it.
+    mutating func fed(_ host: Int32, by path: FeedPath) {
+        guard let problem = paths.fed(host, by: path, since: players[Int(host)].since, now: now) else {
+            return
+        }
+        fail(.paths, host, problem)
+    }
 
     /// A packet reached `count` hosts that have it already.
     mutating func sawAgain(_ count: Int = 1) { totals.surplusCount += count }
@@ -157,6 +164,7 @@ struct Checkers {
     /// Packet `number` leaves its source for the first time.
     mutating func sent(_ number: Int64, wireByteCount: Int) {
         packets.sent(number, at: now)
+        paths.sent(wireByteCount, now: now)
         totals.packetCount += 1
         totals.mediaByteCount += wireByteCount
     }
@@ -270,7 +278,9 @@ struct Checkers {
     }
 
     /// The run is over: what never came counts, and the sums must hold.
-    mutating func finish() {
+    mutating func finish(counters: Counters) {
+        totals.treeCount = counters[.receivedByTree]
+        if let problem = paths.finish(counters) { fail(.paths, -1, problem) }
         for index in players.indices where players[index].isPresent && players[index].next >= 0 {
             if players[index].next < packets.next {
                 lose(players[index].next, packets.next, at: Int32(index))

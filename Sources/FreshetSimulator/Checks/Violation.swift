@@ -36,6 +36,8 @@ public enum Invariant: String, Sendable {
     case timely
     /// Viewers see no gap.
     case whole
+    /// Viewers use multicast and the tree as the limits say, and change between them in time.
+    case paths
 }
 
 /// An invariant that was broken: where and when.

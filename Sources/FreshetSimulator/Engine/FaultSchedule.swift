@@ -13,7 +13,7 @@ struct FaultSchedule {
         var station: Int32
     }
 
-    private(set) var items: [Item] = []
+    var items: [Item] = []
     /// When the last fault is over.
     private(set) var lastEnd = Nanoseconds.zero
 

@@ -8,6 +8,8 @@ enum Channel: UInt8 {
     case control
     /// RTP, RTCP and link messages between neighbours in a tree.
     case tree
+    /// RTP and RTCP that a bridge multicasts on its segment.
+    case island, islandControl
 }
 
 /// A datagram under way.

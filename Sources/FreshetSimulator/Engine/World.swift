@@ -117,7 +117,7 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
             // What is said now arrives after the end.
             line.outbox.datagrams.removeAll()
         }
-        line.checkers.finish()
+        line.checkers.finish(counters: line.stage.counters)
         digest.mix(UInt64(truncatingIfNeeded: line.checkers.totals.deliveredCount))
     }
 

@@ -201,7 +201,9 @@ extension World where Node: ~Copyable {
 
     /// The address that `cargo` comes from, as seen on `segment`. A retransmission leaves by the media socket.
     private func address(from cargo: borrowing Cargo, on segment: Int32) -> PeerAddress {
-        let channel = cargo.media != nil && cargo.channel == .control ? .media : cargo.channel
+        var channel = cargo.media != nil && cargo.channel == .control ? .media : cargo.channel
+        // A bridge has one socket for both.
+        if channel == .islandControl { channel = .island }
         return blueprint.address(of: cargo.sender, path: net.segments[Int(segment)].path, channel)
     }
 

@@ -5,6 +5,12 @@ import FreshetStages
 extension World where Node: ~Copyable {
     /// Fault `index` happens.
     mutating func breaks(_ index: Int) {
+        if scenario.faults[faults.items[index].plan].action == .crashBridge {
+            faults.items[index].station = line.checkers.paths.bridge(of: faults.items[index].segment)
+            if faults.items[index].station < 0 {
+                line.checkers.fail(.paths, -1, "there is no bridge to crash")
+            }
+        }
         let item = faults.items[index]
         let plan = scenario.faults[item.plan]
         digest.mix(now, 5, item.segment, item.station, Int32(index))
@@ -14,7 +20,7 @@ extension World where Node: ~Copyable {
         case .slow: setRate(plan.rate, item)
         case .cutMulticast:
             if item.segment >= 0 { net.segments[Int(item.segment)].isMulticastCut = true }
-        case .crash, .leave:
+        case .crash, .crashBridge, .leave:
             guard item.station >= 0, net.stations[Int(item.station)].isPresent else { return }
             if plan.action == .leave {
                 touch(item.station) { $0.finish(&$1) }
@@ -34,7 +40,7 @@ extension World where Node: ~Copyable {
         switch scenario.faults[item.plan].action {
         case .cut: cut(item, scenario.faults[item.plan].direction, false)
         case .cutMulticast: if item.segment >= 0 { net.segments[Int(item.segment)].isMulticastCut = false }
-        case .crash, .leave: arrive(item.station)
+        case .crash, .crashBridge, .leave: arrive(item.station)
         case .slow: setRate(nil, item)
         }
     }

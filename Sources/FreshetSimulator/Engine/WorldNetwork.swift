@@ -48,6 +48,12 @@ extension World where Node: ~Copyable {
         byteCount: Int
     ) {
         digest.mix(now, UInt64(channel.rawValue) + 1, sender, digestNumber(scope), Int32(byteCount))
+        if channel == .tree, sender == net.source { line.checkers.paths.leftSource(byteCount, now: now) }
+        if channel == .island, let number = MediaPacket.number(of: packet.bytes) {
+            let place = net.stations[Int(sender)].attachments[firstPath(of: sender)]
+            line.checkers.paths.bridged(number, by: sender, on: net.attachments[Int(place)].segment, now: now)
+            return
+        }
         guard let media else {
             digest.mix(packet.bytes)
             line.checkers.control(wireByteCount: byteCount)
@@ -168,6 +174,7 @@ extension World where Node: ~Copyable {
 
     /// A datagram has come down to a segment.
     mutating func reachesSegment(_ segment: Int32, _ cargo: consuming Cargo) {
+        if cargo.channel == .tree { line.checkers.paths.entered(segment, Int(cargo.wireByteCount), now: now) }
         if cargo.receiver >= 0 { return reachesLine(cargo) }
         distribute(cargo, to: segment)
     }

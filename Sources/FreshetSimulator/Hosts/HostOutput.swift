@@ -44,6 +44,8 @@ final class HostOutput: NodeOutput {
     private let controlCopies: Int
     /// By stripe.
     private var children: [[PeerAddress]] = []
+    /// The open sockets of the groups beside the tree.
+    private(set) var openPorts: Set<MulticastPort> = []
 
     init(_ outbox: Outbox, flaw: HostPlan.Flaw) {
         self.outbox = outbox
@@ -61,7 +63,7 @@ final class HostOutput: NodeOutput {
 
     @discardableResult
     func send(_ bytes: RawSpan, from port: NodePort, to address: PeerAddress) -> Bool {
-        let isLocal = if case .segment = port { true } else { false }
+        let isLocal = if case .segment = port { true } else { port == .multicast(.bridge) }
         guard let route = SimulatedAddress.route(to: address, isLocal: isLocal) else { return true }
         return send(outbox.packet(of: bytes), route.channel, to: route.scope)
     }
@@ -79,6 +81,13 @@ final class HostOutput: NodeOutput {
     }
 
     func tell(_ message: ControlMessage) { outbox.messages.append(message) }
+
+    func open(_ port: MulticastPort, group: PeerAddress, source: PeerAddress?) -> String? {
+        openPorts.insert(port)
+        return nil
+    }
+
+    func close(_ port: MulticastPort) { openPorts.remove(port) }
 
     func describe(_ address: PeerAddress) -> String { address.description }
 

@@ -42,6 +42,8 @@ enum MediaPacket {
 
     /// The packet in `datagram`, be it bare or inside a group's RTCP; `nil` if it carries none.
     static func label(of datagram: borrowing Packet, on channel: Channel) -> Label? {
+        // On an island a packet is a copy, which the ledger of originals must not see.
+        if channel == .island { return nil }
         guard channel == .control else { return label(of: datagram.bytes) }
         guard let packet = GroupRetransmission.packet(in: datagram.bytes) else { return nil }
         return label(of: packet)

@@ -4,8 +4,8 @@ import FreshetWire
 
 /// How the nodes of a scenario are configured.
 extension HostBlueprint {
-    /// The paths on which `host` listens to the source itself; none for a viewer of the tree alone.
-    func directPaths(of host: Int32) -> [Int] { plan(of: host).via == .tree ? [] : paths(of: host) }
+    /// The paths on which `host` listens to the source itself; none for a member of the tree.
+    func directPaths(of host: Int32) -> [Int] { plan(of: host).via == .group ? paths(of: host) : [] }
 
     /// True if `host` is a member of the tree.
     func isInTree(_ host: Int32) -> Bool {
@@ -39,6 +39,11 @@ extension HostBlueprint {
         configuration.delivers = false
         configuration.tree?.node.join.role = .source
         configuration.tree?.node.join.epoch = ssrc
+        let path = paths(of: source)[0]
+        configuration.tree?.node.join.multicast = MulticastOffer(
+            group: SimulatedAddress.group(path: path, .media),
+            source: address(of: source, path: path, .media),
+            island: scenario.hosts.contains(where: \.isBridge) ? SimulatedAddress.island(path: path) : nil)
         return configuration
     }
 
@@ -57,6 +62,11 @@ extension HostBlueprint {
         tree.node.join.childLimit = UInt32(children)
         tree.node.join.forwards = children > 0
         tree.repair.latency = scenario.latency
+        if host != source, plan(of: host).via == .both {
+            tree.multicast = plan(of: host).isBridge ? .bridge : .receive
+            // The packets by which a group is ahead of the tree come at once.
+            configuration.queueLimit = 64
+        }
         // The defaults reserve memory for a thousand children.
         tree.repair.childLimit = 32 + children * 8 * (scenario.coordinator?.stripeCount ?? 1)
         configuration.tree = tree

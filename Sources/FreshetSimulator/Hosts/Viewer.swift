@@ -71,6 +71,11 @@ struct Viewer: ~Copyable {
         let port: NodePort
         if cargo.channel == .tree {
             port = .tree
+        } else if node.tree != nil || cargo.channel == .island || cargo.channel == .islandControl {
+            guard let joined = Viewer.port(of: cargo.channel), output.openPorts.contains(joined),
+                PeerNumber.path(SimulatedAddress.peer(of: sender)) == PeerNumber.path(source)
+            else { return }
+            port = .multicast(joined)
         } else {
             guard let index = paths.firstIndex(of: PeerNumber.path(SimulatedAddress.peer(of: sender))) else {
                 return
@@ -78,17 +83,26 @@ struct Viewer: ~Copyable {
             port = cargo.channel == .media ? .media(index) : .control(index)
         }
         // The node changes and keeps media, and keeps reports until it has a source. Other datagrams can be shared.
-        let isKept = cargo.media != nil && cargo.channel != .control || highest == nil
+        let isKept =
+            cargo.media != nil && cargo.channel != .control || cargo.channel == .island || highest == nil
         let packet = isKept ? line.outbox.packet(of: cargo.packet.bytes) : cargo.packet.share()
         packet.info.arrival = line.now
         let duplicates = line.stage.counters[.duplicates]
         node.receive(packet, on: port, from: sender, context: &line.stage)
         line.checkers.sawAgain(line.stage.counters[.duplicates] - duplicates)
-        if cargo.channel == .tree, node.hasPacket { line.checkers.cameByTree() }
         if cargo.channel == .control, naive != nil, highest != nil {
             noteHeartbeat(cargo.packet.bytes, now: line.now)
         }
         run(&line)
+    }
+
+    private static func port(of channel: Channel) -> MulticastPort? {
+        switch channel {
+        case .media: .group
+        case .island: .island
+        case .islandControl: .islandControl
+        case .control, .tree: nil
+        }
     }
 
     /// Something happened on the connection to the coordinator.
@@ -106,6 +120,9 @@ struct Viewer: ~Copyable {
     private mutating func run(_ line: inout HostLine) {
         do { try node.advance(context: &line.stage) } catch {
             line.checkers.fail(.healing, host, error.message)
+        }
+        if node.hasPacket, let report = node.tree?.node.delivery.paths {
+            line.checkers.fed(host, by: report.fed)
         }
         while let packet = node.nextPacket() { play(packet, &line) }
         if naive != nil { sendNaiveRequest(&line) }

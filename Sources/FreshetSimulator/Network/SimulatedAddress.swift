@@ -17,6 +17,11 @@ enum SimulatedAddress {
         PeerAddress(high: groupPrefix, low: UInt64(path), port: port(channel))
     }
 
+    /// The group that bridges send to on `path`. Its RTCP port is that of ``Channel/islandControl``.
+    static func island(path: Int) -> PeerAddress {
+        PeerAddress(high: groupPrefix, low: 1 << 32 | UInt64(path), port: port(.island))
+    }
+
     /// The ``PeerNumber`` in a host's `address`.
     static func peer(of address: PeerAddress) -> Int32 { Int32(truncatingIfNeeded: address.low) }
 
@@ -27,7 +32,7 @@ enum SimulatedAddress {
             return nil
         }
         if address.high == groupPrefix {
-            let path = Int(address.low)
+            let path = Int(address.low & 0xFF)
             return (channel, isLocal ? .segment(path: path) : .group(path: path))
         }
         return address.high >> 48 == hostPrefix >> 48 ? (channel, .peer(peer(of: address))) : nil

@@ -67,10 +67,34 @@ extension SimulationResult {
         ]
     }
 
+    /// The figures of a run with a tree. Streams are multiples of the media's bytes.
+    private var pathFigures: [RunReport.Figure] {
+        if totals.treeCount == 0 { return [] }
+        return [
+            ("deliveredByGroup", "tree members' packets by the group", "\(paths.groupCount)"),
+            ("deliveredByIsland", "  by an island", "\(paths.islandCount)"),
+            ("fallbacks", "fallbacks to the tree", "\(paths.fallbackCount)"),
+            ("longestParking", "longest time to park, ms", Self.milliseconds(paths.longestParking.count)),
+            ("longestStall", "longest stall of a member, ms", Self.milliseconds(paths.longestStall.count)),
+            ("sourceUnicast", "the source's unicast, streams", Self.decimal(paths.sourcePercent, 100, 2)),
+            (
+                "islandInflow", "most unicast into an island, streams",
+                Self.decimal(paths.inflowPercent, 100, 2)
+            ),
+            (
+                "longestTakeover", "longest bridge takeover, ms",
+                Self.milliseconds(paths.longestTakeover.count)
+            ),
+            ("islandMissing", "packets that an island missed", "\(paths.islandMissingCount)"),
+            ("islandDuplicates", "packets that it carried twice", "\(paths.islandDuplicateCount)"),
+        ]
+    }
+
     /// What is told of the run.
     public var report: RunReport {
         RunReport(
-            scenario: scenario, seed: seed, figures: figures, wordWidth: 38, span: span, digest: digest,
+            scenario: scenario, seed: seed, figures: figures + pathFigures, wordWidth: 38, span: span,
+            digest: digest,
             violation: violation)
     }
 

@@ -30,6 +30,8 @@ public struct SimulationResult: Sendable {
     public var needlessAskCount: Int
     /// Events that the queue handled.
     public var eventCount: UInt64
+    /// How members of the tree were fed.
+    package var paths: PathTotals
 
     init<Node: Host & ~Copyable>(_ world: borrowing World<Node>, seed: UInt64) {
         scenario = world.scenario.name
@@ -39,6 +41,7 @@ public struct SimulationResult: Sendable {
         digest = world.digest
         violation = world.line.checkers.violation
         totals = world.line.checkers.totals
+        paths = world.line.checkers.paths.totals
         asks = world.line.checkers.packets.asks
         commonAsks = world.line.checkers.packets.commonAsks
         farAsks = world.line.checkers.packets.farAsks

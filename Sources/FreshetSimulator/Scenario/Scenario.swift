@@ -136,7 +136,7 @@ public struct HostPlan: Sendable {
         case group
         /// By the relay tree.
         case tree
-        /// By both at once.
+        /// By multicast where that delivers, and else by the tree.
         case both
     }
 
@@ -144,6 +144,8 @@ public struct HostPlan: Sendable {
     package var via = Via.group
     /// How many children each accepts in the tree.
     package var children = 4
+    /// They volunteer to be their segment's bridge.
+    package var isBridge = false
     /// Their name; that of several ends with a number.
     public var name: String
     /// A planted mistake.
@@ -177,6 +179,8 @@ public struct FaultPlan: Sendable {
         case cutMulticast = "cut-multicast"
         /// A host is gone without a word, and comes back as new.
         case crash
+        /// The host that is a segment's bridge crashes.
+        case crashBridge = "crash-bridge"
         /// A host says goodbye, and comes back as new.
         case leave
         /// A host's link carries a lower bit rate.
@@ -228,6 +232,8 @@ public struct Limits: Sendable {
     public var hopelessAsks = 100_000
     /// How soon after the last fault everything must be whole again.
     public var heal = Nanoseconds.seconds(2)
+    /// How members of the tree use multicast.
+    var paths = PathLimits()
 
     /// Wide ones.
     public init() {}

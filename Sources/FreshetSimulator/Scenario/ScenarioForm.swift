@@ -60,6 +60,7 @@ enum ScenarioForm {
                 "how a receiver gets the stream; left out: both with a coordinator, else group"),
             StageParameter(
                 "children", .integer(0...1000), default: "4", "how many children it accepts in the tree"),
+            StageParameter("bridge", .flag, default: "false", "it volunteers to be its segment's bridge"),
             StageParameter("drift", .integer(0...1000), default: "0", "its clock's error, up to, in ppm"),
             StageParameter(
                 "joins-within", .duration, default: "0", "comes at a moment of its own in this span"),
@@ -95,7 +96,7 @@ enum ScenarioForm {
                 "requests for a lost packet, mean of a second"),
             StageParameter("hopeless", .ratio, default: "10%", "share of requests that come too late"),
             StageParameter("heal", .duration, default: "2s", "after the last fault all is whole so soon"),
-        ])
+        ] + PathLimits.parameters)
 
     static let link = form("a link", LinkModel.Configuration.parameters)
 

@@ -80,6 +80,7 @@ extension Scenario {
         limits.asksPerLoss = (words.integer("asks-per-loss") ?? 8) * 100
         limits.hopelessAsks = words.partsPerMillion("hopeless")
         limits.heal = words.duration("heal") ?? limits.heal
+        limits.paths = PathLimits(words)
     }
 
     private static func segment(_ value: JSON5Value) throws(TextError) -> SegmentPlan {
@@ -106,6 +107,10 @@ extension Scenario {
         if coordinator == nil, plan.via != .group || words.isGiven("children") {
             throw TextError(
                 "\(plan.name) is in a tree, so the scenario needs a coordinator: {}", at: value.location)
+        }
+        plan.isBridge = words.flag("bridge")
+        if plan.isBridge, plan.via != .both {
+            throw TextError("\(plan.name) is a bridge, so it needs via: \"both\"", at: value.location)
         }
         plan.drift = words.integer("drift") ?? 0
         plan.joinsWithin = words.duration("joins-within") ?? .zero
@@ -148,10 +153,12 @@ extension Scenario {
             guard isSegment || hosts.contains(where: { $0.name == name }) else {
                 throw TextError("there is no segment or host '\(name)'", at: value.location)
             }
-            if !isSegment && plan.action == .cutMulticast {
-                throw TextError("cut-multicast is for segments, and '\(name)' is a host", at: value.location)
+            let isForSegments = plan.action == .cutMulticast || plan.action == .crashBridge
+            if !isSegment && isForSegments {
+                throw TextError(
+                    "\(plan.action.rawValue) is for segments, and '\(name)' is a host", at: value.location)
             }
-            if isSegment && plan.action != .cut && plan.action != .cutMulticast {
+            if isSegment && plan.action != .cut && !isForSegments {
                 throw TextError("a segment can only be cut, '\(name)' is one", at: value.location)
             }
         }

@@ -58,6 +58,8 @@ public struct JoinMessage: Equatable, Sendable {
     public var epoch: UInt32 = 0
     /// The stream's rate, kilobits a second: told by the source.
     public var streamKilobits: UInt32 = 0
+    /// The groups that carry the stream too: told by the source.
+    package var multicast = MulticastOffer()
     /// What the member understands.
     package var features: Features = []
 
@@ -92,6 +94,7 @@ public struct JoinMessage: Equatable, Sendable {
         }
         epoch = try fields.integer("epoch", in: 0...UInt32.max, default: 0)
         streamKilobits = try fields.integer("rate", in: 0...100_000_000, default: 0)
+        multicast = try MulticastOffer(fields)
         features = try Features(fields)
     }
 
@@ -126,6 +129,7 @@ public struct JoinMessage: Equatable, Sendable {
         }
         if epoch != 0 { writer.member("epoch", epoch) }
         if streamKilobits != 0 { writer.member("rate", streamKilobits) }
+        multicast.write(into: &writer)
         features.write(into: &writer)
     }
 }
@@ -154,6 +158,8 @@ public struct WelcomeMessage: Equatable, Sendable {
     public var mirrorPorts: [UInt16] = []
     /// What they are asked with.
     public var mirrorNonce: UInt64 = 0
+    /// The groups that carry the stream too.
+    package var multicast = MulticastOffer()
     /// What the coordinator understands.
     package var features: Features = []
     /// Of several coordinators: the revision at which this one was given the stream. A later one has a higher revision.
@@ -186,6 +192,7 @@ public struct WelcomeMessage: Equatable, Sendable {
         revision = try fields.integer("revision", in: 0...Int64.max, default: 0)
         coordinators = try fields.strings(
             "coordinators", countLimit: WelcomeMessage.coordinatorLimit, byteCountLimit: 261)
+        multicast = try MulticastOffer(fields)
         features = try Features(fields)
     }
 
@@ -205,6 +212,7 @@ public struct WelcomeMessage: Equatable, Sendable {
         }
         if revision != 0 { writer.member("revision", revision) }
         if !coordinators.isEmpty { writer.member("coordinators", coordinators) }
+        multicast.write(into: &writer)
         features.write(into: &writer)
     }
 }

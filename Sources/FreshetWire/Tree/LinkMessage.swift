@@ -29,6 +29,9 @@ public enum LinkMessage: Equatable, Sendable {
     case handover(token: UInt32, stripes: StripeSet, milliseconds: UInt32)
     /// A child wants these stripes no more; it stays as a warm child when `keepsPlace`.
     case leave(token: UInt32, stripes: StripeSet, keepsPlace: Bool)
+    /// A child gets these stripes by multicast: it keeps its slots, and is sent only the packets that it requests. It is a
+    /// LEAVE with detail 3, which a parent of the first release takes for one that keeps the place.
+    case park(token: UInt32, stripes: StripeSet)
     /// A member asks a mirror of the coordinator from which address its datagrams come. 52 bytes, as long as the answer.
     case locate(nonce: UInt64)
     /// A mirror's answer.

@@ -13,7 +13,7 @@ extension LinkMessage {
         case .activate: Subtype.activate
         case .path: Subtype.path
         case .handover: Subtype.handover
-        case .leave: Subtype.leave
+        case .leave, .park: Subtype.leave
         case .locate: Subtype.locate
         case .located: Subtype.located
         case .train: Subtype.train
@@ -43,7 +43,7 @@ extension LinkMessage {
         case .activate: 24
         case .path(_, let path): 12 &+ 4 &* path.ancestors.count
         case .handover: 12
-        case .leave: 8
+        case .leave, .park: 8
         case .locate, .located: LinkMessage.locateByteCount - 12
         case .train: LinkMessage.trainByteCount - 12
         case .trained: 20
@@ -145,6 +145,9 @@ extension LinkMessage {
         case .leave(let token, let stripes, let keepsPlace):
             writeHead(&body, keepsPlace ? 1 : 0, stripes)
             body.write(token)
+        case .park(let token, let stripes):
+            writeHead(&body, 3, stripes)
+            body.write(token)
         default: break
         }
     }
@@ -240,6 +243,7 @@ extension LinkMessage {
         case Subtype.handover:
             guard let milliseconds = body.uint32() else { return nil }
             self = .handover(token: token, stripes: stripes, milliseconds: milliseconds)
+        case Subtype.leave where detail & 3 == 3: self = .park(token: token, stripes: stripes)
         case Subtype.leave:
             self = .leave(token: token, stripes: stripes, keepsPlace: detail & 1 == 1)
         default: return nil
@@ -252,7 +256,7 @@ extension LinkMessage {
         case .hello, .cookie, .subscribe, .locate, .located, .train, .trained: nil
         case .accept(let token, _), .refuse(let token, _), .ping(let token, _), .pong(let token, _, _),
             .pulse(let token, _), .activate(let token, _), .path(let token, _), .handover(let token, _, _),
-            .leave(let token, _, _):
+            .leave(let token, _, _), .park(let token, _):
             token
         }
     }

@@ -165,6 +165,8 @@ public struct StreamStateMessage: Equatable, Sendable {
     public var highestSequence: Int64
     /// The coordinator's era, by which tickets are judged.
     public var era: UInt32
+    /// The groups that carry the stream too.
+    package var multicast = MulticastOffer()
 
     /// A state of these values.
     public init(epoch: UInt32, hasEnded: Bool, highestSequence: Int64, era: UInt32) {
@@ -179,6 +181,7 @@ public struct StreamStateMessage: Equatable, Sendable {
         hasEnded = try fields.boolean("ended", default: false)
         highestSequence = try fields.integer("highest", in: Int64.min...Int64.max, default: 0)
         era = try fields.integer("era", in: 0...UInt32.max, default: 0)
+        multicast = try MulticastOffer(fields)
     }
 
     func write(into writer: inout JSONWriter) {
@@ -186,6 +189,7 @@ public struct StreamStateMessage: Equatable, Sendable {
         writer.member("ended", hasEnded)
         writer.member("highest", highestSequence)
         writer.member("era", era)
+        multicast.write(into: &writer)
     }
 }
 
@@ -199,6 +203,8 @@ public struct DeliveryReport: Equatable, Sendable {
     public var lostCount: UInt32 = 0
     /// Packets that had to be repaired.
     public var repairedCount: UInt32 = 0
+    /// By which paths it came.
+    package var paths = PathReport()
 
     /// A report of nothing.
     public init() {}
@@ -207,6 +213,7 @@ public struct DeliveryReport: Equatable, Sendable {
         kilobits = try fields.integer("rate", in: 0...UInt32.max, default: 0)
         latencyMilliseconds = try fields.integer("latency", in: 0...UInt32.max, default: 0)
         lostCount = try fields.integer("lost", in: 0...UInt32.max, default: 0)
+        paths = try PathReport(fields)
         repairedCount = try fields.integer("repaired", in: 0...UInt32.max, default: 0)
     }
 
@@ -214,6 +221,7 @@ public struct DeliveryReport: Equatable, Sendable {
         if kilobits != 0 { writer.member("rate", kilobits) }
         if latencyMilliseconds != 0 { writer.member("latency", latencyMilliseconds) }
         if lostCount != 0 { writer.member("lost", lostCount) }
+        if paths != PathReport() { paths.write(into: &writer) }
         if repairedCount != 0 { writer.member("repaired", repairedCount) }
     }
 }

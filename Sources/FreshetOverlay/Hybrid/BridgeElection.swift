@@ -1,0 +1,73 @@
+internal import FreshetCore
+internal import FreshetWire
+
+/// Elects one bridge among the volunteers of a LAN, and tells every member which one it is.
+///
+/// The bridge sends a notice every 100 ms. When three are missed, each volunteer claims the role, and one that hears no
+/// better claim for 100 ms begins to send. The shallowest wins, because members may depend only on a bridge that is no
+/// deeper in the tree than they are. A shallower volunteer that comes later takes over.
+struct BridgeElection {
+    /// Between two notices, and from a claim to the first packet.
+    static let interval = Nanoseconds.milliseconds(100)
+    /// A bridge or candidate is gone after so long without a notice.
+    static let timeout = Nanoseconds.milliseconds(300)
+
+    /// A notice, and when and from where it came.
+    struct Heard {
+        var notice: BridgeNotice
+        var sender: PeerAddress
+        var at: Instant
+    }
+
+    /// The other member that sends to the island.
+    private(set) var bridge: Heard?
+    /// What this member does; `nil` while it only listens.
+    private(set) var state: BridgeNotice.State?
+    /// The best other member that claims the role.
+    private var candidate: Heard?
+    /// When this member next speaks, or may first claim.
+    private var speakDeadline: Instant
+
+    /// A member that begins to listen at `now`.
+    init(now: Instant) { speakDeadline = now + BridgeElection.timeout }
+
+    /// Another member's notice came.
+    mutating func hear(_ notice: BridgeNotice, from sender: PeerAddress, now: Instant) {
+        let heard = Heard(notice: notice, sender: sender, at: now)
+        if bridge?.notice.member == notice.member { bridge = nil }
+        if candidate?.notice.member == notice.member { candidate = nil }
+        switch notice.state {
+        case .sending: if bridge.map({ notice.beats($0.notice) }) ?? true { bridge = heard }
+        case .claiming: if candidate.map({ notice.beats($0.notice) }) ?? true { candidate = heard }
+        case .leaving: break
+        }
+    }
+
+    /// Does what is due, and returns what to tell the LAN now. `own` is this member's notice if it can be the bridge.
+    mutating func advance(own: BridgeNotice?, now: Instant) -> BridgeNotice.State? {
+        if let at = bridge?.at, now - at >= BridgeElection.timeout { bridge = nil }
+        if let at = candidate?.at, now - at >= BridgeElection.timeout { candidate = nil }
+        guard let own, !isBeaten(own) else { return resign() }
+        guard now >= speakDeadline else { return nil }
+        speakDeadline = now + BridgeElection.interval
+        state = state == nil ? .claiming : .sending
+        return state
+    }
+
+    /// Gives the role up; returns what to tell the LAN.
+    mutating func resign() -> BridgeNotice.State? { state.take() == nil ? nil : .leaving }
+
+    private func isBeaten(_ own: BridgeNotice) -> Bool {
+        // Only a lower rank unseats a bridge. It stops at the claim, so its successor knows where to go on.
+        if state == .sending {
+            return bridge?.notice.beats(own) ?? false || candidate.map { $0.notice.rank < own.rank } ?? false
+        }
+        return bridge.map { $0.notice.rank <= own.rank } ?? false || candidate?.notice.beats(own) ?? false
+    }
+
+    /// When ``advance(own:now:)`` is due.
+    var nextDeadline: Instant? {
+        let expiry = earliest(bridge?.at, candidate?.at).map { $0 + BridgeElection.timeout }
+        return state == nil ? expiry : earliest(expiry, speakDeadline)
+    }
+}
