@@ -39,7 +39,7 @@ struct PeersReceiveTests {
 
     /// Runs `peer` as the receiver of `input`, until it has as many bytes as were sent or stops getting more.
     private func receive(
-        _ peer: ExactPeer, _ scheme: String, _ input: String, _ output: String
+        _ peer: ExactPeer, _ scheme: String, _ input: String, _ output: String, options: [String] = []
     ) async throws {
         let network = try await Namespace()
         let place = Place.group()
@@ -51,7 +51,9 @@ struct PeersReceiveTests {
         try await place.isHeard(by: receiver)
         // FFmpeg empties its sockets some time after it has opened them, and nothing tells when it is done.
         if peer == .ffmpeg { try await Task.sleep(for: .seconds(1)) }
-        let sent = try await network.start(Freshet.path, ["send", input, "--to", place.url(scheme)]).end()
+        let sent = try await network.start(
+            Freshet.path, ["send", input, "--to", place.url(scheme)] + options
+        ).end()
         #expect(sent.status == 0, "\(sent)")
         let size = FileManager.default.contents(atPath: input)?.count ?? 0
         // A receiver that buffers may write its last bytes only when it is stopped: the comparison decides.
@@ -79,6 +81,24 @@ struct PeersReceiveTests {
             #expect(
                 isStretch(got.dropLast(4), of: sent),
                 "\(peer) has frames that were not sent, or not in this order")
+        }
+    }
+
+    @Test("Players skip the signatures of a signed stream", arguments: [ExactPeer.ffmpeg, .gstreamer, .vlc])
+    func signed(peer: ExactPeer) async throws {
+        try await Turnstile.shared.pass {
+            let keys = try await StreamKeys()
+            let (input, output) = (TestMedia.clip("clip.ts"), keys.scratch.file("out.ts"))
+            try await receive(peer, "rtp", input, output, options: ["--sign", keys.key, "--speed", "2"])
+            if peer == .gstreamer {
+                // Behind the stream come the null packets of its end.
+                let sent = try Data(contentsOf: URL(fileURLWithPath: input))
+                return #expect(keys.scratch.bytes("out.ts").starts(with: sent))
+            }
+            let sent = try await Frames.decodedVideo(of: input)[0].hashes
+            let got = try await Frames.decodedVideo(of: output)[0].hashes
+            #expect(got.count >= sent.count / 3, "\(peer): \(got.count) of \(sent.count) frames")
+            #expect(isStretch(got.dropLast(4), of: sent), "\(peer) has frames that were not sent")
         }
     }
 
