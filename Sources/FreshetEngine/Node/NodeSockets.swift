@@ -82,7 +82,8 @@ final class NodeSockets: NodeOutput {
             address, interface: url.interface ?? options.interface, source: url.source ?? options.source,
             bufferByteCount: options.bufferByteCount, sharesPort: sharesPort)
         let socket = NodeSocket(port, listening, at: address)
-        if case .media = port {
+        // A signed packet is never split or renumbered.
+        if case .media = port, options.authentication == nil {
             socket.splitter = DatagramSplitter(acceptsRaw: url.scheme == .udp || options.detectsFormat)
         }
         all.append(socket)

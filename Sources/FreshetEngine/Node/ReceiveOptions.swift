@@ -29,7 +29,8 @@ struct ReceiveOptions {
     /// How long they wait follows from how long repairs take, and is said with each packet.
     var hasAutomaticLatency: Bool
     var congestion: CongestionMonitor.Mode
-    private let authentication: Authenticator.Configuration?
+    /// Set for a signed stream.
+    let authentication: Authenticator.Configuration?
 
     static let stayParameter = StageParameter(
         "stay", .flag, default: "false", "when the source ends its stream, wait for the next")

@@ -98,6 +98,7 @@ package final class Authenticator {
                     ?? "are replayed"
             }
         }
+        replays.see(signed)
         links[slot(signed.sequence)] = digest.link
         if signed.link != HashLink() { links[slot(signed.sequence &+ Int64(signed.stride))] = signed.link }
         return true

@@ -10,6 +10,20 @@ struct ReplayGuard: ~Copyable {
     /// Copies of a packet come soon after it. Later, in a pause, one would look like a restart of the source.
     private static let copyLimit = Nanoseconds.seconds(1)
 
+    /// A standby's packets may come this far out of order.
+    private static let standbySlack: Int64 = 512
+
+    /// How far another stream than the delivered one has come.
+    private struct Mark {
+        var ssrc: UInt32
+        var sequence: Int64
+        var clock: UInt32
+
+        func isPast(_ signed: SignatureExtension) -> Bool {
+            signed.ssrc == ssrc && signed.sequence <= sequence && signed.clock <= clock
+        }
+    }
+
     /// The stream whose packets are delivered.
     private(set) var ssrc: UInt32?
     /// The stream that a coordinator has named, and how far that had come.
@@ -17,6 +31,10 @@ struct ReplayGuard: ~Copyable {
     private var window = ReceivedWindow(packetCount: ReplayGuard.windowCount)
     private var newestClock: UInt32 = 0
     private var lastNew = Instant.zero
+    /// The stream that was delivered before this one.
+    private var former: Mark?
+    /// A stream that has run beside this one. Sources sign ahead in bursts, so its clock is now ahead and now behind.
+    private var standby: Mark?
 
     /// True when a packet with `signed` must not be taken from a sender in `role`.
     func isReplay(_ signed: SignatureExtension, role: Authenticator.Role, now: Instant) -> Bool {
@@ -24,12 +42,26 @@ struct ReplayGuard: ~Copyable {
             return true
         }
         guard signed.ssrc == ssrc, let highest = window.highest else {
-            return announced == nil && signed.clock < newestClock
+            guard announced == nil else { return false }
+            return former?.isPast(signed) == true || standby?.isPast(signed) == true
+                || signed.clock < newestClock && signed.ssrc != standby?.ssrc
         }
         if signed.sequence > highest { return signed.clock < newestClock }
         if isRestart(signed) { return false }
         return role == .stranger || isTooOld(signed, behind: highest)
             || role != .parent && contains(signed) && now - lastNew >= ReplayGuard.copyLimit
+    }
+
+    /// An authentic packet that is no replay has come, whether or not it will be delivered.
+    mutating func see(_ signed: SignatureExtension) {
+        guard let ssrc, signed.ssrc != ssrc else { return }
+        let sequence = signed.sequence &- ReplayGuard.standbySlack
+        if let standby, standby.ssrc == signed.ssrc, standby.sequence > sequence,
+            standby.clock >= signed.clock
+        {
+            return
+        }
+        standby = Mark(ssrc: signed.ssrc, sequence: sequence, clock: signed.clock)
     }
 
     /// True when the packet with `signed` has been delivered.
@@ -43,6 +75,10 @@ struct ReplayGuard: ~Copyable {
     /// Remembers an authentic packet; false when it has come before.
     mutating func insert(_ signed: SignatureExtension, now: Instant) -> Bool {
         if beginsStream(signed) {
+            if let ssrc, let highest = window.highest {
+                former = Mark(ssrc: ssrc, sequence: highest, clock: newestClock)
+            }
+            standby = nil
             window.removeAll()
             (ssrc, newestClock) = (signed.ssrc, signed.clock)
         }

@@ -81,6 +81,25 @@ import Testing
         #expect(member.numbers == Array(100..<108) + Array(50..<55) && member.count(.replayed) == 10)
     }
 
+    @Test
+    func `a standby whose clock has fallen behind takes over, and the first source is not played again`()
+        throws
+    {
+        let (first, second) = (
+            stream.packets(0..<40, age: 9) + stream.packets(40..<80, age: 5),
+            stream.packets(1_000..<1_400, ssrc: 8, age: 7)
+        )
+        for (index, packet) in second.enumerated() {
+            if index < first.count { member.receive(first[index], on: .media(0)) }
+            if index > 20 { member.receive(packet, on: .media(0), from: Self.stranger) }
+            try bench.run(5)
+        }
+        #expect(member.numbers.last == 1_399 && member.count(.replayed) == 0)
+        try bench.run(2_100)
+        try send(first)
+        #expect(member.numbers.last == 1_399 && member.count(.replayed) == 80)
+    }
+
     @Test func `a forged BYE is counted and ends nothing, and a BYE behind the signed end does`() throws {
         try send(stream.packets(0..<10))
         report(9, isGoodbye: true)
