@@ -9,7 +9,7 @@ struct MemberAddresses {
 
     /// Where the member's socket is bound.
     private let bound: SocketAddress
-    private let coordinator: SocketAddress
+    private var coordinator: SocketAddress
     /// The address that others are offered; `nil` until this host has a route to the coordinator.
     private var main: SocketAddress?
 
@@ -37,6 +37,13 @@ struct MemberAddresses {
             own: ([first] + others).prefix(MemberAddresses.countLimit).map {
                 $0.with(port: bound.port).peerAddress
             }, via: via.peerAddress)
+    }
+
+    /// The control connection has reached `address`, which may be another of the URL's hosts or of a name's addresses.
+    mutating func connect(to address: SocketAddress) {
+        guard !coordinator.isAny, address != coordinator, address.family == coordinator.family else { return }
+        coordinator = address
+        main = preferred
     }
 
     /// Interfaces, addresses or routes have changed. Returns the new main address if the member must join again with it.

@@ -307,7 +307,11 @@ final class NodeDriver {
             switch event {
             case .connected:
                 route?.read()
-                if let address = channel.address { node.tree?.followCoordinator(to: address.peerAddress) }
+                if let address = channel.address {
+                    node.tree?.followCoordinator(to: address.peerAddress)
+                    addresses?.connect(to: address)
+                    if let current = addresses?.current { node.tree?.move(to: current, now: context.now) }
+                }
                 node.receive(.connected(routers: route?.routers.map(\.host) ?? []), context: &context)
             case .disconnected: node.receive(.disconnected, context: &context)
             case .refused(let reason): node.receive(.refused(reason), context: &context)
