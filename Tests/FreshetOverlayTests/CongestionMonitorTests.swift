@@ -62,7 +62,7 @@ struct CongestionMonitorTests {
     func route() {
         let bench = Bench()
         bench.run(seconds: 2, loss: 20)
-        bench.run(seconds: 5, queue: 60, loss: 20)
+        bench.run(seconds: 6, queue: 60, loss: 20)
         #expect(!bench.monitor.throttle.isActive && !bench.monitor.isCongested)
     }
 

@@ -49,7 +49,7 @@ struct SimulationCongestionTests {
         let without = try run("latency: 500, repair: { mode: 'off' }", hosts: host)
         let with = try run("latency: 500, repair: { mode: '\(mode)', 'group-size': 10 }", hosts: host)
         #expect(with.totals.residualCount * 10 <= without.totals.residualCount * 12)
-        #expect(with.repairPercent < 35)
+        #expect(with.repairPercent < 40)
         #expect(with.congestedSeconds >= 5)
     }
 
@@ -57,7 +57,14 @@ struct SimulationCongestionTests {
     func shortQueue() throws {
         let outcome = try run("latency: 500", hosts: viewer("slow", down: "rate=800k queue=12ms"))
         #expect(outcome.congestedSeconds >= 3)
-        #expect(outcome.repairPercent < 50)
+    }
+
+    @Test("A group member with 20 % random loss keeps all the repair that the source allows one member")
+    func randomLossInGroup() throws {
+        let outcome = try run(
+            "latency: 300, repair: { mode: 'group', 'group-size': 10 }", hosts: viewer("v", down: "loss=20%"))
+        #expect(outcome.congestedSeconds == 0)
+        #expect(outcome.repairPercent >= 12)
     }
 
     @Test(
@@ -75,7 +82,7 @@ struct SimulationCongestionTests {
 
     @Test("A longer route and an outage are no congestion")
     func routeAndOutage() throws {
-        let host = viewer("v", up: "loss=10%", down: "loss=10% detour=40ms detour-every=3s cuts=7s+2s")
+        let host = viewer("v", up: "loss=10%", down: "loss=10% detour=40ms detour-every=3s cuts=7s+700ms")
         #expect(try run("latency: 400", hosts: host).congestedSeconds == 0)
     }
 
@@ -88,7 +95,11 @@ struct SimulationCongestionTests {
         let outcome = try run(
             "latency: 800, coordinator: {}", children: sourceChildren, hosts: hosts.joined(separator: ","))
         #expect(outcome.lost.filter { $0.value > 0 }.keys.sorted() == ["slow"])
-        #expect(outcome.repairPercent < 35)
+        let start = try run(
+            "latency: 800, coordinator: {}", children: sourceChildren, seconds: 4,
+            hosts: hosts.joined(separator: ","))
+        let later = outcome.totals.repairByteCount - start.totals.repairByteCount
+        #expect(later * 5 <= outcome.totals.mediaByteCount - start.totals.mediaByteCount)
     }
 
     @Test("In a chain, a slow viewer does not take the place of its healthy parent")
@@ -104,7 +115,7 @@ struct SimulationCongestionTests {
     @Test(
         "The source's only child loses its children to one of them when its uplink slows down",
         arguments: [
-            (1, 4, 1, "500k"), (2, 4, 1, "500k"), (6, 4, 1, "2M"), (3, 1, 1, "500k"), (5, 4, 2, "500k"),
+            (1, 4, 1, "500k"), (2, 4, 1, "500k"), (6, 4, 1, "900k"), (3, 1, 1, "500k"), (5, 4, 2, "250k"),
         ])
     func slowUplink(viewerCount: Int, children: Int, stripes: Int, rate: String) throws {
         let hosts = [

@@ -20,6 +20,8 @@ package struct CongestionMonitor {
     private struct Episode {
         /// The last sample with full repair.
         var before: DeliveryMeter.Sample
+        /// The most that first transmissions were lost with full repair.
+        var peakLoss: Int
         var start: Instant
         var hadQueue: Bool
         /// The residual loss of the first sample under the cap.
@@ -32,6 +34,8 @@ package struct CongestionMonitor {
     private static let queuedLimit = 20
     /// Above this it is bad anyway, and unusable.
     private static let usableLimit = 50
+    /// A group's source repairs only so much for one member, so random loss below this may stay too.
+    private static let groupLimit = 250
     /// Above this the cause does not matter.
     private static let severeLimit = 333
 
@@ -40,7 +44,7 @@ package struct CongestionMonitor {
     private static let decisionCount = 2
     /// So many without loss lift the cap.
     private static let cleanLimit = 5
-    /// A delay that causes no lasting loss for so long belongs to the route.
+    /// A steady delay that causes no lasting loss for so long belongs to the route.
     private static let rebaseCount = 3
     /// The least and the most that a decision without a visible queue holds.
     private static let patienceRange = 5...160
@@ -50,12 +54,17 @@ package struct CongestionMonitor {
     /// Unusable seconds in a row.
     private var unusableCount = 0
     private let mode: Mode
+    /// Above this residual loss, repair is capped even though no queue shows.
+    private let blindLimit: Int
     private var queue = QueueDelay()
     private var meter: DeliveryMeter
     private var epoch: UInt32 = 0
     private var episode: Episode?
     private var last = DeliveryMeter.Sample()
     private var badCount = 0
+    /// The highest loss of first transmissions in those bad samples.
+    private var peakLoss = 0
+    private var lastDelay = Nanoseconds.zero
     private var goodCount = 0
     private var cleanCount = 0
     private var harmlessQueueCount = 0
@@ -64,14 +73,17 @@ package struct CongestionMonitor {
     private var trustCount = 0
     private var parentChange: (count: Int, at: Instant)?
 
-    init(_ mode: Mode, latency: Nanoseconds) {
+    init(_ mode: Mode, latency: Nanoseconds, isInGroup: Bool = false) {
         self.mode = mode
+        blindLimit = isInGroup ? Self.groupLimit : Self.usableLimit
         meter = DeliveryMeter(latency: latency)
     }
 
     /// What repair may do now.
     var throttle: RepairThrottle.Setting {
-        .init(queueDelay: queue.isStanding ? queue.delay : .zero, isCapped: episode != nil)
+        // A receiver that joins with a burst of history never sees its queue empty.
+        let assumed = last.residualPerMille > Self.severeLimit ? QueueDelay.threshold : .zero
+        return .init(queueDelay: queue.isStanding ? queue.delay : assumed, isCapped: episode != nil)
     }
 
     /// True when the receiver should give this stream up. In a tree the coordinator gets time to try another parent.
@@ -130,7 +142,8 @@ package struct CongestionMonitor {
     @inline(never)
     private mutating func judge(_ sample: DeliveryMeter.Sample, context: inout StageContext) {
         let (residual, wasCongested) = (sample.residualPerMille, isCongested)
-        let isBad = residual > (queue.isStanding ? Self.queuedLimit : Self.usableLimit)
+        let isBad = residual > (queue.isStanding ? Self.queuedLimit : blindLimit)
+        peakLoss = isBad ? max(badCount > 0 ? peakLoss : 0, sample.lossPerMille) : 0
         last = sample
         (badCount, goodCount) = isBad ? (badCount + 1, 0) : (0, goodCount + 1)
         cleanCount = residual == 0 ? cleanCount + 1 : 0
@@ -154,12 +167,14 @@ package struct CongestionMonitor {
 
     /// A sample with uncapped repair.
     private mutating func watch(_ sample: DeliveryMeter.Sample, isBad: Bool, now: Instant) {
-        harmlessQueueCount = queue.isStanding && !isBad ? harmlessQueueCount + 1 : 0
+        let isGrowing = queue.delay - lastDelay > QueueDelay.threshold / 4
+        lastDelay = queue.delay
+        harmlessQueueCount = queue.isStanding && !isGrowing && !isBad ? harmlessQueueCount + 1 : 0
         if harmlessQueueCount >= Self.rebaseCount { queue.rebase() }
         let isSevere = sample.residualPerMille > Self.severeLimit
         trustCount = isSevere ? 0 : max(0, trustCount - 1)
         guard badCount >= Self.decisionCount, trustCount == 0 else { return }
-        episode = Episode(before: sample, start: now, hadQueue: queue.isStanding)
+        episode = Episode(before: sample, peakLoss: peakLoss, start: now, hadQueue: queue.isStanding)
         if queue.isStanding || isSevere { isCongested = true }
     }
 
@@ -169,7 +184,7 @@ package struct CongestionMonitor {
         episode?.count += 1
         episode?.firstResidual = current.firstResidual ?? residual
         // The retransmissions were what filled the link.
-        let hasLossFallen = before.lossPerMille > sample.lossPerMille * 3 / 2 + 100
+        let hasLossFallen = current.peakLoss > sample.lossPerMille * 3 / 2 + 100
         let isWorse = residual > before.residualPerMille + 40 && sample.kilobits * 100 < before.kilobits * 97
         if isWorse, !hasLossFallen, before.residualPerMille <= Self.severeLimit, current.count < 3 {
             (isCongested, unusableCount) = (false, 0)
@@ -182,7 +197,9 @@ package struct CongestionMonitor {
         // Loss may now be random, and stay only because of the cap.
         let first = current.firstResidual ?? before.residualPerMille
         let hasEased = residual > Self.usableLimit && residual * 3 < first
-        let hasDrained = !queue.isStanding && (current.hadQueue || current.count + 1 >= patience)
+        let hasDrained =
+            residual <= Self.severeLimit && !queue.isStanding
+            && (current.hadQueue || current.count + 1 >= patience)
         if hasEased || hasDrained || cleanCount >= Self.cleanLimit { lift() }
     }
 

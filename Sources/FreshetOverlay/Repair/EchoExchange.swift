@@ -8,10 +8,15 @@ struct EchoExchange: Sendable {
     private var sentAt = InlineArray<16, Instant>(repeating: .zero)
     private var index = 0
     private(set) var lastSent = Instant.zero
+    /// Requests since an answer last came without waiting in a queue. A full queue delays some and drops the others.
+    private(set) var queuedCount = 0
+    /// The shortest round trip; it rises slowly, so that a longer route is learnt.
+    private var lowest = RoundTrip.limit
 
     /// An exchange with somebody whose round trip was measured elsewhere; `nil`: it was not.
     init(assuming span: Nanoseconds? = nil) {
         if let span { roundTrip.note(span) }
+        lowest = span ?? lowest
     }
 
     /// A request to send now.
@@ -20,6 +25,7 @@ struct EchoExchange: Sendable {
         stamps[index & 15] = stamp
         sentAt[index & 15] = now
         index &+= 1
+        queuedCount &+= 1
         lastSent = now
         return RoundTripEcho(isResponse: false, mediaSSRC: mediaSSRC, stamp: stamp)
     }
@@ -31,7 +37,10 @@ struct EchoExchange: Sendable {
             let span = now - sentAt[place]
             // The other side's own delay cannot be more than all of it.
             let delay = min(Nanoseconds.microseconds(Int64(response.delayMicroseconds)), span)
-            roundTrip.note(span - delay)
+            let trip = span - delay
+            roundTrip.note(trip)
+            lowest = trip < lowest ? trip : lowest + (trip - lowest) / 128
+            if trip - lowest < QueueDelay.threshold { queuedCount = 0 }
             return
         }
     }

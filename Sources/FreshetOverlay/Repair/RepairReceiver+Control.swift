@@ -220,7 +220,7 @@ extension RepairReceiver {
         // At first a lost echo costs most; a source that never answers is not to be pestered.
         nextReport =
             now + (isKnown ? configuration.reportInterval : min(echo.interval, configuration.reportInterval))
-        if now < measuresUntil { nextReport = min(nextReport, now + .milliseconds(200)) }
+        if now < measuresUntil { nextReport = min(nextReport, now + .milliseconds(100)) }
         ageTolerance(now)
         if configuration.fitsLatency { fitLatency(now) }
         let block = report.block(

@@ -11,10 +11,6 @@ public struct RoundTrip: Sendable {
     /// The mean deviation from it.
     public private(set) var variation = Nanoseconds.zero
     private var shortest = Nanoseconds.zero
-    /// The same, but rising only over many seconds.
-    private var lowest = Nanoseconds.zero
-    /// How far the last three answers all were above that: the delay of a standing queue.
-    private(set) var queueDelay = Nanoseconds.zero
     private var last = Nanoseconds.zero
     private var secondLast = Nanoseconds.zero
     /// Answers so far, three at most.
@@ -31,8 +27,6 @@ public struct RoundTrip: Sendable {
         guard span.count >= 0, span <= RoundTrip.limit else { return }
         // The shortest creeps up by 1/32 of its distance, so that a longer route is learnt too.
         shortest = answerCount == 0 || span < shortest ? span : shortest + (span - shortest) / 32
-        lowest = answerCount == 0 || span < lowest ? span : lowest + (span - lowest) / 128
-        queueDelay = max(.zero, min(span, last, secondLast) - lowest)
         let isSettled = answerCount == 3
         let usual = middle(with: span)
         guard isSettled, let old = smoothed else {

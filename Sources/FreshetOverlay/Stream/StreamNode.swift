@@ -84,7 +84,8 @@ package struct StreamNode: ~Copyable {
         authenticator = configuration.authentication.map { Authenticator($0, latency: latency) }
         queue = PacketBatch(capacity: configuration.queueLimit)
         congestion = CongestionMonitor(
-            configuration.congestion, latency: configuration.hasAutomaticLatency ? .seconds(1) : latency)
+            configuration.congestion, latency: configuration.hasAutomaticLatency ? .seconds(1) : latency,
+            isInGroup: configuration.tree == nil && configuration.paths.contains { $0.group != nil })
         direct = DirectPaths(configuration, output: output, context: &context)
         if let path = configuration.tree { tree = TreePath(path, output: output, context: &context) }
     }

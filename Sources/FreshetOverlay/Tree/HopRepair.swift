@@ -158,15 +158,16 @@ public struct HopRepair: ~Copyable {
         for stripe in stripes { receivers[stripe].throttle.setting = setting }
     }
 
-    /// Measures the round trips to the parents often until `end`, and gives the delay of a queue on the way to them.
-    mutating func measureUplinkQueue(until end: Instant) -> Nanoseconds {
-        var delay = Nanoseconds.zero
+    /// Measures the round trips to the parents ten times a second for a while. True when that has shown a queue on the way
+    /// to one of them for over a second, and the stream shows none on the way back.
+    mutating func findsUplinkQueue(now: Instant) -> Bool {
         for stripe in stripes {
-            receivers[stripe].measuresUntil = end
-            delay = max(
-                delay, receivers[stripe].roundTrip.queueDelay - receivers[stripe].throttle.setting.queueDelay)
+            receivers[stripe].measuresUntil = now + .seconds(2)
+            receivers[stripe].nextReport = min(receivers[stripe].nextReport, now + .milliseconds(100))
         }
-        return delay
+        return stripes.contains {
+            receivers[$0].echo.queuedCount >= 15 && !receivers[$0].throttle.setting.isActive
+        }
     }
 
     // MARK: Out

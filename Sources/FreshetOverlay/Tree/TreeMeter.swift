@@ -13,8 +13,6 @@ struct TreeMeter {
     private var former = (received: 0, recovered: 0, lost: 0)
     private var hasFirstPacket = false
     private var hasFirstFrame = false
-    /// Intervals in a row in which children lost packets while a queue stood on the uplink.
-    private var fullUplinkCount = 0
 
     init(now: Instant) { intervalStart = now }
 
@@ -60,9 +58,6 @@ struct TreeMeter {
             node.noteSent(sent, to: link)
             isChildLosing = isChildLosing || missed > sent / (4 * TreeMeter.missedShare)
         }
-        let isFull =
-            isChildLosing && repair.measureUplinkQueue(until: now + .seconds(2)) >= QueueDelay.threshold
-        fullUplinkCount = isFull ? fullUplinkCount + 1 : 0
-        node.congestion.isUplinkFull = fullUplinkCount >= 2
+        node.congestion.isUplinkFull = isChildLosing && repair.findsUplinkQueue(now: now)
     }
 }

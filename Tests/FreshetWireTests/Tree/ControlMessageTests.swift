@@ -3,6 +3,17 @@ import FreshetWire
 import Testing
 
 @Suite struct ControlMessageTests {
+    @Test("A report names congestion only when there is some")
+    func congestion() throws {
+        var report = ReportMessage()
+        #expect(!String(decoding: ControlMessage.report(report).text, as: UTF8.self).contains("congested"))
+        report.congestion.isCongested = true
+        report.congestion.isUplinkFull = true
+        let text = ControlMessage.report(report).text
+        #expect(String(decoding: text, as: UTF8.self).contains("\"congested\":true,\"uplinkFull\":true"))
+        let read = try ControlMessage(parsing: text.span.bytes)
+        #expect(read == .report(report))
+    }
     private static let key = SipKey(low: 0x0123_4567_89AB_CDEF, high: 0xFEDC_BA98_7654_3210)
 
     private static let ticket = Ticket(
