@@ -3,10 +3,8 @@ import FreshetOverlay
 import Testing
 
 struct ClusterStateTests {
-    private let (a, b) = (
-        StreamDirectory.Registration(address: "a:1", lease: 1),
-        StreamDirectory.Registration(address: "b:1", lease: 2)
-    )
+    private let a = StreamDirectory.Registration(address: "a:1", lease: 1)
+    private let b = StreamDirectory.Registration(address: "b:1", lease: 2)
 
     private func at(_ milliseconds: Int64) -> Instant { .zero + .milliseconds(milliseconds) }
 
