@@ -74,15 +74,17 @@ def main(tools: ModuleType, words: list[str]) -> int:
                 for mode, rows in runs.items():
                     rows.append(stream(tools, host, mode, signer, chosen["seconds"]))
             sign = "sign key-file=show.key"
+            secret = "secret-file=show.secret"
             plain, signed, verified, encrypted = (seconds_per_megabit(tools, host, stages) for stages in (
-                "", f"{sign} !", f"{sign} ! verify {signer} !", f"{sign} secret-file=show.secret ! decrypt secret-file=show.secret !"))
+                "", f"{sign} !", f"{sign} ! verify {signer} !", f"{sign} {secret} ! decrypt {secret} !"))
         finally:
             host.close()
             os.chdir(tools.ROOT)
-    medians = {mode: [statistics.median(column) for column in zip(*rows)] for mode, rows in runs.items()}
+    medians = {mode: [statistics.median(column) for column in zip(*rows, strict=True)] for mode, rows in runs.items()}
     print("| stream | extra bytes | source CPU | viewer CPU | relay delay |\n|---|---|---|---|---|")
     for mode, (size, source, viewer, delay) in medians.items():
-        print(f"| {mode} | {100 * (size / medians['plain'][0] - 1):.1f} % | {source:.1f} % | {viewer:.1f} % | {delay:.3f} ms |")
+        extra = 100 * (size / medians["plain"][0] - 1)
+        print(f"| {mode} | {extra:.1f} % | {source:.1f} % | {viewer:.1f} % | {delay:.3f} ms |")
     print(f"\nOne core signs {1 / signed:.0f} Mbit/s, signs, encrypts and decrypts {1 / encrypted:.0f}, "
           f"and verifies {1 / max(verified - signed + plain, plain):.0f}.")
     return 0

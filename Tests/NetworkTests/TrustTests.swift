@@ -209,4 +209,21 @@ struct TrustTests {
             #expect(try recorders.allSatisfy { try Statistics($0.file + ".stats")["forged"] == 0 })
         }
     }
+
+    @Test("In hybrid mode a viewer moves to the group, where a stranger sends too, and records every byte")
+    func hybrid() async throws {
+        try await Turnstile.shared.pass {
+            let (clip, group, network) = (TestMedia.clip("clip.ts"), Place.group(), try await Namespace())
+            let tree = try await RealTree(
+                clip, "--sign", keys.key, "--encrypt", keys.secret, "--to", group.url(), "--wait-viewers",
+                "1", "--speed", "2", network: network)
+            let stranger = try tree.start("send", TestMedia.clip("radio.mp3"), "--loop", "--to", group.url())
+            let recorder = try tree.record("a.ts", "--secret", keys.secret, "--latency", "1500")
+            try await tree.expectExact([recorder], clip)
+            try await stranger.stop()
+            let counted = try Statistics(recorder.file + ".stats")
+            #expect(counted["receivedByTree"] > 0 && counted["receivedByGroup"] > 0, "\(recorder.0.errors)")
+            #expect(counted["unsigned"] + counted["foreign"] > 0)
+        }
+    }
 }
