@@ -59,6 +59,7 @@ struct TrustTests {
             (["record", place.url("udp", keys.signer), out], "signer= needs rtp://"),
             (["record", place.url("rtp", String(keys.signer.dropLast())), out], "copy it whole"),
             (["record", place.url("rtp", "max-age=1h"), out], "needs signer="),
+            (["record", place.url("rtp", keys.signer), out, "--fallback", place.url()], "needs one too"),
             (["relay", place.url(), "--plain", "--to", place.url()], "a URL with signer="),
             (["relay", place.url(), "--secret", keys.secret, "--to", place.url()], "needs"),
         ]
@@ -90,6 +91,8 @@ struct TrustTests {
                 "run", "multicast-receive url=\(url) ! exec-sink command='dd of=\(scratch.file("capture"))'")
             let stranger = try Freshet.start("send", TestMedia.clip("clip.ts"), "--loop", "--to", group.url())
             try await wait(for: "the stranger", within: 30) { viewer.errors.contains("have no signature") }
+            let report = try await Freshet.run("doctor", url, "--for", "1")
+            #expect(report.output.contains("no sender signs with"), "\(report.output)\n\(report)")
             let sent = try await Freshet.run(
                 "send", input, "--sign", keys.key, "--encrypt", keys.secret, "--to", url, "--speed", "4")
             #expect(sent.status == 0, "\(sent)")

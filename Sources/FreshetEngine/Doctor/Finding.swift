@@ -13,7 +13,7 @@ package struct Finding: Equatable, Sendable {
     /// What is wrong.
     enum Cause: Sendable {
         case noRoute, interfaceDown, cannotListen, wrongInterface, wrongSource, wrongPort, reversePathFilter
-        case firewall, silence, noQuerier, ttl, buffer, mtu, twoSenders, loss, unprivileged
+        case firewall, silence, noQuerier, ttl, buffer, mtu, twoSenders, signature, loss, unprivileged
         case unknownHost, unreachable, wrongPin, refused, noStream, udpBlocked, nat
     }
 

@@ -86,13 +86,24 @@ struct StreamDiagnosis {
                     "stop one, or give it another address or port"
                         + (canChoose ? "; or choose one with source=\(main.address.host)" : "")))
         }
-        found += [buffer(for: main), fragmentation(of: main, flow), loss(of: main), stop].compactMap { $0 }
+        found += [signature, buffer(for: main), fragmentation(of: main, flow), loss(of: main), stop]
+            .compactMap { $0 }
         if let name = seen.chosen, let querier = seen.queriers[name] {
             found.append(.ok("\(querier.host) sends membership queries on \(name)"))
         } else if seen.hasCapture, seen.duration >= StreamDiagnosis.queryInterval, let querier = noQuerier {
             found.append(querier)
         }
         return found
+    }
+
+    private var signature: Finding? {
+        guard let signer = url.signer else { return nil }
+        if let sender = seen.senders.first(where: \.isAuthentic) {
+            return .ok("\(sender.address) signs with the URL's key")
+        }
+        return .problem(
+            .signature, "no sender signs with signer=\(signer), so a receiver drops all packets",
+            "use the signer= that the source prints; it must send with --sign")
     }
 
     private func buffer(for sender: SenderTally) -> Finding? {

@@ -66,6 +66,8 @@ struct SenderTally {
     let address: SocketAddress
     /// `nil` if they are not RTP.
     let ssrc: UInt32?
+    /// Its first packet was signed with the URL's `signer=`.
+    var isAuthentic = false
     private(set) var packetCount = 0
     private(set) var byteCount = 0
     private(set) var largestByteCount = 0

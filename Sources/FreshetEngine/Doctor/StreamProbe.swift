@@ -1,6 +1,7 @@
 internal import FreshetCore
 internal import FreshetNet
 internal import FreshetOverlay
+internal import FreshetTrust
 internal import FreshetWire
 
 /// Listens as a receiver would. If nothing comes, it joins the group on every interface and for every source. Where it may,
@@ -161,7 +162,11 @@ final class StreamProbe {
         if seen.senders.count < StreamProbe.tableLimit,
             !seen.senders.contains(where: { $0.address == sender && $0.ssrc == ssrc })
         {
-            seen.senders.append(SenderTally(sender, ssrc: ssrc))
+            var tally = SenderTally(sender, ssrc: ssrc)
+            if let text = url.signer, let key = try? SignerKey(text) {
+                tally.isAuthentic = key.verify(bytes) != nil
+            }
+            seen.senders.append(tally)
         }
         guard let index = seen.senders.firstIndex(where: { $0.address == sender && $0.ssrc == ssrc }) else {
             return

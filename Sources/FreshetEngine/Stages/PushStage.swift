@@ -1,5 +1,7 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetStages
+internal import FreshetWire
 internal import Synchronization
 
 /// `push`: sends the stream to an SRT or RTMP peer through FFmpeg. See ``PushConnection``.
@@ -61,10 +63,12 @@ struct PushStage: Stage, ~Copyable {
     ) throws(StageError) {
         guard let connection else { return }
         while !output.isFull, let whole = input.popFirst() {
+            let isEncrypted = feed == nil && PushStage.isEncrypted(whole)
             var packet = whole.share()
             packet.removeFirst(min(packet.byteCount, Int(packet.info.headerByteCount)))
             if passes { output.append(whole) }
             if feed == nil {
+                if isEncrypted { throw DepacketizeStage.missingSecret }
                 feed = StreamFeed(
                     first: packet, capacity: 188, continuing: (connection.ring, .transportStream))
                 if feed?.ring !== connection.ring { throw .failure("push: the stream is not MPEG-TS") }
@@ -74,6 +78,10 @@ struct PushStage: Stage, ~Copyable {
             context.counters.add(.packetsIn)
             context.counters.add(.bytesIn, packet.byteCount)
         }
+    }
+
+    private static func isEncrypted(_ packet: borrowing Packet) -> Bool {
+        SignatureExtension(parsing: packet.bytes)?.flags.contains(.isEncrypted) == true
     }
 
     mutating func advance(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {

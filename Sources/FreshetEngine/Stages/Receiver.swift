@@ -47,6 +47,10 @@ class Receiver {
         guard gives == .rtp else {
             throw .usage("a fallback needs a source with RTP sequence numbers, and an output for its packets")
         }
+        // Otherwise whoever can congest the link would choose what is played.
+        if URLParts.hasSigner(arguments.text("url")), !URLParts.hasSigner(url) {
+            throw .usage("the source has signer=, so the fallback '\(url)' needs one too")
+        }
         let descriptor = scheme == "freshet" ? TreeReceiveStage.descriptor : MulticastReceiveStage.descriptor
         // These describe the first stream.
         let own = ["url", "group", "protocol", "source", "fallback", "standby"]
