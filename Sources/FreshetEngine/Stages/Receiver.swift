@@ -44,7 +44,7 @@ class Receiver {
         guard arguments.text("congestion") != "off" else {
             throw .usage("a fallback is used on congestion, so it cannot be given with congestion off")
         }
-        guard gives == .rtp else {
+        guard gives.contains(.rtp) else {
             throw .usage("a fallback needs a source with RTP sequence numbers, and an output for its packets")
         }
         // Otherwise whoever can congest the link would choose what is played.
