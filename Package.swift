@@ -128,6 +128,7 @@ let package = Package(
                 .embedInCode("watch.json5"),
                 .embedInCode("record.json5"),
                 .embedInCode("relay.json5"),
+                .embedInCode("seed.json5"),
             ],
             swiftSettings: house),
         .executableTarget(

@@ -7,6 +7,7 @@ public enum EmbeddedPipelines {
             ("watch", text(PackageResources.watch_json5)),
             ("record", text(PackageResources.record_json5)),
             ("relay", text(PackageResources.relay_json5)),
+            ("seed", text(PackageResources.seed_json5)),
         ]
     }
 

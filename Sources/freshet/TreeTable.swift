@@ -35,6 +35,11 @@ struct TreeTable {
             },
             Column(title: "REACH", priority: 3) { isSource($0) ? nil : string($0["reach"]) },
             Column(title: "PATH", priority: 14, isOptional: true) { string($0["fed"]) },
+            Column(title: "CACHE", priority: 13, isOptional: true) {
+                integer($0["cache"]?["seconds"]).flatMap(span)
+            },
+            Column(title: "SERVED", priority: 9, isOptional: true) { count($0["cache"]?["served"]) },
+            Column(title: "HEALED", priority: 8, isOptional: true) { count($0["cache"]?["healed"]) },
             Column(title: "ADDRESS", priority: 16) { string($0["address"]) },
         ]
     }
@@ -53,7 +58,7 @@ struct TreeTable {
     init(_ page: JSONValue) {
         var members: [JSONValue] = []
         if case .array(let found)? = page["tree"] { members = found }
-        let rows = TreeTable.rows(members)
+        let rows = TreeTable.rows(TreeTable.addCaches(of: page, to: members))
         rowCount = rows.count
         summary = TreeTable.summary(page, members)
         let names = rows.map { row in
@@ -95,6 +100,28 @@ struct TreeTable {
     func text(width: Int?) -> String {
         let head = width == nil ? [summary.joined(separator: "; ")] : summary
         return (head + lines(0..<rowCount, width: width)).joined(separator: "\n")
+    }
+
+    /// Gives each member its entry of `caches` as `cache`. Seeds and viewers on TCP are not in the tree, and get rows.
+    private static func addCaches(of page: JSONValue, to members: [JSONValue]) -> [JSONValue] {
+        guard case .array(let caches)? = page["caches"] else { return members }
+        var rows = members
+        var places: [Int64?: Int] = [:]
+        for (index, member) in members.enumerated() { places[integer(member["member"])] = index }
+        for cache in caches {
+            let entry = JSONMember(name: "cache", value: cache)
+            if let index = places[integer(cache["member"])], case .object(let fields) = rows[index] {
+                rows[index] = .object(fields + [entry])
+            } else if cache["serves"] == .boolean(true) || count(cache["fetched"]) != nil {
+                let role = cache["serves"] == .boolean(true) ? "cache" : "tcp"
+                let fields: [(String, JSONValue)] = [
+                    ("role", .string(role)), ("connected", .boolean(true)),
+                    ("address", cache["address"] ?? .null),
+                ]
+                rows.append(.object(fields.map { JSONMember(name: $0.0, value: $0.1) } + [entry]))
+            }
+        }
+        return rows
     }
 
     /// The members, each before its children.
@@ -153,7 +180,7 @@ struct TreeTable {
         if let trouble = ["starved", "congested"].first(where: { member[$0] == .boolean(true) }) {
             return trouble
         }
-        return (integer(member["rate"]) ?? 0) > 0 ? "ok" : "waiting"
+        return (integer(member["rate"]) ?? 0) > 0 || member["member"] == nil ? "ok" : "waiting"
     }
 
     /// Of no packets there is no share.
@@ -168,6 +195,12 @@ struct TreeTable {
     }
 
     private static func number(_ value: JSONValue?) -> String? { integer(value).map { "\($0)" } }
+
+    private static func count(_ value: JSONValue?) -> String? { integer(value) == 0 ? nil : number(value) }
+
+    private static func span(_ seconds: Int64) -> String? {
+        seconds == 0 ? nil : seconds < 600 ? "\(seconds)s" : "\(seconds / 60)min"
+    }
 
     private static func string(_ value: JSONValue?) -> String? {
         if case .string(let text)? = value { return SafeText.escaped(text) }

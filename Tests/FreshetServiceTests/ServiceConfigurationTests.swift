@@ -59,6 +59,23 @@ func configuration(_ text: String) throws(PipelineError) -> ServiceConfiguration
         #expect(error?.description.hasPrefix("s.json5:" + expected) == true, "\(error?.description ?? "")")
     }
 
+    @Test(arguments: [
+        "source: 'freshet://127.0.0.1/a', serve: ':7410'",
+        "source: 'freshet://127.0.0.1/a', serve: ':7410', to: 'rtp://127.0.0.1:9002'",
+        "source: 'freshet://127.0.0.1/a', heal: true, record: { output: 'r-%05d.ts', segment: 5, keep: '7d' }",
+        "source: 'freshet://127.0.0.1/a', from: '-5m'",
+        "source: 'rtp://127.0.0.1:9000', to: 'rtp://127.0.0.1:9002'",
+        "source: 'rtp://127.0.0.1:9000', tree: true, serve: ':7410'",
+        "source: 'x.ts', tree: true, serve: ':7410', linger: '1h', record: 'r.ts'",
+    ])
+    func `a channel's cache and its limit go to one stage`(settings: String) throws {
+        let read = try configuration("{ channels: { a: { cache: 'c', keep: '2h', \(settings) } } }")
+        let caches = read.channels[0].plan.allStages.map(\.arguments).filter {
+            $0.descriptor.parameter("cache") != nil && $0.isGiven("cache")
+        }
+        #expect(caches.map { $0.duration("keep") } == [.seconds(7200)])
+    }
+
     @Test func `a reload cannot move the server`() throws {
         let running = try configuration("{ listen: 8080 }")
         try configuration("{ listen: 'http://127.0.0.1:8080', log: 'json' }").checkReload(of: running)

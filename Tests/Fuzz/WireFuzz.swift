@@ -230,7 +230,25 @@ private func fuzzDescription(_ bytes: RawSpan) {
     precondition(SessionDescription(parsing: description.text) != nil, "what was written is not read")
 }
 
+private func fuzzCache(_ bytes: RawSpan) {
+    if let message = try? DirectoryMessage.parse(bytes) {
+        let again = message.text
+        precondition((try? DirectoryMessage.parse(again.span.bytes)) == message)
+    }
+    if let request = try? FeedRequest(parsing: bytes) {
+        let again = request.text
+        precondition((try? FeedRequest(parsing: again.span.bytes)) == request)
+    }
+    _ = try? FeedDone(parsing: bytes)
+    var offset = 0
+    while let record = FeedRecord(parsing: bytes, at: offset) {
+        precondition(record.packet.upperBound > offset && record.packet.upperBound <= bytes.byteCount)
+        offset = record.packet.upperBound
+    }
+}
+
 private func fuzzTree(_ bytes: RawSpan) {
+    fuzzCache(bytes)
     if let message = try? ControlMessage(parsing: bytes) {
         let again = message.text
         guard let read = try? ControlMessage(parsing: again.span.bytes), read == message else {

@@ -16,7 +16,9 @@ enum StageRules {
         for piece in text.components(separatedBy: "struct ").dropFirst() {
             let type = piece.prefix { $0.isLetter || $0.isNumber }
             // A body that several stages share is named with the type that tells them apart.
-            guard text.contains("register(\(type).self") || text.contains("<\(type)>.self"),
+            guard
+                text.contains("register(\(type).self") || text.contains("<\(type)>.self")
+                    || text.contains("<\(type)>>.self"),
                 let start = piece.range(of: "StageDescriptor(")?.upperBound
             else { continue }
             let descriptor = String(piece[start...])

@@ -51,6 +51,9 @@ public struct StageContext: ~Copyable {
     public var gatherInterval = Nanoseconds.zero
     /// Serves the deprecated waits in a stage; set by a loop that has one line.
     public var napper: Unmanaged<Napper>?
+    /// Set in `finish` by a stage that has given everything but still serves peers. The later stages finish, and the
+    /// stage's `finish` is called until it returns true.
+    package var isLingering = false
     /// Set by a stage that wants a clean end; see ``requestStop()``.
     public private(set) var isStopRequested = false
 

@@ -22,6 +22,7 @@ struct AccessControl {
     /// Why `join` is refused; `nil` when its tokens let it in. A scoped source token is then replaced by the fixed one,
     /// which the stream's state machine asks for.
     func refusal(of join: inout JoinMessage, to stream: CoordinatedStream?, now: Instant) -> String? {
+        if join.idle != nil { return refusal(ofIdle: join, to: stream, now: now) }
         let claim = join
         // Expiry bars joining only: a member that has lost its connection may come back to the same stream.
         let isResuming: () -> Bool = {
@@ -44,6 +45,17 @@ struct AccessControl {
         }
         join.sourceToken = fixed
         return nil
+    }
+
+    /// The directory of caches is open to whoever may view the stream or be its source.
+    private func refusal(ofIdle join: JoinMessage, to stream: CoordinatedStream?, now: Instant) -> String? {
+        guard let reason = refusal(of: join.token, stream: join.stream, role: .viewer) else { return nil }
+        var claim = join
+        (claim.idle, claim.role) = (nil, .source)
+        guard refusal(of: &claim, to: stream, now: now) == nil,
+            let fixed = try? options.sourceToken(of: join.stream, certificate)
+        else { return reason }
+        return AccessControl.areEqual(claim.sourceToken, fixed) ? nil : reason
     }
 
     /// Why `text` does not open `stream` for `role`; `nil` when it does.

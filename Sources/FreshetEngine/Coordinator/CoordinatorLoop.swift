@@ -57,6 +57,8 @@ struct CoordinatorStart: Sendable {
 final class CoordinatedStream {
     let name: String
     var coordinator: Coordinator
+    /// Who holds which of its packets.
+    var directory: HolderDirectory
     /// Connections whose join was taken as a viewer's or relay's.
     var viewers: Set<UInt32> = []
     /// Connections of this stream.
@@ -68,6 +70,7 @@ final class CoordinatedStream {
 
     init(name: String, _ coordinator: consuming Coordinator) {
         self.name = name
+        directory = HolderDirectory(awaitsNext: coordinator.configuration.awaitsNextStream)
         self.coordinator = coordinator
     }
 
@@ -176,6 +179,7 @@ final class CoordinatorLoop {
             guard let gone = connections.removeValue(forKey: number), let stream = gone.stream else { return }
             stream.connections.remove(number)
             stream.viewers.remove(number)
+            stream.directory.remove(number)
             stream.coordinator.disconnected(number, now: now)
         case .httpGet(let number, let path, let query):
             let page = page(path, query, now)
@@ -185,6 +189,13 @@ final class CoordinatorLoop {
 
     private func take(_ text: [UInt8], from number: UInt32, _ now: Instant) {
         if router?.holds(text, from: number) == true { return }
+        if let stream = connections[number]?.stream, stream.directory.clients[number] != nil {
+            guard let message = try? DirectoryMessage.parse(text.span.bytes) else {
+                return refuse(number, "an idle connection carries 'holds' and 'locate'")
+            }
+            router?.acknowledge(number)
+            return stream.directory.receive(message, from: number)
+        }
         let message: ControlMessage
         do throws(JSONError) { message = try ControlMessage(parsing: text.span.bytes) } catch {
             return refuse(number, error.description)
@@ -211,14 +222,23 @@ final class CoordinatorLoop {
         }
         connections[number]?.stream = stream
         stream.connections.insert(number)
-        if join.role == .viewer || join.role == .relay { stream.viewers.insert(number) }
+        if join.idle == .viewer || join.idle == nil && (join.role == .viewer || join.role == .relay) {
+            stream.viewers.insert(number)
+        }
         // Who is on this host knows better than we by which address others reach it.
         var observed = connection.address
         if observed.isLoopback, !join.addresses.isEmpty { observed = PeerAddress(high: 0, low: 0, port: 0) }
-        stream.coordinator.receive(.join(join), from: number, observed: observed, now: now)
+        if join.idle != nil {
+            let welcome = ControlMessage.welcome(DirectoryClient.welcome)
+            server.send((router?.stamped(welcome, of: stream.name, for: number) ?? welcome).text, to: number)
+            stream.directory.admit(number, from: connection.address)
+        } else {
+            if join.role == .source { stream.directory.noteSource(join) }
+            stream.coordinator.receive(.join(join), from: number, observed: observed, now: now)
+        }
         // A stream begins with the first who is let in: those who are refused leave nothing behind.
-        if streams[stream.name] == nil, !stream.coordinator.isDeserted {
-            guard makeRoom(for: join.role) else {
+        if streams[stream.name] == nil, !stream.coordinator.isDeserted || join.idle != nil {
+            guard makeRoom(for: join.idle == nil ? join.role : .viewer) else {
                 return server.close(number, reason: "there are too many streams here; try again later")
             }
             streams[stream.name] = stream
@@ -273,6 +293,12 @@ final class CoordinatorLoop {
     }
 
     private func drain(_ stream: CoordinatedStream) {
+        stream.directory.follow(
+            epoch: stream.coordinator.epoch, highest: stream.coordinator.highestSequence,
+            hasEnded: stream.coordinator.hasEnded)
+        for (number, message) in stream.directory.takeOutput() {
+            server.send(DirectoryMessage.holders(message).text, to: number)
+        }
         while router?.mayDirect != false, let output = stream.coordinator.nextMessage() {
             let message = router?.stamped(output.message, of: stream.name, for: output.connection)
             // Who was removed because it did not answer may come back: only the connection ends.
@@ -313,7 +339,7 @@ final class CoordinatorLoop {
 
     private func publish() {
         var counts: [String: CoordinatorBoard.Counts] = [:]
-        for stream in streams.values where stream.coordinator.memberCount > 0 {
+        for stream in streams.values where stream.coordinator.memberCount > 0 || !stream.viewers.isEmpty {
             counts[stream.name] = CoordinatorBoard.Counts(
                 members: stream.coordinator.memberCount, viewers: stream.viewers.count)
         }

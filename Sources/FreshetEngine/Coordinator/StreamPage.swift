@@ -38,6 +38,7 @@ enum StreamPage {
         writer.object { writer in
             head(stream, &writer)
             counts(stream, &writer)
+            caches(stream, &writer)
             writer.array("tree") { writer in
                 for member in stream.coordinator.members {
                     guard let record = stream.coordinator.record(of: member) else { continue }
@@ -46,6 +47,24 @@ enum StreamPage {
             }
         }
         return writer.bytes
+    }
+
+    /// The members that store, serve or fetch. `member` is 0 for one that is not in the tree.
+    private static func caches(_ stream: CoordinatedStream, _ writer: inout JSONWriter) {
+        writer.array("caches") { writer in
+            for (_, client) in stream.directory.clients.sorted(by: { $0.key < $1.key }) {
+                let report = client.report
+                writer.object { writer in
+                    writer.member("member", report.member.number)
+                    writer.member("address", (report.address ?? client.observed).description)
+                    writer.member("serves", report.address != nil)
+                    writer.member("seconds", report.holdings.reduce(0) { $0 + $1.milliseconds } / 1000)
+                    writer.member("served", report.served)
+                    writer.member("fetched", report.fetched)
+                    writer.member("healed", report.healed)
+                }
+            }
+        }
     }
 
     private static func head(_ stream: CoordinatedStream, _ writer: inout JSONWriter) {

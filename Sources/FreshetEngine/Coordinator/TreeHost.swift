@@ -73,7 +73,6 @@ final class TreeHost {
         options.seed = context.random.next()
         options.tree.stripeCount = arguments.integer("stripes") ?? 1
         options.tree.hasParity = arguments.flag("parity")
-        options.tree.waitForMembers = arguments.integer("wait-viewers") ?? 0
         do {
             let service = try CoordinatorService.start(options)
             address = address.with(port: UInt16(clamping: service.port))

@@ -3,7 +3,7 @@ internal import FreshetNet
 
 /// The way to a coordinator by ``ControlClient``: one WebSocket over TLS, made again by itself.
 final class CoordinatorChannel: MemberChannel {
-    private let url: ControlURL
+    let url: ControlURL
     /// Of all clients, one after the other.
     private let thread: ControlThread
     /// Watches the client of the moment, so that who waits for the channel need not know of another.

@@ -42,6 +42,8 @@ final class NodeDriver {
     let sockets = NodeSockets()
     /// True while the pipeline takes too little. Its packets then wait in the node, which drops those beyond its limit.
     @exclusivity(unchecked) private(set) var isStalled = false
+    /// A datagram has come that is more than a NAT punch.
+    @exclusivity(unchecked) private(set) var hasReceived = false
     private let media: ObjectTable<NodeSocket>
     /// Tells which of several media sockets can be read.
     @exclusivity(unchecked) private var mediaPoller: Poller?
@@ -261,6 +263,7 @@ final class NodeDriver {
             let limit = bound == .pipeline ? room(in: output) : bound == .nodeQueue ? node.freeCount : .max
             guard limit > 0, let packet = socket.next(limit: limit, callsLeft: &callsLeft, context: &context)
             else { return }
+            if packet.byteCount > 1 { hasReceived = true }
             node.receive(packet, on: socket.port, from: socket.takeSender(), context: &context)
             deliver(into: &output)
         }

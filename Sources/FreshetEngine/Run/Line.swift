@@ -50,6 +50,8 @@ package final class Line {
     @exclusivity(unchecked) private var gatherEnd = Instant.zero
     /// The stage being finished, once the source has given everything; all before it are done.
     @exclusivity(unchecked) private var finishIndex: Int?
+    /// Stages before that one that are still called; see ``StageContext/isLingering``.
+    @exclusivity(unchecked) private var lingering: [Int] = []
     /// When the line must run again if nothing comes, as of its last pass; `nil` for never.
     @exclusivity(unchecked) private(set) var nextDeadline: Instant?
     /// Everything was given, drained and closed.
@@ -250,21 +252,30 @@ package final class Line {
     private func finish() throws(PipelineError) -> Bool {
         guard var index = finishIndex else { return false }
         let first = index
+        for step in lingering where try finish(step) { lingering.removeAll { $0 == step } }
         while index < table.count {
             if index > 0 && !table[index - 1].output.pointee.isEmpty { break }
-            do {
-                if try !steps[index].stage.finish(into: &table[index].output.pointee) { break }
-            } catch { throw PipelineError(error, at: steps[index].location) }
+            if try !finish(index) {
+                guard steps[index].stage.context.isLingering else { break }
+                lingering.append(index)
+            }
             index += 1
         }
         finishIndex = index
+        for step in lingering { nextDeadline = earliest(nextDeadline, steps[step].stage.nextDeadline) }
         if index == steps.count {
-            end()
+            if lingering.isEmpty { end() }
         } else {
             table[index].deadline = steps[index].stage.nextDeadline
             nextDeadline = earliest(nextDeadline, table[index].deadline)
         }
         return index != first
+    }
+
+    private func finish(_ index: Int) throws(PipelineError) -> Bool {
+        do { return try steps[index].stage.finish(into: &table[index].output.pointee) } catch {
+            throw PipelineError(error, at: steps[index].location)
+        }
     }
 
     /// Takes the error of the line's own source for the end of its stream: what came before is good, and drains in its

@@ -83,6 +83,7 @@ struct TreeReceiveStage: ReceivingStage, ~Copyable {
         var plan = NodeDriver.Plan(
             tree: (options, try CoordinatorChannel(url, random: &context.random)), delivers: delivers,
             timeout: arguments.duration("timeout") ?? .zero, batch: arguments.duration("batch") ?? .zero)
+        if CacheOptions.isAsked(in: arguments) { plan.delivers = true }
         plan.stays = arguments.flag("stay")
         plan.predecessor = rejoin?.predecessor ?? succession?.predecessor
         plan.congestion = CongestionParameters.mode(arguments, succession)
@@ -118,4 +119,6 @@ struct TreeReceiveStage: ReceivingStage, ~Copyable {
 }
 
 @section("freshet_stages") @used
-private let registration: StageRegistration = { register(CircuitBreakerStage<TreeReceiveStage>.self, in: $0) }
+private let registration: StageRegistration = {
+    register(CachingReceiver<CircuitBreakerStage<TreeReceiveStage>>.self, in: $0)
+}

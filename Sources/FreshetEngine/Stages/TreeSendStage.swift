@@ -41,7 +41,7 @@ struct TreeSendStage: Stage, ~Copyable {
                 StageParameter(
                     "pass", .flag, default: "true",
                     "pass the packets to the next stage too; false: to the tree only"),
-            ] + MulticastOptions.sending + TreeOptions.parameters,
+            ] + MulticastOptions.sending + TreeOptions.parameters + CacheOptions.parameters,
             example:
                 "demux input=media/clip.ts ! packetize ! pace ! tree-send name=show listen=:7400 pass=false")
     }
@@ -59,6 +59,8 @@ struct TreeSendStage: Stage, ~Copyable {
     private let groups: AnnouncedGroups
     private var driver: NodeDriver?
     private var destination: DestinationCheck
+    private let cacheOptions: CacheOptions
+    private var cache: CacheMember?
     private var isWaiting: Bool
     private var waitDeadline: Instant?
     /// Watches the driver, which is made with the first packet.
@@ -70,24 +72,34 @@ struct TreeSendStage: Stage, ~Copyable {
 
     /// Reads the parameters; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
-        self.arguments = arguments
-        passes = arguments.flag("pass")
-        isWaiting = (arguments.integer("wait-viewers") ?? 0) > 0
+        let cacheOptions = try CacheOptions(arguments)
         let groups = try AnnouncedGroups(arguments)
         let host = try TreeHost(arguments)
-        destination = try DestinationCheck(signer: host.url.signer)
+        let destination = try DestinationCheck(signer: host.url.signer)
+        self.arguments = arguments
+        passes = arguments.flag("pass")
+        self.cacheOptions = cacheOptions
+        isWaiting = (arguments.integer("wait-viewers") ?? 0) > 0
+        self.destination = destination
         self.host = host
         self.groups = groups
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
         do { poller = try Poller() } catch { throw .failure(error.message) }
+        let store = cacheOptions.isStoring ? try PacketCache(cacheOptions, stream: host.url.name) : nil
         try host.open(context: &context)
+        guard store != nil || cacheOptions.linger > .zero else { return }
+        var url = host.sourceURL
+        url.sourceToken = host.sourceToken
+        cache = try CacheMember(cacheOptions, cache: store, url: url, isSource: true, context: &context)
     }
 
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
+        cache?.member = driver?.node.tree?.node.member ?? .none
+        cache?.serve(context: &context)
         // What nobody has waited for goes nowhere.
         if context.isStopping, !isAdmitted { return input.removeAll() }
         try destination.check(input, context: &context)
@@ -106,6 +118,7 @@ struct TreeSendStage: Stage, ~Copyable {
                 throw .usage("tree-send needs RTP packets; put packetize before it")
             }
             driver?.node.originate(packet, context: &context)
+            cache?.store(packet)
             context.counters.add(.packetsOut)
             context.counters.add(.bytesOut, packet.byteCount &- Int(packet.info.headerByteCount))
             if passes { output.append(packet) }
@@ -154,22 +167,29 @@ struct TreeSendStage: Stage, ~Copyable {
     mutating func finish(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
-        guard let driver else {
-            host.close()
-            return true
-        }
+        cache?.serve(context: &context)
+        guard let driver else { return close(context: &context) }
         guard isAdmitted else {
             throw .failure("nothing was sent: the coordinator has not let the source in")
         }
         driver.node.tree?.end()
         if context.isReadable { context.isControlReadable = true }
         guard try driver.finish(into: &output, context: &context) else { return false }
+        (self.driver, waitDeadline, entryDeadline) = (nil, nil, nil)
+        return close(context: &context)
+    }
+
+    /// Ends the source's own coordinator, once the cache has lingered; true when that is done.
+    private func close(context: inout StageContext) -> Bool {
+        guard cache?.finish(context: &context) != false else { return false }
         host.close()
         return true
     }
 
     /// When the node, repair or a child wants something.
-    var nextDeadline: Instant? { earliest(earliest(waitDeadline, entryDeadline), driver?.nextDeadline) }
+    var nextDeadline: Instant? {
+        earliest(earliest(waitDeadline, entryDeadline), earliest(driver?.nextDeadline, cache?.deadline))
+    }
     /// The coordinator and the neighbours.
     var pollDescriptor: Int32 { poller.peek { $0.number } ?? -1 }
 }

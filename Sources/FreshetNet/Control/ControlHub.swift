@@ -46,11 +46,11 @@ final class ControlHub: @unchecked Sendable {
     /// How long what is under way may take when the program wants the thread to end.
     private static let endingLimit = Nanoseconds.milliseconds(500)
 
-    /// A hub that is not running yet.
-    init(connectionLimit: Int, messageLimit: Int) throws(ControlError) {
+    /// A hub that is not running yet. With `isFeed` its subprotocol is `freshet.feed.v1`, which has binary messages.
+    init(connectionLimit: Int, messageLimit: Int, isFeed: Bool = false) throws(ControlError) {
         var message = [CChar](repeating: 0, count: 512)
         hub = cws_hub_open(
-            Int32(clamping: connectionLimit), messageLimit, ControlHub.handler,
+            Int32(clamping: connectionLimit), messageLimit, isFeed ? 1 : 0, ControlHub.handler,
             Unmanaged.passUnretained(self).toOpaque(), &message, message.count)
         guard hub != nil else { throw .failure(ControlHub.text(message)) }
     }
@@ -233,6 +233,12 @@ public final class ControlThread: Sendable {
     /// A thread for at most `connectionLimit` connections; messages are at most `messageLimit` bytes long.
     public init(connectionLimit: Int = 4, messageLimit: Int = 65_536) throws(ControlError) {
         hub = try ControlHub(connectionLimit: connectionLimit, messageLimit: messageLimit)
+        try hub.start()
+    }
+
+    /// A thread whose clients connect to the feeds of caches.
+    package init(feedLimit: Int) throws(ControlError) {
+        hub = try ControlHub(connectionLimit: feedLimit, messageLimit: 65_536, isFeed: true)
         try hub.start()
     }
 

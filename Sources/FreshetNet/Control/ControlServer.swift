@@ -28,6 +28,9 @@ public struct ControlServerLimits: Equatable, Sendable {
     public var waitingMessageCount = 64
     /// Bytes that wait to be sent on one connection; with more it is closed.
     public var sendByteCount = 256 * 1024
+    /// The server is a cache's feed: its subprotocol is `freshet.feed.v1`, and a message that starts with a zero byte is
+    /// sent as binary.
+    package var isFeed = false
 
     /// The defaults.
     public init() {}
@@ -52,7 +55,8 @@ public final class ControlServer: Sendable {
         let wakeup: Wakeup
         do throws(SystemCallError) { wakeup = try Wakeup() } catch { throw .failure(error.message) }
         hub = try ControlHub(
-            connectionLimit: limits.connectionCount, messageLimit: limits.messageByteCount)
+            connectionLimit: limits.connectionCount, messageLimit: limits.messageByteCount,
+            isFeed: limits.isFeed)
         core = ServerCore(limits, hub, wakeup)
         do throws(ControlError) {
             port = try hub.listen(
@@ -87,6 +91,9 @@ public final class ControlServer: Sendable {
     public func send(_ text: [UInt8], to connection: UInt32) {
         if core.send(text, to: connection) { hub.poke(core) }
     }
+
+    /// Bytes that wait to be sent on `connection`.
+    package func queuedByteCount(of connection: UInt32) -> Int { core.queuedByteCount(of: connection) }
 
     /// Closes `connection` once what waits is sent. `isRefusal`: the client shall not come back.
     public func close(_ connection: UInt32, reason: String, isRefusal: Bool = false) {
@@ -146,6 +153,10 @@ private final class ServerCore: ControlEndpoint, @unchecked Sendable {
     // MARK: Any thread
 
     var connectionCount: Int { state.withLock { $0.openCount } }
+
+    func queuedByteCount(of number: UInt32) -> Int {
+        state.withLock { $0.connections[number]?.outgoing.byteCount ?? 0 }
+    }
 
     func take() -> (ControlServerEvent?, pokes: Bool) {
         state.withLock { state in
@@ -258,7 +269,8 @@ private final class ServerCore: ControlEndpoint, @unchecked Sendable {
             state.isEnding = true
             return Array(state.connections.keys)
         }
-        for number in numbers { _ = close(number, "the coordinator stops", false) }
+        let reason = limits.isFeed ? "the holder stops" : "the coordinator stops"
+        for number in numbers { _ = close(number, reason, false) }
     }
 
     override func arrived(_ link: OpaquePointer, from address: SocketAddress) -> UInt32 {

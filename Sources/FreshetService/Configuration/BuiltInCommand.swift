@@ -17,7 +17,7 @@ enum BuiltInCommand: String, CaseIterable {
 
     /// Options that a channel sets by itself, or has no use for.
     private static let withheld: Set = [
-        "source", "input", "output", "out", "to", "play", "player", "clients",
+        "source", "input", "output", "out", "to", "play", "player", "clients", "cache-keep",
     ]
 
     /// The names of all options that a channel may have.

@@ -87,18 +87,23 @@ struct ChannelComposer {
         let sends =
             isOnly(in: .send, not: .relay, .watch, .record) || transcodes && !targets.isEmpty
             || targets.contains { URLParts.scheme(of: $0) == "freshet" }
-        let plays = sends || transcodes || isOnly(in: .watch, not: .record, .relay)
+        let replays = text("from") != nil && text("heal") == nil && options.servesHTTP
+        let plays = sends || transcodes || replays || isOnly(in: .watch, not: .record, .relay)
         let relays = !sends && (!targets.isEmpty || isOnly(in: .relay, not: .record, .watch))
         var front = plays ? Part(command: .watch, given: [("source", source), ("out", "-")]) : recorder
         front.withoutGroups =
             !plays && options.recording.isEmpty && text("transcode") != "off" ? ["Transcoding"] : []
         if plays { front.withoutNames = ["ts-packets"] }
+        // One part has the cache: the tree that is joined, or else the one that is fed.
+        let isMember = URLParts.scheme(of: source) == "freshet"
+        if sends, !isMember { front.withoutGroups.insert("Peer cache") }
         var parts = [front]
         if sends {
             parts.append(
                 Part(
                     command: .send, given: [("input", "-")] + toTargets,
-                    withoutGroups: ["Input", "Transcoding"],
+                    withoutGroups: isMember
+                        ? ["Input", "Transcoding", "Peer cache"] : ["Input", "Transcoding"],
                     withoutNames: ["pace", "speed", "batch"]))
         } else if relays {
             parts.append(
@@ -181,6 +186,9 @@ struct ChannelComposer {
         {
             throw .usage("\(stray.name) has no effect with this source and these outputs", at: stray.location)
         }
+        // Every part must name the cache's limit alike, or their lines would not merge.
+        let hasCache = text("cache") != nil || text("serve") != nil
+        let defaults = defaults + (hasCache ? [("keep", text("cache") == nil ? "30s" : "30min")] : [])
         let settings = defaults.filter { text($0.name) == nil } + options.others.map { ($0.name, $0.text) }
         let offers = parts.map { part in
             settings.filter { name, text in
@@ -197,8 +205,13 @@ struct ChannelComposer {
         var resolved: [[StageNode]] = []
         for (index, part) in parts.enumerated() {
             // What no part accepts stays in, so that the pipeline says why.
-            let given = offers[index].filter {
+            var given = offers[index].filter {
                 !refused[index].contains($0.name) || !accepted.contains($0.name)
+            }
+            if part.command == .record, hasCache, part.takes("keep") {
+                // To `record`, keep may be the recording's.
+                given = given.filter { $0.name != "keep" }
+                given += settings.filter { $0.name == "keep" }.map { ("cache-keep", $0.text) }
             }
             resolved.append(
                 try PipelineParameters(of: part.command.description, given: given + part.given)

@@ -43,8 +43,11 @@ struct ChannelOptions {
     /// `record` is a path, or an object with `output` and the options of the recording.
     private mutating func readRecording(_ value: JSON5Value?) throws(PipelineError) {
         // Beside `record`, format and streams are those of the input.
+        // Beside a cache, keep is the cache's.
+        let hasCache = others.contains { $0.name == "cache" || $0.name == "serve" }
         func isForRecording(_ setting: Setting) -> Bool {
-            BuiltInCommand.record.group(of: setting.name) == "Recording"
+            if setting.name == "keep" { return !hasCache }
+            return BuiltInCommand.record.group(of: setting.name) == "Recording"
                 && !BuiltInCommand.send.has(setting.name)
         }
         recording = others.filter(isForRecording)

@@ -16,7 +16,7 @@ struct FolderRule: Sendable {
     private static let plainValues: Set<String> = [
         "ADDR", "ADDRESS", "ADDRESS:PORT", "FACTOR", "HOST:PORT", "IF", "LIST", "N", "NAME", "SCHEME", "SIZE",
         "TIME",
-        "TITLE", "TOKEN", "WHEN",
+        "TITLE", "TOKEN", "WHEN", "-TIME|start",
     ]
 
     /// Absolute paths without links, each ending in a slash.

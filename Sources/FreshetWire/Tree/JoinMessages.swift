@@ -60,6 +60,8 @@ public struct JoinMessage: Equatable, Sendable {
     public var streamKilobits: UInt32 = 0
     /// The groups that carry the stream too: told by the source.
     package var multicast = MulticastOffer()
+    /// Set on a connection that takes no place in the tree, and carries ``DirectoryMessage``s.
+    package var idle: IdleRole?
     /// What the member understands.
     package var features: Features = []
 
@@ -95,6 +97,7 @@ public struct JoinMessage: Equatable, Sendable {
         epoch = try fields.integer("epoch", in: 0...UInt32.max, default: 0)
         streamKilobits = try fields.integer("rate", in: 0...100_000_000, default: 0)
         multicast = try MulticastOffer(fields)
+        if fields.has("idle") { idle = IdleRole(rawValue: try fields.string("idle")) ?? .cache }
         features = try Features(fields)
     }
 
@@ -130,6 +133,7 @@ public struct JoinMessage: Equatable, Sendable {
         if epoch != 0 { writer.member("epoch", epoch) }
         if streamKilobits != 0 { writer.member("rate", streamKilobits) }
         multicast.write(into: &writer)
+        if let idle { writer.member("idle", idle.rawValue) }
         features.write(into: &writer)
     }
 }

@@ -20,13 +20,13 @@ enum {
     SPARE_DESCRIPTORS = 4096,
 };
 
-static const char subprotocol[] = "freshet.v1";
+static const char control_subprotocol[] = "freshet.v1", feed_subprotocol[] = "freshet.feed.v1";
 
 /// The library's own pings and time-outs of silent connections are off: each would be a timer in one sorted list. The
 /// kernel's keep-alive finds dead ones.
 static const lws_retry_bo_t no_pings = {0};
 
-void cws_control_set_keepalive(int connection) {
+void cws_control_set_keepalive(const struct cws_hub *hub, int connection) {
     int yes = 1, idle = 20, interval = 5, count = 4, size = CONTROL_SOCKET_BYTE_COUNT;
     // While something that was sent is not acknowledged there are no probes, but retries for a quarter of an hour.
     unsigned int patience = (unsigned int)(idle + interval * count) * 1000;
@@ -36,7 +36,11 @@ void cws_control_set_keepalive(int connection) {
     setsockopt(connection, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof count);
     setsockopt(connection, IPPROTO_TCP, TCP_USER_TIMEOUT, &patience, sizeof patience);
     setsockopt(connection, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-    setsockopt(connection, SOL_SOCKET, SO_SNDBUF, &size, sizeof size);
+    // A fixed buffer would cap a feed's rate on a long path. It bounds only what is not sent yet.
+    if (hub->is_feed)
+        setsockopt(connection, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &size, sizeof size);
+    else
+        setsockopt(connection, SOL_SOCKET, SO_SNDBUF, &size, sizeof size);
 }
 
 static void turn_away(int connection) {
@@ -56,7 +60,7 @@ static void accept_one(struct cws_hub *hub, int connection, const struct sockadd
         free(link);
         return turn_away(connection);
     }
-    cws_control_set_keepalive(connection);
+    cws_control_set_keepalive(hub, connection);
     link->is_making = 1;
     lws_adopt_desc_t how = {
         .vh = hub->serving,
@@ -179,8 +183,8 @@ static struct lws_vhost *client_vhost(struct cws_hub *hub, struct lws_vhost **vh
     return *vhost;
 }
 
-struct cws_hub *cws_hub_open(int connection_limit, size_t message_limit, struct cws_hub_handler handler, void *owner,
-                             char *message, size_t capacity) {
+struct cws_hub *cws_hub_open(int connection_limit, size_t message_limit, int is_feed, struct cws_hub_handler handler,
+                             void *owner, char *message, size_t capacity) {
     const struct cws_functions *lws = cws_load(message, capacity);
     if (lws == NULL) return NULL;
     struct cws_hub *hub = calloc(1, sizeof *hub);
@@ -193,14 +197,15 @@ struct cws_hub *cws_hub_open(int connection_limit, size_t message_limit, struct 
     hub->owner = owner;
     hub->connection_limit = connection_limit;
     hub->message_limit = message_limit;
+    hub->is_feed = is_feed;
     hub->listening = -1;
     hub->spare = open("/dev/null", O_RDONLY | O_CLOEXEC);
     hub->protocols[0].name = "http";
     hub->protocols[0].callback = cws_control_callback;
-    hub->protocols[1].name = subprotocol;
+    hub->protocols[1].name = is_feed ? feed_subprotocol : control_subprotocol;
     hub->protocols[1].callback = cws_control_callback;
     // Most messages fit; a longer one is put together. The library keeps so much for every connection.
-    hub->protocols[1].rx_buffer_size = 1024;
+    hub->protocols[1].rx_buffer_size = is_feed ? CONTROL_PIECE_BYTE_COUNT : 1024;
     hub->context = context_with_loop(hub);
     struct lws_context_creation_info info = creation_info(hub);
     if (hub->context == NULL) hub->context = create_context(lws, &info);
@@ -263,8 +268,8 @@ struct cws_link *cws_hub_connect(struct cws_hub *hub, const struct cws_place *pl
     info.path = "/control";
     info.host = place->host;
     info.origin = NULL;
-    info.protocol = subprotocol;
-    info.local_protocol_name = subprotocol;
+    info.protocol = hub->protocols[1].name;
+    info.local_protocol_name = hub->protocols[1].name;
     info.alpn = "http/1.1";
     info.iface = place->from;
     info.opaque_user_data = link;

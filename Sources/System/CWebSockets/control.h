@@ -65,6 +65,8 @@ struct cws_hub {
     lws_sorted_usec_list_t alarm;
     int listening, spare, port;
     int connection_limit;
+    /// Its connections carry packets in bulk, in binary messages.
+    int is_feed;
     size_t message_limit;
     atomic_int is_stopped;
     uint8_t piece[LWS_PRE + CONTROL_PIECE_BYTE_COUNT];
@@ -77,7 +79,7 @@ int cws_control_callback(struct lws *wsi, enum lws_callback_reasons reason, void
 void cws_control_accept(struct cws_hub *hub);
 
 /// Has the kernel end a connection whose other side has not answered for 40 seconds, and bounds what it buffers for it.
-void cws_control_set_keepalive(int connection);
+void cws_control_set_keepalive(const struct cws_hub *hub, int connection);
 
 /// The connection is over: tells the owner and frees it.
 void cws_control_forget(struct cws_link *link);

@@ -79,7 +79,8 @@ static int check_pin(struct cws_link *link) {
 static int receive(struct cws_link *link, const uint8_t *bytes, size_t byte_count) {
     struct cws_hub *hub = link->hub;
     const struct cws_functions *lws = hub->lws;
-    if (lws->lws_frame_is_binary(link->wsi)) return refuse(link, STATUS_UNACCEPTABLE, "a message must be text");
+    if (lws->lws_frame_is_binary(link->wsi) && !(hub->is_feed && link->is_client))
+        return refuse(link, STATUS_UNACCEPTABLE, "a message must be text");
     int is_whole = lws->lws_remaining_packet_payload(link->wsi) == 0 && lws->lws_is_final_fragment(link->wsi);
     if (link->message_byte_count == 0 && is_whole) {
         hub->handler.received(link->owner, link->number, bytes, byte_count);
@@ -124,7 +125,8 @@ static int send_next(struct cws_link *link) {
             link->wsi, (enum lws_close_status)status, (unsigned char *)link->reason, strlen(link->reason));
         return -1;
     }
-    int how = link->is_continuing ? LWS_WRITE_CONTINUATION : LWS_WRITE_TEXT;
+    int is_binary = hub->is_feed && count > 0 && piece[0] == 0;
+    int how = link->is_continuing ? LWS_WRITE_CONTINUATION : is_binary ? LWS_WRITE_BINARY : LWS_WRITE_TEXT;
     if (!is_last) how |= LWS_WRITE_NO_FIN;
     link->is_continuing = !is_last;
     if (hub->lws->lws_write(link->wsi, piece, (size_t)count, (enum lws_write_protocol)how) < (int)count) return -1;
@@ -169,9 +171,10 @@ static int receive_frame(struct cws_link *link, const uint8_t *bytes, size_t byt
 static int open_link(struct cws_link *link) {
     const struct lws_protocols *protocol = link->hub->lws->lws_get_protocol(link->wsi);
     if (protocol == NULL || protocol != NULL && strcmp(protocol->name, "http") == 0)
-        return refuse(link, STATUS_POLICY, "the subprotocol must be freshet.v1");
+        return refuse(link, STATUS_POLICY,
+                      link->hub->is_feed ? "the subprotocol must be freshet.feed.v1" : "the subprotocol must be freshet.v1");
     // One that was accepted has this from its beginning.
-    if (link->is_client) cws_control_set_keepalive(link->hub->lws->lws_get_socket_fd(link->wsi));
+    if (link->is_client) cws_control_set_keepalive(link->hub, link->hub->lws->lws_get_socket_fd(link->wsi));
     link->is_open = 1;
     link->hub->handler.opened(link->owner, link->number);
     return link->is_aborted ? -1 : 0;

@@ -49,9 +49,10 @@ struct cws_hub_handler {
 };
 
 /// A hub without connections, for at most `connection_limit` of them; messages are at most `message_limit` bytes long.
+/// With `is_feed` its subprotocol is a cache's feed, where a message that starts with a zero byte is binary.
 /// NULL when libwebsockets is missing: `message` then tells.
 struct cws_hub *_Nullable cws_hub_open(
-    int connection_limit, size_t message_limit, struct cws_hub_handler handler, void *_Nonnull owner,
+    int connection_limit, size_t message_limit, int is_feed, struct cws_hub_handler handler, void *_Nonnull owner,
     char *_Nonnull message, size_t capacity);
 
 /// Listens on `address`; `certificate` and `key` are the paths of PEM files. 0, or an errno, or -1 where `message` tells.

@@ -1,0 +1,81 @@
+internal import FreshetCore
+internal import FreshetNet
+
+/// The parameters for storing and serving, read.
+struct CacheOptions {
+    /// What a member that serves without a folder keeps.
+    private static let temporaryKeep = Nanoseconds.seconds(30)
+    private static let leastByteCount = 4 << 20
+
+    /// Empty for none.
+    var folder = ""
+    var limits = PacketStore.Limits()
+    /// Where the feed listens.
+    var address: SocketAddress?
+    /// In bits a second; `nil` for the default.
+    var serveRate: Int?
+    var linger = Nanoseconds.zero
+
+    /// Those of a stage that only stores.
+    static let storeParameters = [
+        StageParameter(
+            "keep", .seconds, default: "", "how much of the stream the cache keeps; default 30min"),
+        StageParameter("cache-size", .text, default: "2G", "the most disk space that the cache takes"),
+    ]
+
+    static let rateParameter = StageParameter(
+        "serve-rate", .bitRate, default: "",
+        "the most that is served to all peers; default: four times the stream")
+
+    /// Those of a tree's stages.
+    static let parameters =
+        [StageParameter("cache", .text, default: "", "keep the stream in this folder")] + storeParameters + [
+            StageParameter(
+                "serve", .text, default: "",
+                "ADDRESS:PORT (TCP) where peers fetch from the cache; without cache, 30 s are kept"),
+            rateParameter,
+            StageParameter(
+                "linger", .seconds, default: "0", "go on serving this long after the stream's end"),
+        ]
+
+    /// Reads those of the parameters that the stage has.
+    init(_ arguments: StageArguments) throws(StageError) {
+        let stage = arguments.descriptor
+        folder = arguments.text("cache")
+        if stage.parameter("serve") != nil, !arguments.text("serve").isEmpty {
+            address = try TreeOptions.address(arguments.text("serve"), "serve", of: stage.name)
+            serveRate = arguments.bitRate("serve-rate")
+            if serveRate ?? .max < 100_000 { throw .usage("\(stage.name): serve-rate must be at least 100k") }
+        }
+        if stage.parameter("linger") != nil { linger = arguments.duration("linger") ?? .zero }
+        guard stage.parameter("keep") != nil else { return }
+        let usual = !folder.isEmpty ? limits.keep : address == nil ? .zero : CacheOptions.temporaryKeep
+        limits.keep = arguments.duration("keep") ?? usual
+        if isStoring, limits.keep < .seconds(1) { throw .usage("\(stage.name): keep must be at least 1s") }
+        let size = arguments.text("cache-size")
+        guard let byteCount = CacheOptions.byteCount(size), byteCount >= CacheOptions.leastByteCount else {
+            throw .usage(
+                "\(stage.name): cache-size must be a size of 4M or more, such as 500M or 2G, not '\(size)'")
+        }
+        limits.byteCount = byteCount
+    }
+
+    /// True when a stage with these arguments stores every packet.
+    static func isAsked(in arguments: StageArguments) -> Bool {
+        ["cache", "serve"].contains {
+            arguments.descriptor.parameter($0) != nil && !arguments.text($0).isEmpty
+        }
+    }
+
+    /// Every packet is stored.
+    var isStoring: Bool { !folder.isEmpty || address != nil }
+
+    /// Bytes of `500M`, `1.5 GB` or `2GiB`. The units are powers of 1024.
+    static func byteCount(_ text: String) -> Int? {
+        let number = text.prefix { $0.isASCII && $0.isNumber || $0 == "." }
+        let unit = text[number.endIndex...].drop { $0 == " " }.lowercased()
+        let power = ["", "k", "m", "g", "t"].firstIndex { [$0, $0 + "b", $0 + "ib"].contains(unit) }
+        guard let power, let value = Double(number) else { return nil }
+        return Int(exactly: (value * Double(1 << (10 * power))).rounded())
+    }
+}

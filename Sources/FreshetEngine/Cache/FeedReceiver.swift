@@ -1,0 +1,356 @@
+internal import FreshetCore
+internal import FreshetNet
+internal import FreshetOverlay
+internal import FreshetWire
+
+/// Gives a stream in order, from the tree and from caches: runs a ``StreamFetcher`` for one epoch after the other, and
+/// connects it to the directory, the holders and the member's own cache.
+final class FeedReceiver {
+    /// The least playout delay of a stream that comes by TCP.
+    private static let feedLatency = Nanoseconds.seconds(1)
+    /// After so long without a packet from the tree, the live stream is fetched too.
+    private static let silenceTimeout = Nanoseconds.seconds(2)
+    /// How often answers are looked for while a request is open, and otherwise.
+    private static let busyInterval = Nanoseconds.milliseconds(10)
+    private static let idleInterval = Nanoseconds.milliseconds(50)
+
+    /// The member is in the tree.
+    var hasTree: Bool
+    /// All has been given.
+    private(set) var isFinished = false
+    /// When ``run(into:context:)`` is due.
+    private(set) var deadline = Instant.zero
+    private let options: FetchOptions
+    private let member: CacheMember
+    private let connection: FeedConnection
+    /// Verifies what is fetched of a signed stream.
+    private let authenticator: Authenticator?
+    private var fetcher: StreamFetcher?
+    /// The open request went to the member's own cache.
+    private var asksOwn = false
+    /// The epochs that wait for their turn, each with its newest packet in the member's own cache, and its last.
+    private var waiting: [(epoch: UInt32, stored: Int64?, last: Int64?)] = []
+    /// The epochs that have had their turn, the last few.
+    private var begun: [UInt32] = []
+    /// Counts them, for ``PacketInfo/epoch``.
+    private var epochCount: UInt32 = 0
+    /// The member was there before the stream began.
+    private var wasEarly = false
+    /// The tree has brought a packet; it has been left because it brought none.
+    private var hasLive = false, hasTakenOver = false
+    /// No further epoch will come.
+    private var isLastEpoch = false
+    /// When the member came to the live stream.
+    private var joinedAt: Instant
+    private var lastLive: Instant
+    private var lastProgress: Instant
+    private var advanceDeadline = Instant.zero
+    private var locateDeadline = Instant.zero
+    private var hasToldUnserved = false
+    private var pacer = ReplayPacer()
+
+    init(_ options: FetchOptions, url: ControlURL, member: CacheMember, hasTree: Bool, now: Instant)
+        throws(StageError)
+    {
+        authenticator = try Authenticator.Configuration(url).map { Authenticator($0, latency: .zero) }
+        self.options = options
+        self.member = member
+        self.hasTree = hasTree
+        connection = try FeedConnection()
+        (joinedAt, lastLive, lastProgress) = (now, now, now)
+    }
+
+    // MARK: The tree
+
+    /// The tree has brought nothing since `joinedAt`, and is left.
+    func takeOver(since joinedAt: Instant, wasEarly: Bool) {
+        (hasTree, hasTakenOver) = (false, true)
+        self.joinedAt = joinedAt
+        if wasEarly { self.wasEarly = true }
+        locateDeadline = .zero
+    }
+
+    /// A packet came from the tree.
+    func takeLive(_ packet: borrowing Packet, now: Instant) {
+        let (epoch, number) = (packet.info.ssrc, packet.info.extendedSequence)
+        (lastLive, lastProgress, hasLive) = (now, now, true)
+        if fetcher?.epoch != epoch { note(epoch, live: number, isLate: true, now: now) }
+        var mustStore = !begun.contains(epoch)
+        if fetcher?.epoch == epoch {
+            mustStore = fetcher?.takeLive(packet.bytes, packet.info, now: now) ?? false
+        } else if let index = waiting.firstIndex(where: { $0.epoch == epoch }) {
+            waiting[index].stored = max(waiting[index].stored ?? number, number)
+        }
+        member.store(packet)
+        if mustStore, !member.options.isStoring {
+            member.cache?.store(packet.bytes, epoch: epoch, number: number)
+        }
+    }
+
+    /// The tree says that `epoch` ends with packet `last`.
+    func end(_ epoch: UInt32, at last: Int64, now: Instant) {
+        if fetcher?.epoch == epoch { fetcher?.end(at: last, now: now) }
+        if let index = waiting.firstIndex(where: { $0.epoch == epoch }) { waiting[index].last = last }
+    }
+
+    /// The tree will bring no more.
+    func endTree(now: Instant) {
+        guard hasTree else { return }
+        hasTree = false
+        // Without a live packet, the directory is still to tell what there is.
+        guard hasLive || options.from == nil else { return }
+        // A tree that has timed out does not end a stream that comes by a feed.
+        if fetcher?.isFollowing == true, fetcher?.last == nil, now - lastProgress < .seconds(2) { return }
+        isLastEpoch = true
+        if waiting.isEmpty { fetcher?.end(at: nil, now: now) }
+    }
+
+    /// The user asks to end: what has come is given, and nothing more is fetched.
+    func stop(now: Instant) {
+        isLastEpoch = true
+        if options.isPaced { (fetcher, waiting) = (nil, []) }
+        fetcher?.abandon(now: now)
+    }
+
+    // MARK: Epochs
+
+    /// `epoch` exists. If it is new, the one before has ended.
+    private func note(_ epoch: UInt32, live number: Int64?, isLate: Bool, now: Instant) {
+        guard !begun.contains(epoch), !waiting.contains(where: { $0.epoch == epoch }), !isLastEpoch else {
+            return
+        }
+        guard fetcher == nil else {
+            if waiting.isEmpty { fetcher?.end(at: nil, now: now) }
+            return waiting.append((epoch, nil, nil))
+        }
+        guard isLate, !wasEarly, begun.isEmpty else {
+            return begin(epoch, .earliest, isLate: false, now: now)
+        }
+        begin(
+            epoch, options.from ?? number.map { .live($0) } ?? .back(now - joinedAt), isLate: true, now: now)
+    }
+
+    private func begin(_ epoch: UInt32, _ start: StreamFetcher.Start, isLate: Bool, now: Instant) {
+        var configuration = StreamFetcher.Configuration()
+        (configuration.latency, configuration.patience) = (options.latency, options.patience)
+        configuration.hasStore = member.cache != nil
+        configuration.isLate = isLate && (options.from != nil || !hasTree)
+        configuration.returnsToLive = !options.mergesTree
+        fetcher = StreamFetcher(epoch: epoch, start: start, configuration, now: now)
+        epochCount = begun.isEmpty ? 0 : epochCount + 1
+        begun = begun.suffix(15) + [epoch]
+        (lastLive, pacer, advanceDeadline) = (max(lastLive, now), ReplayPacer(), .zero)
+        // The answer has the epoch's first number and its end.
+        member.directory.send(.locate(epoch: epoch, from: 0))
+    }
+
+    private func finishEpoch(context: inout StageContext) throws(StageError) {
+        let now = context.now
+        if let fetcher {
+            guard fetcher.isComplete else { return }
+            if !fetcher.hasDelivered, !context.isStopping, !options.stays, waiting.isEmpty,
+                options.from != nil
+            {
+                throw .failure("the stream is over, and no peer has served any of it")
+            }
+            if waiting.isEmpty, !options.stays { isLastEpoch = true }
+            connection.close()
+            self.fetcher = nil
+        }
+        guard !waiting.isEmpty else { return isFinished = isLastEpoch }
+        let next = waiting.removeFirst()
+        begin(next.epoch, .earliest, isLate: false, now: now)
+        if let stored = next.stored { fetcher?.noteStored(through: stored, now: now) }
+        if next.last != nil || !waiting.isEmpty || isLastEpoch { fetcher?.end(at: next.last, now: now) }
+    }
+
+    // MARK: The directory
+
+    /// Takes a message of the directory.
+    func take(_ message: HoldersMessage, now: Instant) throws(StageError) {
+        let isFirst = begun.isEmpty
+        if isFirst, message.epoch == 0 || message.hasEnded && options.from == nil && !hasTakenOver {
+            wasEarly = true
+            if message.hasEnded, !message.awaitsNext, !hasTree, !options.stays {
+                throw .failure("the stream is over; --from start plays what peers hold of it")
+            }
+            return
+        }
+        if message.epoch != 0, !message.hasEnded || isFirst,
+            options.from != nil || !hasTree || wasEarly || !isFirst
+        {
+            if message.hasEnded, options.from != nil { wasEarly = false }
+            note(message.epoch, live: nil, isLate: true, now: now)
+        }
+        guard fetcher?.epoch == message.epoch else { return }
+        fetcher?.take(message, now: now)
+        advanceDeadline = .zero
+    }
+
+    private func readDirectory(context: inout StageContext) throws(StageError) {
+        let directory = member.directory
+        while let message = directory.next(context: &context) { try take(message, now: context.now) }
+        if let failure = directory.failure.take() {
+            guard hasTree, options.from == nil else { throw .failure(failure) }
+            context.report(.notice("lost packets cannot be healed: \(failure)"))
+        }
+        if !hasTree, fetcher?.last == nil, let notice = directory.notice { context.report(.notice(notice)) }
+        // A seed that comes later is not announced.
+        if fetcher == nil, options.from != nil || !hasTree, directory.isConnected,
+            context.now >= locateDeadline
+        {
+            locateDeadline = context.now + .seconds(1)
+            directory.send(.locate(epoch: 0, from: 0))
+        }
+    }
+
+    // MARK: The holders
+
+    private func readAnswers(context: inout StageContext) {
+        while let event = connection.next() {
+            guard !asksOwn else { continue }
+            switch event {
+            case .message(let message): take(answer: message, context: &context)
+            case .failed(let text): fetcher?.fail(text, now: context.now)
+            }
+            advanceDeadline = .zero
+        }
+        for message in member.cache?.takeAnswers() ?? [] where asksOwn {
+            take(answer: message, context: &context)
+            advanceDeadline = .zero
+        }
+    }
+
+    private func take(answer message: [UInt8], context: inout StageContext) {
+        guard fetcher?.isBusy == true else { return }
+        let now = context.now
+        let span = message.span
+        guard message.first == 0 else {
+            guard let done = try? FeedDone(parsing: span.bytes) else {
+                fetcher?.fail("sends messages that cannot be read", isLiar: true, now: now)
+                return
+            }
+            fetcher?.take(done, isAlone: !member.directory.isConnected && !hasTree, now: now)
+            return
+        }
+        var offset = 0
+        while offset < message.count {
+            guard let record = FeedRecord(parsing: span.bytes, at: offset),
+                take(span.bytes.extracting(record.packet), number: record.number, context: &context)
+            else {
+                context.counters.add(.malformed)
+                fetcher?.fail("sends packets that are not the stream's", isLiar: true, now: now)
+                return
+            }
+            offset = record.packet.upperBound
+        }
+    }
+
+    /// Takes a fetched packet; false when it is not what was asked for.
+    private func take(_ packet: RawSpan, number: Int64, context: inout StageContext) -> Bool {
+        guard packet.byteCount <= context.pool.slotByteCount - context.pool.headroomByteCount,
+            let header = RTPHeader(parsing: packet), fetcher?.isWanted(header, number: number) == true
+        else { return false }
+        if let authenticator {
+            guard SignatureExtension(parsing: packet)?.sequence == number,
+                authenticator.admits(packet, from: nil, as: .source, context: &context)
+            else { return false }
+        }
+        var info = PacketInfo()
+        (info.extendedSequence, info.sourceWraps) = (number, 0)
+        (info.ssrc, info.rtpTimestamp) = (header.ssrc, header.timestamp)
+        info.flags = header.marker ? [.hasSequence, .hasMarker] : .hasSequence
+        info.headerByteCount = UInt16(truncatingIfNeeded: header.headerByteCount)
+        fetcher?.takeFetched(packet, info, now: context.now, counters: &context.counters)
+        lastProgress = context.now
+        guard !asksOwn, member.options.isStoring else { return true }
+        member.cache?.store(packet, epoch: header.ssrc, number: number)
+        if fetcher?.isFollowing == true, fetcher?.last == nil { member.live = header.ssrc }
+        return true
+    }
+
+    private func act(context: inout StageContext) {
+        while let action = fetcher?.nextAction() {
+            switch action {
+            case .locate(let from): member.directory.send(.locate(epoch: fetcher?.epoch ?? 0, from: from))
+            case .hangUp: connection.close()
+            case .notice(let text): context.report(.notice(text))
+            case .ask(let holder, let request):
+                asksOwn = holder == nil
+                if let holder { connection.send(request, to: holder) } else { member.cache?.ask(request) }
+            }
+        }
+    }
+
+    // MARK: A turn
+
+    /// Does all there is to do now, and gives what is in order. One place of `output` stays free.
+    func run(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
+        let now = context.now
+        if now >= deadline {
+            try readDirectory(context: &context)
+            readAnswers(context: &context)
+            act(context: &context)
+            if !context.isStopping { try judge(context: &context) }
+        }
+        let due = give(into: &output, context: &context)
+        if now >= advanceDeadline {
+            advanceDeadline = now + FeedReceiver.idleInterval
+            let isSilent = now - lastLive >= max(FeedReceiver.silenceTimeout, options.latency)
+            fetcher?.isFollowing = !hasTree || isSilent
+            fetcher?.advance(to: now, counters: &context.counters)
+            act(context: &context)
+        }
+        try finishEpoch(context: &context)
+        member.reader = fetcher == nil ? nil : (fetcher?.epoch ?? 0, fetcher?.next ?? 0)
+        member.run(context: &context)
+        let next = now + (fetcher?.isBusy == true ? FeedReceiver.busyInterval : FeedReceiver.idleInterval)
+        deadline = min(deadline > now ? deadline : next, next, due ?? next)
+    }
+
+    /// Ends the run after the timeout, and says when nobody serves.
+    private func judge(context: inout StageContext) throws(StageError) {
+        let now = context.now
+        if fetcher?.ready != nil { lastProgress = now }
+        if options.timeout > .zero, !hasTree, !isLastEpoch, now - lastProgress >= options.timeout {
+            let milliseconds = options.timeout.count / 1_000_000
+            guard epochCount > 0 || fetcher?.hasDelivered == true || fetcher == nil && !begun.isEmpty else {
+                throw .failure("no stream came within \(milliseconds) ms; does a peer serve it with --serve?")
+            }
+            context.report(.notice("nothing has come for \(milliseconds) ms: this is the end"))
+            stop(now: now)
+        }
+        guard !hasToldUnserved, fetcher?.hasDelivered == false, fetcher?.isUnserved(now: now) == true,
+            member.directory.isConnected
+        else { return }
+        hasToldUnserved = true
+        let text = "no peer serves this stream; start its source or a relay with --cache DIR --serve :7410"
+        let needsPast = options.from != nil && !wasEarly && epochCount == 0
+        let isStored = member.cache?.status.holdings.contains { $0.epoch == fetcher?.epoch } == true
+        if needsPast, member.options.folder.isEmpty || !isStored { throw .failure(text) }
+        if needsPast || !hasTree { context.report(.notice(text)) }
+    }
+
+    /// Gives the packets that are due, and returns when more will be.
+    private func give(into output: inout PacketBatch, context: inout StageContext) -> Instant? {
+        let now = context.now
+        var hasGiven = false
+        while let info = fetcher?.ready {
+            let due = options.isPaced ? pacer.due(info.rtpTimestamp, now: now) : now
+            guard due <= now else { return hasGiven ? now : due }
+            guard output.freeCount > 1, var packet = context.allocate() else {
+                return hasGiven ? now : now + FeedReceiver.busyInterval
+            }
+            fetcher?.pop(into: &packet)
+            (packet.info.arrival, packet.info.epoch) = (due, epochCount)
+            if options.isPaced { packet.info.flags.remove(.isRetransmission) }
+            if !hasTree, !options.isPaced {
+                let latency = max(options.latency, FeedReceiver.feedLatency)
+                packet.info.latencyMilliseconds = UInt16(clamping: latency.count / 1_000_000)
+            }
+            output.append(packet)
+            hasGiven = true
+        }
+        return hasGiven ? now : nil
+    }
+}

@@ -1,0 +1,144 @@
+internal import FreshetCore
+internal import FreshetNet
+internal import FreshetWire
+
+/// Serves a store to the clients that have a ticket, in turns and within one rate limit for all of them.
+///
+/// The store is read only as fast as a client's socket drains, so a slow client costs no memory.
+final class FeedServer {
+    private struct Client {
+        /// The epoch that its ticket was good for. A ticket does not expire on an open connection.
+        var epoch: UInt32?
+        var answer: FeedAnswer?
+        /// Its last request was for packets that were still to come.
+        var follows = false
+        /// It is closed when it has not asked for or taken anything by then.
+        var deadline: Instant
+    }
+
+    /// The default rate limit, in streams.
+    private static let streamCount = 4
+    /// The default limit is at least this, in bytes a second: 4 Mbit/s.
+    private static let leastRate = 500_000
+    /// Bytes that may wait for one client.
+    private static let queueLimit = 128 * 1024
+    /// What a search for a keyframe is charged, in bytes.
+    private static let seekCost = 32 * 1024
+    private static let ticketTimeout = Nanoseconds.seconds(5)
+    private static let idleTimeout = Nanoseconds.seconds(120)
+    /// A ticket is good for so many eras after its own.
+    private static let eraLimit: UInt32 = 2
+
+    /// Packets sent.
+    private(set) var servedCount = 0
+    /// Something waits for the rate limit or for a socket.
+    private(set) var isBacklogged = false
+    private let server: ControlServer
+    private let key: SipKey
+    /// In bytes a second; `nil` for the default.
+    private let givenRate: Int?
+    private var clients: [UInt32: Client] = [:]
+    /// The connections in the order of their turns.
+    private var turns: [UInt32] = []
+    private var tokens = 0
+    private var filledAt = Instant.zero
+
+    /// The limits of a feed's ``ControlServer``.
+    static var limits: ControlServerLimits {
+        var limits = ControlServerLimits()
+        limits.isFeed = true
+        limits.connectionCount = 64
+        limits.connectionsPerAddress = 32
+        limits.messageByteCount = 4096
+        limits.waitingMessageCount = 4
+        return limits
+    }
+
+    init(_ server: ControlServer, key: SipKey, bitRate: Int?) {
+        self.server = server
+        self.key = key
+        givenRate = bitRate.map { max(1, $0 / 8) }
+    }
+
+    /// Clients that have shown a ticket.
+    var clientCount: Int { clients.values.count { $0.epoch != nil } }
+
+    /// Takes requests and sends what the limits allow. `streamRate` is in bytes a second.
+    func run(_ store: PacketStore, live: UInt32?, era: UInt32, streamRate: Int, now: Instant) {
+        let rate = givenRate ?? max(FeedServer.leastRate, FeedServer.streamCount * streamRate)
+        while let event = server.next() {
+            switch event {
+            case .opened(let number, _):
+                clients[number] = Client(deadline: now + FeedServer.ticketTimeout)
+                turns.append(number)
+            case .closed(let number): forget(number)
+            case .message(let number, let text):
+                // A tenth stays free, so that a follower that has fallen behind can catch up.
+                let followerLimit = max(1, rate / 10 * 9 / max(1, streamRate))
+                take(text, from: number, era: era, followerLimit: followerLimit, now: now)
+            case .httpGet(let number, _, _):
+                server.answer(number, status: 404, json: StreamPage.error("this port serves a cache's feed"))
+            }
+        }
+        for (number, client) in clients where client.deadline <= now {
+            close(number, "it has been idle too long")
+        }
+        let microseconds = Int(min(now - filledAt, .milliseconds(100)).count / 1000)
+        tokens = min(rate / 10 + 1, tokens + Int(Int128(rate) * Int128(microseconds) / 1_000_000))
+        filledAt = now
+        isBacklogged = false
+        var idleCount = 0
+        while idleCount < turns.count, tokens > 0 {
+            turns.append(turns.removeFirst())
+            idleCount =
+                send(to: turns[turns.count - 1], from: store, live: live, now: now) ? 0 : idleCount + 1
+        }
+        if tokens <= 0, !turns.isEmpty { isBacklogged = true }
+    }
+
+    private func take(_ text: [UInt8], from number: UInt32, era: UInt32, followerLimit: Int, now: Instant) {
+        guard var client = clients[number] else { return }
+        let request: FeedRequest
+        do { request = try FeedRequest(parsing: text.span.bytes) } catch { return close(number, "\(error)") }
+        guard client.answer == nil else { return close(number, "a request is open already") }
+        if client.epoch != request.epoch {
+            guard let ticket = request.ticket, ticket.isGenuine(key: key), ticket.epoch == request.epoch,
+                era &- ticket.era <= FeedServer.eraLimit
+            else { return close(number, "the ticket is not valid") }
+        }
+        let follows = request.waitMilliseconds > 0
+        if follows, !client.follows, clients.values.count(where: \.follows) >= followerLimit {
+            return close(number, "it serves as many viewers as its --serve-rate allows")
+        }
+        client = Client(
+            epoch: request.epoch, answer: FeedAnswer(request, now: now), follows: follows,
+            deadline: now + FeedServer.idleTimeout)
+        clients[number] = client
+    }
+
+    /// Sends one message; false when there is none or no room.
+    private func send(to number: UInt32, from store: PacketStore, live: UInt32?, now: Instant) -> Bool {
+        guard var answer = clients[number]?.answer else { return false }
+        guard server.queuedByteCount(of: number) < FeedServer.queueLimit else {
+            isBacklogged = true
+            return false
+        }
+        guard let message = answer.next(from: store, live: live, now: now) else { return false }
+        server.send(message, to: number)
+        tokens -= message.count + (answer.request.backMilliseconds == nil ? 0 : FeedServer.seekCost)
+        servedCount += answer.packetCount
+        clients[number]?.answer = answer.isFinished ? nil : answer
+        clients[number]?.deadline = now + FeedServer.idleTimeout
+        return true
+    }
+
+    private func close(_ number: UInt32, _ reason: String) {
+        server.close(number, reason: reason, isRefusal: true)
+        forget(number)
+    }
+
+    private func forget(_ number: UInt32) {
+        clients[number] = nil
+        turns.removeAll { $0 == number }
+    }
+}
