@@ -104,7 +104,7 @@ let package = Package(
             name: "FreshetEngine",
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay",
-                "FreshetNet", "FreshetMedia", "FreshetTrust",
+                "FreshetNet", "FreshetMedia", "FreshetTrust", "FreshetWeb",
                 "CLinux",
             ],
             swiftSettings: house),
@@ -112,13 +112,21 @@ let package = Package(
             name: "FreshetService",
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetNet", "FreshetMedia", "FreshetEngine",
-                "FreshetPipelines", "CLinux",
+                "FreshetPipelines", "FreshetWeb", "CLinux",
             ],
             resources: [.embedInCode("HTTP/openapi.json")],
             swiftSettings: house),
         .testTarget(
             name: "FreshetServiceTests",
             dependencies: ["FreshetCore", "FreshetNet", "FreshetEngine", "FreshetService", "TestSupport"],
+            swiftSettings: house),
+        .target(
+            name: "FreshetWeb",
+            resources: [
+                "dashboard.html", "watch.html", "style.css", "dashboard.js", "watch.js", "page.js",
+                "player.js",
+                "plots.js", "tree.js",
+            ].map { .embedInCode("Files/\($0)") },
             swiftSettings: house),
         .target(
             name: "FreshetPipelines",

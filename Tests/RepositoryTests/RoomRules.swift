@@ -16,14 +16,14 @@ enum RoomRules {
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
         ],
         "FreshetPipelines": [],
+        "FreshetWeb": [],
         "FreshetEngine": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
-            "FreshetNet",
-            "FreshetMedia", "CLinux",
+            "FreshetNet", "FreshetMedia", "FreshetWeb", "CLinux",
         ],
         "FreshetService": [
             "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetNet", "FreshetMedia",
-            "FreshetEngine", "FreshetPipelines", "CLinux",
+            "FreshetEngine", "FreshetPipelines", "FreshetWeb", "CLinux",
         ],
         "freshet": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",

@@ -16,16 +16,21 @@ struct CoordinatorStart: Sendable {
 
     /// Turns until it is stopped.
     func run() {
-        guard var poller = try? Poller() else { return }
-        do {
-            try poller.add(server.descriptor, tag: 1)
-            try poller.add(wakeup.number, tag: 2, onEdge: true)
-        } catch { return }
+        do { try turn() } catch {
+            server.close()
+            options.reportFailure("the coordinator stops: \(error.message)")
+        }
+    }
+
+    private func turn() throws(SystemCallError) {
+        var poller = try Poller()
+        try poller.add(server.descriptor, tag: 1)
+        try poller.add(wakeup.number, tag: 2, onEdge: true)
         let mirrors = mirrors(&poller)
         let loop = CoordinatorLoop(self, mirrors)
         while !board.isStopping.load(ordering: .relaxed) {
             let deadline = loop.turn(MonotonicClock.now)
-            guard let count = try? poller.wait(until: deadline) else { return }
+            let count = try poller.wait(until: deadline)
             for index in 0..<count where poller[index].tag >= CoordinatorStart.mirrorTag {
                 mirrors[Int(poller[index].tag - CoordinatorStart.mirrorTag)].read()
             }
@@ -135,6 +140,7 @@ final class CoordinatorLoop {
         }
         forgetEmpty(now)
         publish()
+        if start.options.isMonitored { deadline = earliest(deadline, summarise(now)) }
         while let request = start.board.pageRequests.withLock({ $0.popLast() }) {
             request.fulfil(from: streams, cluster: router?.state, now)
         }
@@ -347,6 +353,16 @@ final class CoordinatorLoop {
     }
 
     // MARK: Looking at it
+
+    /// Renews the summary when that is due, and returns when it is due again.
+    private func summarise(_ now: Instant) -> Instant {
+        let due = start.board.summary.withLock { $0.madeAt } + CoordinatorSummary.interval
+        if now < due { return due }
+        let sorted = streams.values.sorted { $0.name < $1.name }.map(CoordinatorSummary.Stream.init)
+        let summary = CoordinatorSummary(streams: sorted, cluster: router?.state, madeAt: now)
+        start.board.summary.withLock { $0 = summary }
+        return now + CoordinatorSummary.interval
+    }
 
     private func inspect(_ request: InspectMessage, _ number: UInt32, _ now: Instant) {
         if let reason = access.refusal(of: request.token, stream: request.stream, role: .inspect) {

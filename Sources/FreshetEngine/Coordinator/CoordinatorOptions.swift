@@ -32,6 +32,11 @@ public struct CoordinatorOptions: Sendable {
     /// The host that join URLs name; empty: an address of this host by which others reach it.
     public var publicHost = ""
 
+    /// Keeps ``CoordinatorService/summary`` current.
+    package var isMonitored = false
+    /// Is told when the coordinator cannot go on. Its port is then closed.
+    package var reportFailure: @Sendable (String) -> Void = { _ in }
+
     /// The defaults.
     public init() {}
 

@@ -108,6 +108,14 @@ public final class CoordinatorService: Sendable {
         return request.answer
     }
 
+    /// Why `token` may not look at the stream `name`, or with an empty name at all streams; `nil` when it may.
+    package func refusal(of token: String, lookingAt name: String) -> String? {
+        AccessControl(options, certificate, now: .zero).refusal(of: token, stream: name, role: .inspect)
+    }
+
+    /// The streams, at most a second ago; empty unless the options say `isMonitored`.
+    package var summary: CoordinatorSummary { board.summary.withLock { $0 } }
+
     /// Connections that are open.
     public var connectionCount: Int { server.connectionCount }
 }
@@ -121,6 +129,7 @@ final class CoordinatorBoard: Sendable {
     }
 
     let isStopping = Atomic(false)
+    let summary = Mutex(CoordinatorSummary())
     let pageRequests = Mutex<[PageRequest]>([])
     let counts = Mutex<[String: Counts]>([:])
 }

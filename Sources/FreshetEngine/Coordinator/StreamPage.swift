@@ -75,6 +75,10 @@ enum StreamPage {
         writer.member("ended", stream.coordinator.hasEnded)
         writer.member("members", stream.coordinator.memberCount)
         writer.member("viewers", stream.viewers.count)
+        let summary = CoordinatorSummary.Stream(stream)
+        writer.member("starvedMembers", summary.starvedCount)
+        writer.member("lost", summary.lostCount)
+        writer.member("repaired", summary.repairedCount)
         writer.member("stripes", stream.coordinator.configuration.totalStripes)
     }
 

@@ -1,5 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetWeb
 internal import FreshetWire
 internal import Synchronization
 
@@ -21,8 +22,8 @@ final class WatchHandler: HTTPHandler {
     private func route(_ request: HTTPRequest) -> HTTPAnswer {
         guard request.isReading else { return .methods("GET, HEAD, OPTIONS", for: request) }
         routes.releaseIdle()
+        if let file = HTTPAnswer.file(request.path, of: .watch) { return file }
         switch String(request.path.dropFirst()) {
-        case "", "index.html": return .content(type: "text/html; charset=utf-8", body: Array(watchPage.utf8))
         case "stats.json": return .json(statistics)
         case let file where StreamRoutes.has(file): return routes.answer(file, from: request.client)
         default:

@@ -33,6 +33,12 @@ package struct HTTPRequest: Sendable {
 
     /// True for GET and HEAD.
     package var isReading: Bool { method == .get || method == .head }
+
+    /// The token of `Authorization: Bearer`; `nil` without that header.
+    package var bearerToken: String? {
+        guard authorization.lowercased().hasPrefix("bearer ") else { return nil }
+        return String(authorization.dropFirst("bearer ".count).drop { $0 == " " })
+    }
 }
 
 /// The next part of a streamed body.

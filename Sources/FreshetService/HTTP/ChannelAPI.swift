@@ -89,13 +89,12 @@ struct ChannelAPI {
             return ChannelAPI.error(
                 403, "changes are disabled: give the service api.token, api.token-file or FRESHET_API_TOKEN")
         }
-        let isBearer = request.authorization.lowercased().hasPrefix("bearer ")
-        let shown = Array(request.authorization.utf8.dropFirst("bearer ".count).drop { $0 == 0x20 })
+        let shown = Array((request.bearerToken ?? "").utf8)
         // The time taken must not tell how much of the token was right.
         let difference = shown.enumerated().reduce(shown.count ^ token.count) {
             $0 | Int($1.element ^ token[$1.offset % token.count])
         }
-        if isBearer, difference == 0 { return nil }
+        if difference == 0 { return nil }
         return ChannelAPI.error(
             401, "changes need the API's token, as a Bearer token in the Authorization header"
         )

@@ -1,5 +1,7 @@
 import FreshetCore
+import FreshetEngine
 package import FreshetNet
+package import FreshetWeb
 package import FreshetWire
 import Synchronization
 
@@ -11,17 +13,20 @@ package final class Site: HTTPHandler {
     private let metrics: (inout PrometheusWriter) -> Void
     private let health: (inout JSONWriter) -> Bool
     private let routes: [Route]
+    private let page: WebFile.Page
     private let start = WallTime.now
 
-    /// A site with `routes` beside its own. `metrics` writes `/metrics`. `health` writes the members of `/healthz`, and
+    /// A site with `page` at `/`, and `routes` beside its own. `metrics` writes `/metrics`. `health` writes the members of `/healthz`, and
     /// returns whether all is well.
     package init(
-        metrics: @escaping (inout PrometheusWriter) -> Void, health: @escaping (inout JSONWriter) -> Bool,
+        page: WebFile.Page, metrics: @escaping (inout PrometheusWriter) -> Void,
+        health: @escaping (inout JSONWriter) -> Bool,
         routes: [Route]
     ) {
         self.metrics = metrics
         self.health = health
         self.routes = routes
+        self.page = page
     }
 
     /// The response to `request`.
@@ -50,24 +55,19 @@ package final class Site: HTTPHandler {
                 writer.member("ok", isWell)
             }
             return .json(status: isWell ? 200 : 503, writer.bytes)
-        default: return Site.page(path)
+        default: return .file(path, of: page)
         }
-    }
-
-    /// The pages for people: `/` and `/assets/…`.
-    private static func page(_ path: String) -> HTTPAnswer? {
-        path == "/" ? .sentence(200, "Freshet: see /channels.m3u, /api/channels, /metrics and /healthz") : nil
     }
 }
 
 extension Site {
     /// If the service's thread has not run for so long, it is stuck.
-    private static let healthTimeout = Nanoseconds.seconds(15)
+    static let healthTimeout = Nanoseconds.seconds(15)
 
     /// The site of the channels in `directory`.
     convenience init(_ directory: ChannelDirectory) {
         self.init(
-            metrics: { ChannelMetrics.write(directory.statuses, into: &$0) },
+            page: .channels, metrics: { ChannelMetrics.write(directory.statuses, into: &$0) },
             health: { writer in
                 let states = directory.statuses.map(\.state)
                 writer.member("channels", states.count)

@@ -3,6 +3,7 @@ import FreshetEngine
 import FreshetNet
 import FreshetOverlay
 import FreshetService
+import Glibc
 
 /// `freshet coordinate`: coordinates the relay trees of one or many streams.
 struct CoordinateCommand {
@@ -23,6 +24,10 @@ struct CoordinateCommand {
                         "most connections from one address"),
                 ].grouped("Limits")
                 + [
+                    Option(
+                        "http", .text, value: "ADDRESS:PORT",
+                        "serve the dashboard, /metrics and /healthz here, without TLS"
+                    ).with(\.allowsEmpty, false),
                     Option("seed", .text, value: "N", "seed for all random numbers"),
                     Option("quiet", .flag, "do not print the URLs"),
                 ].grouped("General"),
@@ -97,6 +102,7 @@ struct CoordinateCommand {
     private static func run(_ given: Arguments) throws(PipelineError) -> Int32 {
         let options = try options(given)
         let etcd = try ClusterOptions.read(given)
+        let http = try given.text("http").map(httpAddress)
         // Before any thread is made: the signals are this thread's.
         let signals = try Signals()
         let service: CoordinatorService
@@ -108,6 +114,14 @@ struct CoordinateCommand {
                 }
             }
         } catch { throw PipelineError(error) }
+        var site: HTTPService?
+        if let http {
+            do { site = try HTTPService(at: http, connectionLimit: 64, handler: Site(service)) } catch {
+                throw PipelineError(.failure, error.message)
+            }
+            Terminal.error("freshet: the dashboard is at \(http.url(port: site?.port ?? 0))")
+        }
+        defer { withExtendedLifetime(site) {} }
         if !given.flag("quiet") {
             let names = options.streamNames.isEmpty ? ["NAME"] : options.streamNames
             do {
@@ -121,6 +135,15 @@ struct CoordinateCommand {
         try signals.wait()
         service.stop()
         return CommandLineTool.Status.done
+    }
+
+    private static func httpAddress(_ text: String) throws(PipelineError) -> ListenAddress {
+        guard let address = try? ListenAddress(URLParts.scheme(of: text) == nil ? "http://" + text : text)
+        else {
+            throw .usage(
+                "coordinate: --http '\(text)': write a numeric address and a port, as in 127.0.0.1:8080")
+        }
+        return address
     }
 
     private static func options(_ given: Arguments) throws(PipelineError) -> CoordinatorOptions {
@@ -148,6 +171,11 @@ struct CoordinateCommand {
             given.integer("connections") ?? options.limits.connectionCount
         options.limits.connectionsPerAddress =
             given.integer("per-address") ?? options.limits.connectionsPerAddress
+        options.isMonitored = given.text("http") != nil
+        options.reportFailure = { reason in
+            Terminal.error("freshet: \(reason)")
+            _exit(CommandLineTool.Status.failure)
+        }
         options.seed = try given.seed() ?? SystemRandom.next()
         return options
     }
