@@ -20,7 +20,7 @@ func configuration(_ text: String) throws(PipelineError) -> ServiceConfiguration
     @Test(arguments: [
         ("{ chanels: {} }", "1:3: a service file has no setting 'chanels'; did you mean channels?"),
         ("{ listen: 'nowhere:80' }", "1:11: 'http://nowhere:80': 'nowhere' is not a numeric IP address"),
-        ("{ channels: { a: 'x.ts',\n a: 'y.ts' } }", "2:2: 'a' is given twice"),
+        ("{ channels: { a: 'x.ts',\n a: 'y.ts' } }", "2:2: 'a' stands here a second time"),
         ("{ channels: { api: 'x.ts' } }", "1:15: 'api' is a path of the service"),
         ("{ channels: { 'a/b': 'x.ts' } }", "1:15: a channel's name has 1 to 64"),
         ("{ channels: { a: {} } }", "1:15: channel a needs a source"),

@@ -63,22 +63,8 @@ import TestSupport
         let place = Place.local()
         let server = try HTTPServeTests.serve(place, "cache=262144")
         try await HTTPServeTests.answers(place)
-        let silent = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-        defer { close(silent) }
-        var size: Int32 = 4096
-        setsockopt(silent, SOL_SOCKET, SO_RCVBUF, &size, 4)
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_port = in_port_t(place.port).bigEndian
-        address.sin_addr.s_addr = inet_addr("127.0.0.1")
-        let connected = withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                connect(silent, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
-            }
-        }
-        #expect(connected == 0)
-        let request = "GET /stream.ts HTTP/1.1\r\nHost: a\r\n\r\n"
-        #expect(send(silent, request, request.utf8.count, 0) == request.utf8.count)
+        let silent = try StalledClient(port: place.port, path: "/stream.ts")
+        defer { withExtendedLifetime(silent) {} }
         let scratch = try Scratch()
         _ = try await run(
             "curl",
@@ -113,11 +99,11 @@ import TestSupport
         #expect(try await server.stop().status == 0)
     }
 
-    @Test func `ffprobe reads both forms`() async throws {
+    @Test func `ffprobe reads every form`() async throws {
         let place = Place.local()
         let server = try HTTPServeTests.serve(place)
         try await HTTPServeTests.answers(place)
-        for path in ["/stream.ts", "/stream.mp4"] {
+        for path in ["/stream.ts", "/stream.mp4", "/index.m3u8"] {
             let seen = try await run(
                 "ffprobe",
                 [

@@ -46,7 +46,7 @@ struct AnnounceStage: Stage, ~Copyable {
     init(arguments: StageArguments) throws(StageError) {
         var groups: [StreamURL] = []
         var tree: ControlURL?
-        for text in StreamURL.split(list: arguments.text("to")) {
+        for text in StreamURL.split(list: arguments.text("to")) where !URLParts.isPushed(text) {
             if URLParts.scheme(of: text) == "freshet" {
                 do { if tree == nil { tree = try ControlURL(text) } } catch { throw .usage(error.message) }
             } else {

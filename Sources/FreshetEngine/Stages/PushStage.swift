@@ -39,7 +39,7 @@ struct PushStage: Stage, ~Copyable {
 
     init(arguments: StageArguments) throws(StageError) {
         let parts = try URLParts(URLParts.lowercasingScheme(arguments.text("to")))
-        guard let scheme = parts.scheme, ["srt", "rtmp", "rtmps"].contains(scheme) else {
+        guard let scheme = parts.scheme, URLParts.isPushed(parts.text) else {
             throw .usage("push: to must begin with srt://, rtmp:// or rtmps://, not '\(parts.text)'")
         }
         // The last part of an RTMP path is the key that allows publishing.

@@ -59,7 +59,13 @@ package final class FileInUse: Sendable {
 
     /// Marks the file at `path` until the process ends: for a file that is read once, such as a pipeline file.
     package static func keep(path: String) {
-        if let use = FileInUse(path: path) { permanent.withLock { $0.append(use) } }
+        guard let use = FileInUse(path: path) else { return }
+        permanent.withLock { kept in
+            if kept.contains(where: { $0.identity == use.identity }) { return }
+            kept.append(use)
+            // While it is open, a new file cannot get its inode after an editor has replaced it.
+            _ = NamedPipe.openAtOnce(path, O_RDONLY)
+        }
     }
 
     /// True while the file of `status` is an input.

@@ -110,6 +110,11 @@ package struct URLParts: Sendable {
         return name.lowercased()
     }
 
+    /// True for a destination that FFmpeg connects to: SRT or RTMP.
+    package static func isPushed(_ text: String) -> Bool {
+        ["srt", "rtmp", "rtmps"].contains(scheme(of: text))
+    }
+
     /// `text` with its scheme in lower case (RFC 3986 §3.1), which FFmpeg needs. What is no URL is unchanged.
     package static func lowercasingScheme(_ text: String) -> String {
         guard let scheme = scheme(of: text) else { return text }

@@ -24,7 +24,6 @@ struct ChannelComposer {
     }
 
     private static let nowhere = SourceLocation(file: "", line: 0, column: 0)
-    private static let streamSchemes: Set<String?> = ["rtp", "rist", "udp", "freshet"]
     /// How often a channel that only feeds HTTP clients reads its socket, unless its latency is short.
     private static let batch = Nanoseconds.milliseconds(20)
 
@@ -43,14 +42,19 @@ struct ChannelComposer {
         self.options = options
         source = options.sources.map(\.text).joined(separator: ",")
         let urls = options.destinations.map(\.text)
-        pushTargets = urls.filter { ["srt", "rtmp", "rtmps"].contains(URLParts.scheme(of: $0)) }
-        targets = urls.filter { !["srt", "rtmp", "rtmps"].contains(URLParts.scheme(of: $0)) }
-        let isStream = ChannelComposer.streamSchemes.contains(URLParts.scheme(of: source))
+        pushTargets = urls.filter(URLParts.isPushed)
+        targets = urls.filter { !URLParts.isPushed($0) }
+        let isStream = ChannelComposer.isStream(source)
         let lines = isStream ? try linesOfStream() : try linesOfMedium()
         if lines.isEmpty { throw .usage("with http: false it needs to, record or tree") }
         stages = ChannelComposer.merge(lines, isLive: isStream)
         var count = 0
         ChannelComposer.number(&stages, &count)
+    }
+
+    /// True for a source that Freshet receives itself: RTP, RIST, UDP or a tree.
+    static func isStream(_ source: String) -> Bool {
+        ["rtp", "rist", "udp", "freshet"].contains(URLParts.scheme(of: source))
     }
 
     private func text(_ name: String) -> String? { options.others.last { $0.name == name }?.text }
@@ -74,7 +78,7 @@ struct ChannelComposer {
         return part
     }
 
-    /// A source that Freshet receives itself: RTP, RIST, UDP or a tree.
+    /// The lines of a source that Freshet receives itself.
     private mutating func linesOfStream() throws(PipelineError) -> [[StageNode]] {
         func isOnly(in command: BuiltInCommand, not others: BuiltInCommand...) -> Bool {
             options.others.contains { setting in
@@ -144,7 +148,7 @@ struct ChannelComposer {
         slack = batch / 4
     }
 
-    /// A source that is read like an input of `freshet send`: a file, or a URL that FFmpeg opens.
+    /// The lines of a source that is read like an input of `freshet send`: a file, or a URL that FFmpeg opens.
     private func linesOfMedium() throws(PipelineError) -> [[StageNode]] {
         let sends = !targets.isEmpty || text("name") != nil
         var front = Part(command: .send, given: options.sources.map { ("input", $0.text) } + toTargets)

@@ -31,6 +31,15 @@ struct ChannelOptions {
             others.append(
                 Setting(name: "name", text: tree.text == "true" ? name : tree.text, location: tree.location))
         }
+        for index in others.indices where others[index].name == "announce" && others[index].text == "true" {
+            others[index].text = name
+        }
+        // To an input that FFmpeg opens, stay is known as reconnect.
+        if !ChannelComposer.isStream(sources[0].text),
+            let index = others.firstIndex(where: { $0.name == "stay" })
+        {
+            others[index].name = "reconnect"
+        }
         try readRecording(record)
         for setting in all {
             // These are written as on a command line, so that their secrets are found.
@@ -66,9 +75,7 @@ struct ChannelOptions {
             ["Recording", "Transcoding"].contains(BuiltInCommand.record.group(of: $0))
         }
         for setting in try settings.rest(among: names) {
-            if recording.contains(where: { $0.name == setting.name && $0.location != setting.location }),
-                setting.name != "streams"
-            {
+            if setting.name != "streams", recording.contains(where: { $0.name == setting.name }) {
                 throw .usage("'\(setting.name)' is given twice", at: setting.location)
             }
             recording.append(setting)

@@ -19,6 +19,9 @@ struct FolderRule: Sendable {
         "TITLE", "TOKEN", "WHEN", "-TIME|start",
     ]
 
+    /// What a request's body is called in locations.
+    static let bodyName = "body"
+
     /// Absolute paths without links, each ending in a slash.
     let folders: [String]
 
@@ -51,7 +54,7 @@ struct FolderRule: Sendable {
             guard description.parameters.first(where: { $0.name == setting.name })?.kind == .text,
                 let details = description.details[setting.name]
             else { continue }
-            let kind = details.valueName ?? ""
+            let kind = (details.valueName ?? "").filter { !"[]".contains($0) }
             if kind == "FILE" || kind == "DIR" {
                 checked = try path(setting)
             } else if details.isLocation || kind == "URL" {
@@ -73,7 +76,8 @@ struct FolderRule: Sendable {
         return setting
     }
 
-    /// A path inside a folder, made absolute. A relative one is in the first folder.
+    /// A path inside a folder. A relative one of a request is put into the first folder; one that a patched channel has
+    /// from the service file stays where it is.
     func path(_ setting: Setting) throws(PipelineError) -> Setting {
         guard let first = folders.first else {
             throw .usage(
@@ -81,8 +85,11 @@ struct FolderRule: Sendable {
                 at: setting.location)
         }
         var checked = setting
-        checked.text = setting.text.utf8.first == UInt8(ascii: "/") ? setting.text : first + setting.text
-        guard isInside(checked.text) else {
+        let isRelative = setting.text.utf8.first != UInt8(ascii: "/")
+        let isRequested = setting.location.file == FolderRule.bodyName
+        if isRelative, isRequested { checked.text = first + setting.text }
+        let base = isRelative && !isRequested ? (FolderRule.realPath(".") ?? "") + "/" : ""
+        guard isInside(base + checked.text) else {
             throw .usage(
                 "\(setting.name) must be a path in \(folders.joined(separator: " or ")), without '..'",
                 at: setting.location)

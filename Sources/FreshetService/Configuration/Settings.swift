@@ -19,10 +19,6 @@ struct Settings {
         guard let members = value.members else {
             throw .usage("\(owner) must be an object { … }, not \(value.kindName)", at: value.location)
         }
-        var seen: Set<String> = []
-        for member in members where !seen.insert(member.name).inserted {
-            throw .usage("'\(member.name)' is given twice", at: member.location)
-        }
         self.members = members.filter { if case .null = $0.value.content { false } else { true } }
         self.owner = owner
     }

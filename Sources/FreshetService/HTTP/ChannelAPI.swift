@@ -69,7 +69,7 @@ struct ChannelAPI {
                 return ChannelAPI.error(400, "the body is not UTF-8")
             }
             do {
-                let value = try JSON5Parser.parse(text, file: "body")
+                let value = try JSON5Parser.parse(text, file: FolderRule.bodyName)
                 change = request.method == .put ? .put(name, value) : .patch(name, value)
             } catch { return ChannelAPI.error(400, error.description) }
         }

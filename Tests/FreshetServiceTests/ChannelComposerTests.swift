@@ -1,0 +1,92 @@
+import FreshetCore
+import FreshetEngine
+import Testing
+
+@testable import FreshetService
+
+@Suite struct ChannelComposerTests {
+    private static let group = "source: 'rtp://239.77.1.1:5004'"
+    private static let tree = "source: 'freshet://127.0.0.1:7400/a?pin=\(String(repeating: "A", count: 43))'"
+
+    private func plan(_ settings: String) throws -> ChannelPlan {
+        try configuration("{ channels: { a: { \(settings) } } }").channels[0].plan
+    }
+
+    private func names(_ stages: [PlannedStage]) -> String {
+        stages.map { $0.kind.descriptor.name + $0.branches.map { " [\(names($0))]" }.joined() }.joined(
+            separator: " ")
+    }
+
+    private func argument(_ name: String, of stage: String, in plan: ChannelPlan) -> String? {
+        plan.allStages.first { $0.kind.descriptor.name == stage }?.argumentTexts.first { $0.name == name }?
+            .text
+    }
+
+    @Test(arguments: [
+        (group, "multicast-receive reorder depacketize channel-serve"),
+        (
+            group + ", record: 'a.ts', to: 'srt://127.0.0.1:9000'",
+            "multicast-receive reorder depacketize tee [channel-serve] [record] [push]"
+        ),
+        (
+            group + ", to: 'rtp://127.0.0.1:6000'",
+            "multicast-receive tee [reorder depacketize channel-serve] [dedup packetize udp-send]"
+        ),
+        (
+            group + ", tree: true",
+            "multicast-receive jitter depacketize tee [channel-serve] [packetize tree-send]"
+        ),
+        (
+            group + ", transcode: 'all', to: 'udp://127.0.0.1:6000'",
+            "multicast-receive jitter depacketize transcode packetize pace depacketize tee [channel-serve] [packetize udp-send]"
+        ),
+        (tree + ", standby: true", "tree-receive reorder depacketize channel-serve"),
+        ("source: ['a.ts', 'b.mp4'], loop: true", "demux transcode packetize pace depacketize channel-serve"),
+        (
+            "source: 'a.ts', to: 'rtp://127.0.0.1:6000', http: false",
+            "demux transcode packetize pace udp-send"
+        ),
+        (
+            "pipeline: 'demux input=a.ts ! packetize ! pace ! depacketize ! channel-serve'",
+            "demux packetize pace depacketize channel-serve"
+        ),
+    ])
+    func `outputs share their stages as far as they are equal`(settings: String, expected: String) throws {
+        #expect(names(try plan(settings).pipeline.stages) == expected)
+    }
+
+    @Test func `only a channel that feeds nothing but HTTP reads in batches, and never for long`() throws {
+        func batch(_ more: String) throws -> String? {
+            argument("batch", of: "multicast-receive", in: try plan(ChannelComposerTests.group + more))
+        }
+        #expect(try batch("") == "20ms")
+        #expect(try batch(", latency: 50") == "5ms")
+        #expect(try batch(", batch: 0") == "0")
+        #expect(try batch(", to: 'rtp://127.0.0.1:6000'") == "0")
+    }
+
+    @Test func `a setting goes to the stages that have a use for it`() throws {
+        let relay = try plan(
+            ChannelComposerTests.group + ", to: 'rtp://127.0.0.1:6000', fec: 'rlc:10%', latency: 700")
+        #expect(argument("fec", of: "udp-send", in: relay) == "rlc:10%")
+        #expect(argument("fec", of: "multicast-receive", in: relay) == "auto")
+        #expect(argument("latency", of: "reorder", in: relay) == "700")
+        #expect(argument("stay", of: "multicast-receive", in: relay) == "true")
+        let source = try plan(ChannelComposerTests.group + ", tree: 'show', children: 3")
+        #expect(argument("children", of: "tree-send", in: source) == "3")
+        #expect(argument("name", of: "tree-send", in: source) == "show")
+        let file = try plan(
+            "source: 'a.mp4', streams: 'v', record: { output: 'r/a', format: 'mkv' }, segment: 5, keep: '1d'")
+        #expect(argument("streams", of: "demux", in: file) == "v")
+        #expect(argument("streams", of: "record", in: file) == nil)
+        #expect(argument("format", of: "record", in: file) == "mkv")
+        #expect(argument("index", of: "record", in: file) == "r/a-index.csv")
+    }
+
+    @Test func `secrets are masked in what is shown`() throws {
+        let shown = try plan(
+            "source: 'http://ann:hunter22@127.0.0.1/a.ts', to: 'rtmp://127.0.0.1/live/k3y-k3y-k3y'")
+        #expect(shown.source == "http://ann:***@127.0.0.1/a.ts")
+        #expect(shown.destinations == ["rtmp://127.0.0.1/live/***"])
+    }
+}
