@@ -9,11 +9,11 @@ import Testing
 
     init() throws { scratch = try Scratch() }
 
-    /// FFmpeg decodes a second of video and audio from `input` without an error.
+    /// FFmpeg decodes video and audio from `input` without an error. The video starts a little after the audio.
     private func plays(_ input: String...) async throws {
         let words =
             ["-v", "error", "-xerror"] + input + [
-                "-map", "0:v", "-map", "0:a", "-t", "1", "-f", "framecrc", "-",
+                "-map", "0:v", "-map", "0:a", "-t", "2", "-f", "framecrc", "-",
             ]
         let played = try await run("ffmpeg", words, within: 90)
         let frames = played.output.split(separator: "\n")

@@ -6,7 +6,7 @@ package struct RunTotals: Sendable {
     /// The sums, and each gauge's last value that is not zero.
     package private(set) var counters: Counters
     /// Bytes of media that went through: out of the network where it is received, into it where it is only sent (a
-    /// file is read ahead of what is sent), else what the busiest stage had.
+    /// file is read ahead of what is sent), into the outputs behind a pacer, else what the busiest stage had.
     package private(set) var byteCount = 0
     /// Nothing is received here, and something sent.
     package let isSender: Bool
@@ -25,7 +25,9 @@ package struct RunTotals: Sendable {
         let senders = stages.filter { $0.name.hasSuffix("-send") }
         isSender = receivers.isEmpty && !senders.isEmpty
         counters = Counters(totalOf: stages)
-        for stage in !receivers.isEmpty ? receivers : isSender ? senders : stages {
+        let isPaced = stages.contains { $0.name == "pace" }
+        let sinks = stages.filter { isPaced && ["channel-serve", "push", "record"].contains($0.name) }
+        for stage in [receivers, senders, sinks].first(where: { !$0.isEmpty }) ?? stages {
             byteCount = max(byteCount, stage.counters[.bytesIn], stage.counters[.bytesOut])
         }
         for stage in stages {

@@ -1,0 +1,178 @@
+"""Measures freshet serve with many multicast channels, each with one HTTP client.
+
+  scripts/bench serve
+  --channels N,... (default 10,100)   --seconds S (measured, default 6)   --rate MBIT (default 8)   --systems NAME,...
+
+Systems: serve (stream.ts), watch (one process a channel; up to 10 channels), serve-hls and mediamtx-hls (up to 10 channels
+unless --systems names them). MediaMTX has no MPEG-TS over HTTP, so it is compared on HLS. It is left out unless it is on the
+PATH or in $MEDIAMTX: micromamba create -p DIR -c conda-forge mediamtx.
+
+A channel has --rate, or less so that all have 200. What is measured runs on the first core, source and clients on the second.
+CPU is user and system seconds for each gigabit offered, and memory the peak resident set. Exit status 1 when serve needs more than
+20 MB and 2 MB a channel, delivers less than 95 %, or needs over a quarter of the watch processes' CPU with less than three
+quarters of its own in the kernel.
+"""
+import json
+import os
+import shutil
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import urllib.parse
+import urllib.request
+from types import ModuleType
+
+SYSTEMS = ["serve", "watch", "serve-hls", "mediamtx-hls"]
+PORT, HTTP_PORT = 5004, 8000
+# Until buffers are full and HLS has segments.
+WARM_SECONDS = 7
+Words = list[str]
+
+
+def group(index: int) -> tuple[str, int]:
+    return f"239.77.10.{index + 1}", PORT + 8 * index
+
+
+def feed(path: str, count: int, rate: float, is_rtp: bool) -> None:
+    """Sends the file to every group, evenly."""
+    with open(path, "rb") as file:
+        data = file.read()
+    sender = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    places, gap, start = [group(index) for index in range(count)], 1316 * 8e-6 / rate, time.monotonic()
+    for number in range(len(data) // 1316):
+        time.sleep(max(0.0, start + number * gap - time.monotonic()))
+        header = struct.pack("!BBHII", 0x80, 33, number & 0xFFFF, int(number * gap * 90000), 2) if is_rtp else b""
+        datagram = header + data[number * 1316:(number + 1) * 1316]
+        for place in places:
+            sender.sendto(datagram, place)
+
+
+def play(urls: Words, seconds: float) -> None:
+    """Reads every URL, and prints how many bytes came in `seconds` after the warm-up."""
+    counts = [0] * len(urls)
+
+    def read(index: int, url: str, seen: set[str]) -> None:
+        with urllib.request.urlopen(url) as answer:
+            if ".m3u8" not in url:
+                while piece := answer.read1(1 << 18):
+                    counts[index] += len(piece)
+                return
+            lines = [line for line in answer.read().decode().splitlines() if line and not line.startswith("#")]
+        for line in lines:
+            if ".m3u8" in line or line not in seen:
+                seen.add(line)
+                read(index, urllib.parse.urljoin(url, line), seen)
+
+    def follow(index: int) -> None:
+        seen: set[str] = set()
+        while True:
+            try:
+                read(index, urls[index], seen)
+            except OSError:
+                pass
+            time.sleep(0.5)
+
+    for index in range(len(urls)):
+        threading.Thread(target=follow, args=(index,), daemon=True).start()
+    time.sleep(WARM_SECONDS)
+    before = sum(counts)
+    time.sleep(seconds)
+    print(sum(counts) - before)
+
+
+def commands(freshet: str, mediamtx: str, system: str, count: int, folder: str) -> tuple[list[Words], Words]:
+    """The processes of a system, and the URLs of its channels."""
+    places = ["{}:{}".format(*group(index)) for index in range(count)]
+    if system == "watch":
+        bases = [f"http://127.0.0.1:{HTTP_PORT + index}" for index in range(count)]
+        return ([[freshet, "watch", f"rtp://{place}", "--out", base] for place, base in zip(places, bases)],
+                [base + "/stream.ts" for base in bases])
+    settings: dict[str, object] = {"listen": HTTP_PORT, "channels": {f"c{n}": f"rtp://{p}" for n, p in enumerate(places)}}
+    if system == "mediamtx-hls":
+        settings = {"rtsp": False, "rtmp": False, "webrtc": False, "srt": False, "hlsVariant": "mpegts",
+                    "hlsAddress": f"127.0.0.1:{HTTP_PORT}", "hlsSegmentDuration": "2s",
+                    "paths": {f"c{n}": {"source": f"udp+mpegts://{p}"} for n, p in enumerate(places)}}
+    path = os.path.join(folder, "settings.yml")
+    with open(path, "w") as file:
+        json.dump(settings, file)
+    name = "stream.ts" if system == "serve" else "index.m3u8"
+    return ([[mediamtx, path] if system == "mediamtx-hls" else [freshet, "serve", path]],
+            [f"http://127.0.0.1:{HTTP_PORT}/c{index}/{name}" for index in range(count)])
+
+
+def ticks(pids: list[int]) -> tuple[int, int]:
+    """User and system time of the processes."""
+    user = system = 0
+    for pid in pids:
+        with open(f"/proc/{pid}/stat") as file:
+            fields = file.read().rsplit(")", 1)[1].split()
+        user, system = user + int(fields[11]), system + int(fields[12])
+    return user, system
+
+
+def measure(tools: ModuleType, system: str, servers: list[Words], urls: Words, media: str, rate: float,
+            seconds: float) -> dict[str, float]:
+    host = tools.Host()
+    host.run("ip", "link", "add", "v0", "type", "veth", "peer", "name", "v1")
+    for words in (["addr", "add", "10.77.1.1/24", "dev", "v0"], ["link", "set", "v0", "up"], ["link", "set", "v1", "up"]):
+        host.run("ip", *words)
+    host.route("v0")
+    own = tools.on_core(1) + [sys.executable, os.path.realpath(__file__)]
+    server = tools.Process(host, [tools.on_core(0) + words for words in servers])
+    tools.heard(host, group(len(urls) - 1)[1])
+    source = tools.Process(host, [own + ["feed", media, len(urls), rate, int(system != "mediamtx-hls")]])
+    try:
+        clients = subprocess.Popen(host.enter + own + ["play", str(seconds)] + urls, stdout=subprocess.PIPE)
+        pids = [part.pid for part in server.parts]
+        time.sleep(WARM_SECONDS)
+        start, before = time.monotonic(), ticks(pids)
+        time.sleep(seconds)
+        end, after = time.monotonic(), ticks(pids)
+        delivered = int(clients.communicate()[0])
+    finally:
+        for process in (source, server):
+            process.stop(signal.SIGTERM)
+        host.close()
+    gigabits = len(urls) * rate * (end - start) / 1000
+    return {"cpu": server.cpu(start, end) / gigabits, "kernel": (after[1] - before[1]) / max(1, sum(after) - sum(before)),
+            "memory": server.megabytes(), "delivered": delivered * 8e-9 / gigabits}
+
+
+def main(tools: ModuleType, words: Words) -> int:
+    options = tools.options_of("serve", {"channels": "10,100", "seconds": 6.0, "systems": "", "rate": 8.0}, words, __doc__)
+    if options is None:
+        return 0
+    tools.enter_namespace(["serve"] + words)
+    mediamtx = os.environ.get("MEDIAMTX") or shutil.which("mediamtx") or ""
+    missed = False
+    print("| channels | Mbit/s each | system | CPU-s/Gbit | in the kernel | peak MB | delivered |\n|---|---|---|---|---|---|---|")
+    for count in map(int, options["channels"].split(",")):
+        rate, rows = min(options["rate"], 200 / count), {}
+        with tempfile.TemporaryDirectory() as folder:
+            media, video = os.path.join(folder, "media.ts"), str(int(rate * 900_000))
+            subprocess.run(tools.FFMPEG + ["-f", "lavfi", "-i", "testsrc2=s=320x180:r=25", "-t", str(options["seconds"] + 12),
+                                           "-c:v", "libx264", "-preset", "ultrafast", "-g", "25", "-b:v", video, "-maxrate", video,
+                                           "-bufsize", video, "-nal-hrd", "cbr", "-muxrate", str(int(rate * 1e6)), media], check=True)
+            for system in options["systems"].split(",") if options["systems"] else SYSTEMS[:4 if count <= 10 else 1]:
+                if system == "mediamtx-hls" and not mediamtx:
+                    continue
+                servers, urls = commands(tools.FRESHET, mediamtx, system, count, folder)
+                row = rows[system] = measure(tools, system, servers, urls, media, rate, options["seconds"])
+                print(f"| {count} | {rate:g} | {system} | {row['cpu']:.2f} | {row['kernel']:.0%} | {row['memory']:.0f} | "
+                      f"{row['delivered']:.0%} |", flush=True)
+        if own := rows.get("serve"):
+            is_slow = "watch" in rows and own["cpu"] > rows["watch"]["cpu"] / 4 and own["kernel"] < 0.75
+            missed |= is_slow or own["memory"] > 20 + 2 * count or own["delivered"] < 0.95
+    return int(missed)
+
+
+if __name__ == "__main__":
+    if sys.argv[1] == "feed":
+        feed(sys.argv[2], int(sys.argv[3]), float(sys.argv[4]), sys.argv[5] == "1")
+    else:
+        play(sys.argv[3:], float(sys.argv[2]))
