@@ -295,8 +295,11 @@ package struct DirectPaths: ~Copyable {
         context: inout StageContext
     ) {
         readEarlyControl(&intake, context: &context)
-        let hasSource = paths[path].selector.sender != nil
-        if hasSource { read(packet, path, sender, &intake, context: &context) }
+        if paths[path].selector.sender != nil { read(packet, path, sender, &intake, context: &context) }
+        // A RIST source that restarts after a crash waits for an answer before it sends.
+        let hasSource =
+            paths[path].selector.sender != nil
+            && !(paths[path].configuration.isRIST && paths[path].selector.isSilent(packet.info.arrival))
         guard !hasSource || !admission.candidates.all.isEmpty,
             var parts = CompoundPacket(parsing: packet.bytes)
         else {
@@ -308,6 +311,7 @@ package struct DirectPaths: ~Copyable {
         }
         // A RIST source may begin with receiver reports; in a group those are the other members'.
         let isUnicast = !paths[path].configuration.address.isMulticast
+        if paths[path].selector.sender != nil, reporter ?? intake.ssrc == intake.ssrc { return }
         guard
             hasSource
                 ? admission.candidates.all.contains(where: { $0.id.ssrc == reporter })

@@ -16,6 +16,8 @@ struct SourceFailover {
     static let returnInterval = Nanoseconds.seconds(2)
     /// A slow sender passes probation with so many packets over so long a time.
     private static let slowProbation = (count: 6, span: Nanoseconds.seconds(1))
+    /// For so long such a sender gives way to one that sends a whole probation between two of its packets.
+    private static let tentativeSpan = Nanoseconds.seconds(5)
     /// A report tells nothing of raw transport stream but that its host sends: it counts so soon after a packet.
     private static let reportWindow = Nanoseconds.milliseconds(100)
 
@@ -25,12 +27,13 @@ struct SourceFailover {
         case selected
         case standby
         case primary
-        /// The source's own socket has sent nothing but another SSRC for as long as that can be held.
-        case newSSRC
+        /// The source has given up its SSRC, or its packets were strays: its silence is not waited for.
+        case superseded
     }
 
     let keepsStandby: Bool
     private let probation: Int
+    private var tentativeUntil: Instant?
     /// The source that was replaced, when, and whether by a standby.
     private var primary: (id: SourceID, lostAt: Instant, hadStandby: Bool)?
 
@@ -64,7 +67,8 @@ struct SourceFailover {
             return .selected
         }
         guard hasPassed(candidate, paths[id.path]) else { return nil }
-        if id.sender == selector.sender, candidate.heldCount >= max(holdLimit - 1, 16) { return .newSSRC }
+        if id.sender == selector.sender, candidate.heldCount >= max(holdLimit - 1, 16) { return .superseded }
+        if let tentativeUntil, now < tentativeUntil, candidate.heldCount >= probation { return .superseded }
         if keepsStandby, !isSameStream || paths.count == 1 {
             if isPrimary(candidate, beside: source, now: now) { return .primary }
             if isStandby(candidate, now: now) { return hasFailed(paths, now: now) ? .standby : nil }
@@ -84,7 +88,11 @@ struct SourceFailover {
 
     /// `candidate` replaces `source`.
     mutating func note(_ candidate: Candidate, replaces source: SourceID?, for reason: Reason, now: Instant) {
-        guard let source, reason != .primary else {
+        let isSlow =
+            candidate.packetCount < probation
+            && now - candidate.firstArrival >= SourceFailover.slowProbation.span
+        tentativeUntil = isSlow ? now + SourceFailover.tentativeSpan : nil
+        guard let source, reason != .primary, reason != .superseded else {
             primary = nil
             return
         }

@@ -417,7 +417,8 @@ package struct StreamNode: ~Copyable {
         try tree?.advance(context: &context)
         if hasEnded { return }
         let isOver = direct.judge(&intake, isDrained: isDrained, context: &context)
-        if isOver || hasSignedEnd && !configuration.stays || tree?.isComplete == true {
+        let isLastSource = hasSignedEnd && !configuration.stays && !direct.admission.hasStandby(context.now)
+        if isOver || isLastSource || tree?.isComplete == true {
             end(.endOfStream, context: &context)
         } else if isDrained, let deadline = timeoutDeadline, deadline <= context.now {
             let milliseconds = configuration.timeout.count / 1_000_000
@@ -432,7 +433,12 @@ package struct StreamNode: ~Copyable {
     private mutating func end(_ event: StageEvent, context: inout StageContext) {
         hasEnded = true
         direct.admission.candidates.dropHeld(counters: &context.counters)
-        direct.countLostTail(intake, counters: &context.counters)
+        if let last = tree?.node.finalSequence, let highest = intake.highest, tree?.node.epoch == intake.ssrc
+        {
+            context.counters.add(.lost, Int(min(1 << 40, max(0, last &- highest))))
+        } else {
+            direct.countLostTail(intake, counters: &context.counters)
+        }
         if awaitsNextStream {
             if intake.hasSource { context.report(DirectPaths.awaitingNextStream) }
         } else if tree?.node.isSource != true {

@@ -52,6 +52,31 @@ import Testing
         #expect(bench.delivered.count == 6)
     }
 
+    @Test func `stray packets that pass as a slow sender give way to the source at once`() throws {
+        let bench = DirectBench()
+        let stray = bench.add(ssrc: 8)
+        for _ in 0..<8 {
+            try bench.run(1)
+            bench.outage(of: stray, 30)
+        }
+        stray.isOn = false
+        bench.add(ssrc: 2)
+        try bench.run(20)
+        #expect(bench.sources == [8, 2] && bench.delivered.count == 28)
+    }
+
+    @Test func `a RIST source that restarts without BYE is answered before it sends`() throws {
+        var path = DirectPath.Configuration(address: NodeBench.source)
+        path.isRIST = true
+        let bench = DirectBench { $0.paths = [path] }
+        let crashed = bench.add(ssrc: 2)
+        try bench.run(30)
+        bench.outage(of: crashed, 50)
+        let restarted = DirectBench.Sender(port: 9, ssrc: 4)
+        bench.report(restarted)
+        #expect(bench.host.outbox.datagrams.contains { $0.to == restarted.address })
+    }
+
     @Test func `a new SSRC from the same socket loses nothing`() throws {
         let bench = DirectBench()
         let source = bench.add(ssrc: 2)

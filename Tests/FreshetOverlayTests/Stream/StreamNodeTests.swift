@@ -86,6 +86,23 @@ import Testing
         #expect(!hasEnded && both.count(.foreign) == 2 && both.count(.sourceChanges) == 1)
     }
 
+    @Test func `a tree viewer counts the packets that it missed before the end`() throws {
+        let source = bench.add(.source)
+        try send(1..<50, from: source, to: [])
+        let viewer = bench.add(.viewer)
+        try send(50..<150, from: source, to: [])
+        source.node.tree?.end()
+        let end = StreamStateMessage(epoch: 2, hasEnded: true, highestSequence: 100_149, era: 0)
+        viewer.node.receive(.message(.streamState(end)), context: &viewer.context)
+        // Only the coordinator is still heard.
+        for _ in 0..<2 {
+            viewer.context.now = viewer.context.now + .seconds(2)
+            try viewer.node.advance(context: &viewer.context)
+        }
+        let hasEnded = viewer.node.hasEnded
+        #expect(hasEnded && viewer.count(.lost) == 100_000)
+    }
+
     @Test func `a gap that another path has filled is not requested in the group`() throws {
         let member = bench.add(groupCount: 2)
         member.receive(rtp(0), on: .media(0))
