@@ -76,7 +76,7 @@ struct BadInputTests {
         try await expect(
             2, ["192.0.2.1", "multicast"],
             from: ["run", "demux input=\(clip) ! packetize ! pace ! multicast-send group=192.0.2.1:5004"])
-        try await expect(2, ["srt://", "rist://"], from: ["watch", clip, "--out", "srt://127.0.0.1:9000"])
+        try await expect(2, ["ftp://", "rist://"], from: ["watch", clip, "--out", "ftp://127.0.0.1:9000"])
     }
 
     @Test("A port in use")
