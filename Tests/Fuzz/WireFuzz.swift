@@ -15,6 +15,7 @@ public func fuzzWire(_ start: UnsafePointer<UInt8>, _ byteCount: Int) -> CInt {
     fuzzSections(Array(input))
     fuzzDescription(bytes)
     fuzzTree(bytes)
+    fuzzChatAndAnnouncements(bytes)
     fuzzCoding(bytes)
     return 0
 }

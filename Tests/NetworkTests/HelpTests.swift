@@ -9,7 +9,7 @@ struct HelpTests {
         "send", "watch", "record", "relay", "coordinate", "top", "doctor", "run", "check", "stages",
         "emulate",
         "simulate",
-        "help", "manual", "completions", "version",
+        "list", "chat", "help", "manual", "completions", "version",
     ]
 
     private func output(_ words: [String], columns: Int = 80) async throws -> String {

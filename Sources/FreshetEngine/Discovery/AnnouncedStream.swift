@@ -22,6 +22,9 @@ package struct AnnouncedStream: Sendable {
     /// Where it is sent, as Freshet writes it.
     private let directURL: String
 
+    /// The RTP encoding name of an encrypted stream. Plain players do not know it, and so do not try to play it.
+    static let encryptedFormat = "X-FRESHET"
+
     /// The stream of `entry`.
     init(_ entry: SessionDirectory.Entry) {
         let stream = entry.description
@@ -41,7 +44,13 @@ package struct AnnouncedStream: Sendable {
         let source = group == nil ? nil : stream.sources.first.flatMap { SocketAddress($0, port: 0) }
         let sender = source.map { $0.family == .ipv6 ? "[\($0.host)]" : $0.host } ?? ""
         playerURL = stream.transport == .tree ? nil : "\(scheme)://\(sender)@\(place)"
-        directURL = "\(scheme)://\(place)" + (source.map { "?source=\($0.host)" } ?? "")
+        // Of an announced rtp:// URL, only the signer is used.
+        let signer = try? stream.freshetURL.flatMap { url in
+            let parts = try URLParts(url)
+            return try parts.options().first { $0.key == "signer" }.map { try parts.signer(String($0.value)) }
+        }
+        let options = [source.map { "source=" + $0.host }, signer.map { "signer=" + $0 }].compactMap { $0 }
+        directURL = "\(scheme)://\(place)" + (options.isEmpty ? "" : "?" + options.joined(separator: "&"))
     }
 
     /// The URL that Freshet opens: the tree's, or else the destination.
@@ -53,9 +62,10 @@ package struct AnnouncedStream: Sendable {
     /// ``url`` with `options`, which replace those of the announcement. A group is joined on the interface that the
     /// announcement came by. Throws for a stream that Freshet cannot receive.
     func source(options: [(key: String, value: Substring)]) throws(StageError) -> String {
-        guard joinURL != nil || isPlayable else {
+        let isKnown = ["MP2T", AnnouncedStream.encryptedFormat].contains(format)
+        guard joinURL != nil || isKnown && group != nil else {
             let reason =
-                format == "MP2T"
+                isKnown
                 ? "is sent to \(directURL), which is no multicast group" : "is \(format) in RTP, not MPEG-TS"
             throw .failure("'\(title)' \(reason); try VLC or FFmpeg")
         }

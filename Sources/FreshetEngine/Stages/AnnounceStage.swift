@@ -1,5 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetTrust
 internal import FreshetWire
 
 /// `announce`: announces a stream by SAP while its packets pass. Each multicast destination gets an announcement, with
@@ -17,6 +18,9 @@ struct AnnounceStage: Stage, ~Copyable {
                 StageParameter("name", .text, default: "", "the name of a tree-send before this stage"),
                 StageParameter("listen", .text, default: "", "the listen parameter of that tree-send"),
                 StageParameter(list: "file", default: "", "the input, whose name is the default title"),
+                StageParameter(
+                    "key-file", .text, default: "", "the .key file of the sign stage, for signer="),
+                StageParameter("secret-file", .text, default: "", "its .secret file: announce as encrypted"),
                 StageParameter("ttl", .integer(0...255), default: "1", "TTL, where the URL has none"),
                 StageParameter("interface", .text, default: "", "interface, where the URL has none"),
                 StageParameter("pass", .flag, default: "true", "pass the packets to a next stage"),
@@ -76,11 +80,19 @@ struct AnnounceStage: Stage, ~Copyable {
         tree?.token = ""
         tree?.sourceToken = ""
         let title = title(tree: tree)
+        let keyPath = arguments.text("key-file")
+        let signer = keyPath.isEmpty ? nil : try KeyFiles.signer(at: keyPath).text
+        if let signer { tree?.signer = signer }
         for url in groups {
             var description = SessionDescription(
                 name: title, origin: "", address: url.address.host, port: url.address.port)
             description.transport = url.scheme == .udp ? .udp : .rtp
-            description.freshetURL = tree?.description
+            description.freshetURL =
+                tree?.description ?? (signer ?? url.signer).map { "rtp://\(url.address)?signer=\($0)" }
+            if !arguments.text("secret-file").isEmpty {
+                description.payloadType = SignatureExtension.encryptedPayloadType
+                description.encodingName = AnnouncedStream.encryptedFormat
+            }
             try add(description, ttl: url.ttl, interface: url.interface, context: &context)
         }
         if groups.isEmpty, let tree {

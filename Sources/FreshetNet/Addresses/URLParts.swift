@@ -75,7 +75,7 @@ package struct URLParts: Sendable {
     }
 
     /// `value` as the value of `signer=`.
-    func signer(_ value: String) throws(StageError) -> String {
+    package func signer(_ value: String) throws(StageError) -> String {
         guard Base64URL.decode(value[...])?.count == 32 else {
             throw error("signer= has 43 letters, digits, - and _; copy it whole from 'freshet keys'")
         }

@@ -87,7 +87,7 @@ enum ListCommand {
                     return ["#EXTINF:-1," + stream.title, url]
                 }
                 Terminal.error(
-                    "freshet: '\(stream.title)' is left out: it is not MPEG-TS in a multicast group")
+                    "freshet: '\(stream.title)' is left out: it is not plain MPEG-TS in a multicast group")
                 return []
             }
     }
