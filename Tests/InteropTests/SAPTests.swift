@@ -7,14 +7,14 @@ import Testing
 struct SAPTests {
     private let ffmpeg = ["-hide_banner", "-nostdin", "-loglevel", "error"]
 
-    /// Returns when `program` has bound the SAP port.
+    /// Returns when `program` waits for announcements: it has a second epoll descriptor only then.
     private func awaitListener(_ program: Running) async throws {
-        try await wait(for: "the SAP socket of \(program.command)", within: 30) {
-            (try? String(contentsOfFile: "/proc/\(program.identifier)/net/udp", encoding: .utf8))?.contains(
-                ":2693 ") == true
-                && (try? FileManager.default.destinationOfSymbolicLink(
-                    atPath: "/proc/\(program.identifier)/ns/net"))
-                    != (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/ns/net"))
+        let folder = "/proc/\(program.identifier)/fd/"
+        try await wait(for: "the sockets of \(program.command)", within: 30) {
+            ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).count {
+                (try? FileManager.default.destinationOfSymbolicLink(atPath: folder + $0))?.contains(
+                    "eventpoll") == true
+            } == 2
         }
     }
 
@@ -149,5 +149,37 @@ struct SAPTests {
         #expect(
             outcome.status == 1 && outcome.errors.contains("no stream is announced as 'nothing'"),
             "\(outcome)")
+    }
+
+    @Test("A service announces its channels by their titles, and deletes them when it stops")
+    func service() async throws {
+        let (scratch, network) = (try Scratch(), try await Namespace())
+        let text = """
+            { channels: {
+              one: { source: "\(TestMedia.clip("clip.ts"))", loop: true, to: "rtp://239.77.1.1:5004", title: "First", announce: true },
+              two: { source: "rtp://239.77.1.1:5004", to: "udp://239.77.1.2:5004", announce: "Second" },
+              three: { source: "rtp://239.77.1.1:5004", to: "udp://239.77.1.3:5004", announce: false },
+            } }
+            """
+        try Data(text.utf8).write(to: URL(fileURLWithPath: scratch.file("service.json5")))
+        let lists = try (0..<2).map { _ in
+            try network.start(Freshet.path, ["list", "--m3u", "--duration", "100"])
+        }
+        for list in lists { try await awaitListener(list) }
+        let recorders = try ["First", "Second"].map {
+            try network.start(
+                Freshet.path, ["record", "sap:" + $0, scratch.file($0 + ".ts"), "--duration", "0.5s"])
+        }
+        let service = try network.start(Freshet.path, ["serve", scratch.file("service.json5")])
+        for recorder in recorders {
+            let outcome = try await recorder.end(within: 60)
+            #expect(outcome.status == 0, "\(outcome) \(service.errors)")
+        }
+        let titles = try await lists[0].stop().output.split(separator: "\n").filter {
+            $0.hasPrefix("#EXTINF")
+        }
+        #expect(titles == ["#EXTINF:-1,First", "#EXTINF:-1,Second"])
+        try await service.stop()
+        #expect(try await lists[1].stop().output == "#EXTM3U\n")
     }
 }

@@ -1,5 +1,6 @@
 package import FreshetCore
 internal import FreshetNet
+internal import Glibc
 
 /// A source written as `sap:TITLE` or `sap:TITLE?key=value&…`: the stream that is announced with that title.
 package struct SAPSource {
@@ -11,9 +12,9 @@ package struct SAPSource {
     /// Two announcements, at the longest interval, and some slack.
     package static let defaultTimeout = Nanoseconds.seconds(15)
 
-    /// True when `text` is such a source. `sap://HOST` is not: that is FFmpeg's.
+    /// True when `text` is such a source. `sap://HOST` is FFmpeg's, and an existing file stays a file.
     package static func isOne(_ text: String) -> Bool {
-        text.prefix(4).lowercased() == "sap:" && URLParts.scheme(of: text) == nil
+        text.prefix(4).lowercased() == "sap:" && URLParts.scheme(of: text) == nil && access(text, F_OK) != 0
     }
 
     /// The source in `text`. A question mark belongs to the title unless `key=` follows it.

@@ -53,7 +53,7 @@ struct AnnounceStage: Stage, ~Copyable {
         for text in StreamURL.split(list: arguments.text("to")) where !URLParts.isPushed(text) {
             if URLParts.scheme(of: text) == "freshet" {
                 do { if tree == nil { tree = try ControlURL(text) } } catch { throw .usage(error.message) }
-            } else {
+            } else if !["srt", "rtmp", "rtmps"].contains(URLParts.scheme(of: text)) {
                 groups.append(try StreamURL(text))
             }
         }

@@ -64,6 +64,10 @@ public struct DemuxStage: Stage, ~Copyable {
             throw .usage(
                 "demux cannot check signer=; receive a signed stream with freshet watch, record or relay")
         }
+        if let announced = locations.first(where: SAPSource.isOne) {
+            throw .usage(
+                "only a command line can look up '\(announced)'; give the URL that freshet list shows")
+        }
         options.furtherLocations = Array(locations.dropFirst())
         options.caFile = arguments.text("ca-file")
         options.verifiesTLS = !arguments.flag("insecure")

@@ -29,6 +29,14 @@ struct Settings {
         return members.firstIndex { $0.name == name }.map { members.remove(at: $0).value }
     }
 
+    /// Makes `name: true` stand for `text`.
+    mutating func replaceTrue(_ name: String, by text: String) {
+        for index in members.indices
+        where members[index].name == name && members[index].value.scalarText == "true" {
+            members[index].value.content = .string(text)
+        }
+    }
+
     /// The text of `name`, which may not be empty.
     mutating func text(_ name: String) throws(PipelineError) -> Setting? {
         guard let value = take(name) else { return nil }

@@ -1,7 +1,5 @@
 import FreshetCore
 import FreshetEngine
-import FreshetNet
-import Glibc
 
 extension PipelineCommand {
     /// `given` with each `sap:TITLE` among the operands replaced by the announced URL; `nil` when a signal ends the wait.
@@ -11,7 +9,7 @@ extension PipelineCommand {
         var given = given(in: arguments)
         for (index, (name, text)) in given.enumerated() {
             guard description.details[name]?.isLocation == true, description.positionalNames.contains(name),
-                SAPSource.isOne(text), access(text, F_OK) != 0
+                SAPSource.isOne(text)
             else { continue }
             let signals = try Signals()
             do throws(StageError) {
