@@ -27,8 +27,11 @@ struct PeerView {
     private var cursor = 0
     /// The addresses that the user gave. They are greeted until they answer, and are not replaced.
     private let seeds: [PeerAddress]
-    /// The last address heard of that has not been greeted.
-    private var candidate: PeerAddress?
+    /// The last address heard of that has not been greeted. One that a seed has named goes first.
+    private var candidate: (address: PeerAddress, isFromSeed: Bool)?
+    /// For this many rounds more, every second digest goes to a seed. Members that join at the same time would otherwise
+    /// fill their views with each other, and stay tied to the room by one link.
+    private var joinRoundCount = 32
 
     /// A view that knows only `seeds`.
     init(seeds: [PeerAddress]) { self.seeds = seeds }
@@ -65,11 +68,21 @@ struct PeerView {
         guard isHost, !address.isUnknown, address.port != 0, address.isIPv4 == informant.isIPv4,
             informant.isLoopback || !address.isLoopback, !isLive(address)
         else { return }
-        candidate = address
+        let isFromSeed = seeds.contains(informant)
+        if isFromSeed || candidate?.isFromSeed != true { candidate = (address, isFromSeed) }
     }
 
     /// The member that gets the next digest. They take turns, so that every cookie is renewed before it expires.
     mutating func nextPartner() -> Member? {
+        if joinRoundCount > 0,
+            let seed = members.firstIndex(where: { $0.isLive && seeds.contains($0.address) })
+        {
+            joinRoundCount -= 1
+            if joinRoundCount % 2 == 0 {
+                members[seed].unansweredCount += 1
+                return members[seed]
+            }
+        }
         for _ in members.indices {
             cursor = (cursor + 1) % members.count
             guard members[cursor].isLive else { continue }
@@ -84,8 +97,8 @@ struct PeerView {
         let liveCount = liveCount
         if liveCount > 0 { members.removeAll { !$0.isLive && now - $0.lastHeard > PeerView.silenceTimeout } }
         var addresses: [PeerAddress] = []
-        if let candidate, liveCount < PeerView.limit || random.chance(1, in: 8) {
-            addresses.append(candidate)
+        if let candidate, candidate.isFromSeed || liveCount < PeerView.limit || random.chance(1, in: 8) {
+            addresses.append(candidate.address)
         }
         candidate = nil
         guard liveCount < 2 || random.chance(1, in: 4) else { return addresses }

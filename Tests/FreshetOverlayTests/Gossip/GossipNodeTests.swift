@@ -82,6 +82,22 @@ struct GossipNodeTests {
         #expect(room.shown[0].count == 30 && room.shown[0].prefix(2).map(\.utf8.count) == [899, 102])
     }
 
+    @Test("A new member sends every second digest to its seed, and later takes its peers in turn")
+    func joining() {
+        var room = ChatRoom()
+        for _ in 0..<9 { room.add(seeds: [0]) }
+        func seedDigestCount(seconds: Double) -> Int {
+            let start = room.sent.count
+            room.run(seconds: seconds)
+            return room.sent[start...].count { member, outgoing in
+                guard case .digest = outgoing.message.body, !outgoing.message.isAnswer else { return false }
+                return member == 8 && outgoing.address == ChatRoom.address(0)
+            }
+        }
+        #expect(seedDigestCount(seconds: 9) >= 16)
+        #expect(seedDigestCount(seconds: 4) == 2)
+    }
+
     @Test("A member keeps 32 peers, and news reaches a room that is larger")
     func boundedView() {
         var room = ChatRoom()
