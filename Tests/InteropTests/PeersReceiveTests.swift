@@ -62,14 +62,16 @@ struct PeersReceiveTests {
     }
 
     @Test(
-        "Programs that take RTP apart get the frames, unchanged and in order",
-        arguments: [ExactPeer.ffmpeg, .vlc])
-    func frames(peer: ExactPeer) async throws {
+        "Programs that take RTP apart get the frames, unchanged and in order, also of a signed stream",
+        arguments: [ExactPeer.ffmpeg, .vlc], [false, true])
+    func frames(peer: ExactPeer, isSigned: Bool) async throws {
         try await Turnstile.shared.pass {
             let scratch = try Scratch()
             let input = try await TestMedia.generated("ten.ts")
             let output = scratch.file("out.ts")
-            try await receive(peer, "rtp", input, output)
+            let keys = isSigned ? try await StreamKeys() : nil
+            defer { withExtendedLifetime(keys) {} }
+            try await receive(peer, "rtp", input, output, options: keys.map { ["--sign", $0.key] } ?? [])
             let sent = try await Frames.decodedVideo(of: input)[0].hashes
             let got = try await Frames.decodedVideo(of: output)[0].hashes
             // Both begin with a keyframe, the first or the second; VLC drops what it has not written when it is stopped.
@@ -84,21 +86,17 @@ struct PeersReceiveTests {
         }
     }
 
-    @Test("Players skip the signatures of a signed stream", arguments: [ExactPeer.ffmpeg, .gstreamer, .vlc])
-    func signed(peer: ExactPeer) async throws {
+    @Test("GStreamer skips the signatures, and gets a signed stream bit by bit")
+    func signed() async throws {
         try await Turnstile.shared.pass {
             let keys = try await StreamKeys()
             let (input, output) = (TestMedia.clip("clip.ts"), keys.scratch.file("out.ts"))
-            try await receive(peer, "rtp", input, output, options: ["--sign", keys.key, "--speed", "2"])
-            if peer == .gstreamer {
-                // Behind the stream come the null packets of its end.
-                let sent = try Data(contentsOf: URL(fileURLWithPath: input))
-                return #expect(keys.scratch.bytes("out.ts").starts(with: sent))
-            }
-            let sent = try await Frames.decodedVideo(of: input)[0].hashes
-            let got = try await Frames.decodedVideo(of: output)[0].hashes
-            #expect(got.count >= sent.count / 3, "\(peer): \(got.count) of \(sent.count) frames")
-            #expect(isStretch(got.dropLast(4), of: sent), "\(peer) has frames that were not sent")
+            try await receive(
+                .gstreamer, "rtp", input, output, options: ["--sign", keys.key, "--speed", "4"])
+            // Behind the stream come the null packets of its end.
+            let sent = try Data(contentsOf: URL(fileURLWithPath: input))
+            let isExact = keys.scratch.bytes("out.ts").starts(with: sent)
+            #expect(isExact, "got \(fileSize(output)) of \(sent.count) bytes")
         }
     }
 
