@@ -3,7 +3,7 @@ internal import FreshetTrust
 
 /// `sign-end`: adds the signed end packets where they are missing.
 ///
-/// On a signal, `pace` drops what it holds, and with it the end packets of `sign`. Without them no receiver believes the BYE.
+/// On a signal, `pace` drops what it holds, and with it the end packets of `sign`. Receivers then ignore the BYE.
 struct SignEndStage: Stage, ~Copyable {
     static var descriptor: StageDescriptor {
         StageDescriptor(
@@ -12,7 +12,8 @@ struct SignEndStage: Stage, ~Copyable {
             takes: .rtp, gives: .rtp,
             parameters: [StageParameter("key-file", .text, default: nil, "the .key file of the sign stage")],
             example:
-                "demux input=media/clip.ts ! packetize payload=6 ! sign key-file=show.key ! pace ! sign-end key-file=show.key ! udp-send to=rtp://239.77.1.1:5004"
+                "demux input=a.ts ! packetize ! sign key-file=a.key ! pace ! sign-end key-file=a.key ! "
+                + "udp-send to=rtp://239.77.1.1:5004"
         )
     }
 

@@ -18,7 +18,8 @@ struct SignStage: Stage, ~Copyable {
                     "the relay tree's stripe count; a wrong one costs its viewers CPU time only"),
             ], mayBlock: true,
             example:
-                "demux input=media/clip.ts ! packetize payload=6 ! sign key-file=show.key ! pace ! udp-send to=rtp://239.77.1.1:5004"
+                "demux input=media/clip.ts ! packetize payload=6 ! sign key-file=show.key ! pace ! "
+                + "udp-send to=rtp://239.77.1.1:5004"
         )
     }
 

@@ -18,7 +18,8 @@ struct VerifyStage: Stage, ~Copyable {
                     "drop packets that were signed longer ago; 0: no limit"),
             ], mayRunLate: true,
             example:
-                "udp-receive url=rtp://0.0.0.0:5004 ! verify signer=11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo ! reorder ! depacketize ! stdout"
+                "udp-receive url=rtp://0.0.0.0:5004 ! verify signer=11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo ! "
+                + "reorder ! depacketize ! stdout"
         )
     }
 

@@ -2,8 +2,8 @@ internal import FreshetCore
 internal import FreshetWire
 
 extension TreeNode {
-    /// The neighbour at `address` sends forged packets: in each stripe that it feeds, a backup is called and the coordinator
-    /// gets a complaint. It stays the parent until another sends, since its authentic packets are better than none.
+    /// The neighbour at `address` sends forged packets: in each stripe that it feeds, a backup is called and the
+    /// coordinator gets a complaint. It stays the parent until another sends: its authentic packets are better than none.
     /// - Returns: Whether it feeds any stripe.
     mutating func distrust(_ address: PeerAddress, now: Instant) -> Bool {
         guard let link = link(to: address), finalSequence == nil else { return false }

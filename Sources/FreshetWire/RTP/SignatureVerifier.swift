@@ -1,4 +1,4 @@
-/// A 128-bit hash of a whole signed packet. An authentic packet that carries it proves that packet without a signature check.
+/// A 128-bit hash of a whole signed packet. In an authentic packet, it proves that one without a signature check.
 package struct HashLink: Equatable, Sendable {
     /// The first eight bytes, most significant first.
     package var high: UInt64
