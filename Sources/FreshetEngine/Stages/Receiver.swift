@@ -58,6 +58,10 @@ class Receiver {
             descriptor.parameter($0.name) != nil && !own.contains($0.name)
         }
         texts.append(("url", url))
+        // A tree has no such parameter to carry over, and stray packets must not take the fallback's place.
+        if scheme != "freshet", arguments.descriptor.parameter("probation") == nil {
+            texts.append(("probation", "16"))
+        }
         let next = try StageArguments(descriptor: descriptor, texts: texts)
         return scheme == "freshet" ? try member(next) : try ReceiverBox<MulticastReceiveStage>(next)
     }
