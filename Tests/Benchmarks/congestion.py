@@ -86,7 +86,7 @@ def slow_uplinks(tools: ModuleType, work: str, viewers: int) -> None:
                 whole = time.monotonic() - began
             former = counts
             time.sleep(1.1)
-        print(f"tree of {viewers} viewers: whole {whole:.0f} s after its top uplinks slowed down; watched {WATCHED_SECONDS} s")
+        print(f"tree of {viewers} viewers: whole {whole:.0f} s after its top uplinks slowed down, of {WATCHED_SECONDS} s")
     finally:
         lane.close()
 
