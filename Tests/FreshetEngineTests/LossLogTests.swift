@@ -24,7 +24,8 @@ import Testing
         counters.add(.kernelDrops)
         #expect(
             LossLog.summary(counters)
-                == "in all, 200 packets lost, 1 datagram dropped by a full receive buffer; 20.0 % of the stream is missing; 3 recovered"
+                == "in all, 200 packets lost, 1 datagram dropped by a full receive buffer; "
+                + "20.0 % of the stream is missing; 3 recovered"
         )
     }
 }

@@ -44,8 +44,8 @@ struct SourceSelector {
         return true
     }
 
-    /// Makes this sender the chosen source at `arrival`; its packets from `start` on are taken. `isRepair` says that its SSRC
-    /// is marked as a repair's.
+    /// Makes this sender the chosen source at `arrival`; its packets from `start` on are taken.
+    /// `isRepair` says that its SSRC is marked as a repair's.
     mutating func choose(
         _ sender: PeerAddress, _ ssrc: UInt32, _ arrival: Instant, isRepair: Bool, since start: Instant
     ) {
