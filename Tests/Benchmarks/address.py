@@ -4,7 +4,8 @@
   --viewers N (default 12)   --repeats N (default 5)
 
 The source has a host of its own, and feeds three viewers itself. It loses its address, and gets another after 0.5 s. A
-figure is the time from then until the last viewer has passed on 0.25 s of the stream. Exit status 1 when one exceeds 10 s.
+figure is the time from then until the last viewer has passed on 0.25 s of the stream, which may be packets that it
+missed. Exit status 1 when one exceeds 10 s.
 """
 import os
 import socket

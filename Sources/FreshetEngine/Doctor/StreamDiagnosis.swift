@@ -21,9 +21,9 @@ struct StreamDiagnosis {
     /// The checks that passed and what is wrong, in the order of a packet's path.
     var findings: [Finding] {
         if let failure = seen.listenFailure {
-            return [
-                .problem(.cannotListen, failure, "correct the URL, or stop the program that has the port")
-            ]
+            let remedy =
+                failure.errno == .addressInUse ? "stop that program for this check" : "correct the URL"
+            return [.problem(.cannotListen, failure.message, remedy)]
                 + (bestFlow.map { [.ok("\(url.address.host) arrives on \($0.interface)")] } ?? [])
         }
         let streams = seen.senders.filter { sender in !seen.senders.contains(where: sender.repairs) }

@@ -37,7 +37,7 @@ struct StreamObservations {
     /// The interface that a receiver joins on; `nil` without a route, and for unicast.
     var chosen: String?
     /// Why a receiver cannot listen there.
-    var listenFailure: String?
+    var listenFailure: SystemCallError?
     /// How long the probe listened.
     var duration = Nanoseconds.zero
     /// What a receiver gets.

@@ -100,7 +100,7 @@ final class StreamProbe {
             listeners.append(Listener(listening, at: url.address, interface: nil))
             return true
         } catch {
-            seen.listenFailure = error.message
+            seen.listenFailure = error
             return false
         }
     }
