@@ -234,7 +234,8 @@ struct StreamDiagnosis {
         var found: [Finding] = [
             .problem(
                 .silence, "nothing came \(place) in \(seconds) s",
-                "check that the sender runs and sends to \(url.address.isAny ? "this host, port \(port)" : "\(url.address)")"
+                "check that the sender runs and sends to "
+                    + (url.address.isAny ? "this host, port \(port)" : "\(url.address)")
             )
         ]
         found += [hopLimit, seen.hasCapture ? noQuerier : nil].compactMap { $0 }
@@ -315,7 +316,8 @@ struct StreamDiagnosis {
         let isSure = seen.duration >= StreamDiagnosis.queryInterval
         return .warning(
             .noQuerier,
-            "no \(queryProtocol) querier was heard on \(name) in \(seconds) s; without one, snooping switches drop the group",
+            "no \(queryProtocol) querier was heard on \(name) in \(seconds) s; "
+                + "without one, snooping switches drop the group",
             (isSure ? "" : "queries come every 125 s, so check with --for 130s; then ")
                 + "enable the querier on a switch or router")
     }
