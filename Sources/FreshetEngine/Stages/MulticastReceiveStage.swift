@@ -30,5 +30,5 @@ typealias MulticastReceiveStage = ReceiveStage<MulticastReceivePlace>
 
 @section("freshet_stages") @used
 private let registration: StageRegistration = {
-    register(CircuitBreakerStage<MulticastReceiveStage>.self, in: $0)
+    register(CircuitBreakerStage<ReceiveStage<MulticastReceivePlace>>.self, in: $0)
 }

@@ -24,4 +24,6 @@ struct UDPReceivePlace: ReceivePlace {
 typealias UDPReceiveStage = ReceiveStage<UDPReceivePlace>
 
 @section("freshet_stages") @used
-private let registration: StageRegistration = { register(CircuitBreakerStage<UDPReceiveStage>.self, in: $0) }
+private let registration: StageRegistration = {
+    register(CircuitBreakerStage<ReceiveStage<UDPReceivePlace>>.self, in: $0)
+}

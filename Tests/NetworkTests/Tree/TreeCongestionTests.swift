@@ -64,7 +64,8 @@ struct TreeCongestionTests {
         let scratch = try Scratch()
         let network = try await Namespace()
         let rules =
-            "add table inet f; add chain inet f i { type filter hook input priority 0; }; add rule inet f i meta l4proto udp drop"
+            "add table inet f; add chain inet f i { type filter hook input priority 0; }; "
+            + "add rule inet f i meta l4proto udp drop"
         #expect(try await network.start("nft", [rules]).end().status == 0)
         let source = try await TreeSource(
             try await TestMedia.generated("cbr-0.2.ts"), ["--loop"], network: network)
