@@ -40,7 +40,7 @@ import Testing
         "record: '../a.ts'", "record: 'new/../../a.ts'", "record: 'ROOT/a.ts'", "record: 'ROOT/inner/a.ts'",
         "record: 'link/a.ts'", "record: 'dangling'", "record: '.%Z./a.ts'",
         "record: { output: 'a.ts', index: 'ROOT/a.csv' }", "to: 'rtp://127.0.0.1:6000', sdp: 'ROOT/a.sdp'",
-        "secret: 'ROOT/a.secret'", "tree: true, sign: 'ROOT/a.key'",
+        "record: 'ROOT/in', segment: 10", "secret: 'ROOT/a.secret'", "tree: true, sign: 'ROOT/a.key'",
     ])
     func `a path outside the folders is refused`(settings: String) {
         let error = #expect(throws: PipelineError.self) {
@@ -55,6 +55,7 @@ import Testing
         ("source: 'a.ts', player: 'true'", "has no setting"),
         ("source: 'testsrc', format: 'lavfi'", "cannot be set through the API"),
         ("source: 'file://ROOT/a.ts'", "cannot be used through the API"),
+        ("source: 'freshet://127.0.0.1/show', serve: ':7410'", "needs cache"),
         ("source: ['a.ts', 'ROOT/b.ts']", "must be a path in"),
     ])
     func `programs and other ways to files are refused`(settings: String, expected: String) {

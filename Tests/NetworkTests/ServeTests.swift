@@ -100,7 +100,9 @@ import Testing
         try await served.reload(members, until: "0 removed")
         let channel = try await served.channel("a", is: "running")
         #expect((channel["join"] as? String)?.hasSuffix("token=***") == true, "\(channel)")
-        #expect(try await served.request("/api/channels/a/tree").body.contains(#""role":"source""#))
+        #expect(try await served.request("/api/channels/a/tree").status == 401)
+        let page = try await served.request("/api/channels/a/tree", "-H", "Authorization: Bearer for viewers")
+        #expect(page.body.contains(#""role":"source""#) && !served.process.errors.contains("for%20viewers"))
 
         // The API's description names exactly the members that a channel has.
         let text = try await served.request("/api/openapi.json").body

@@ -66,6 +66,9 @@ final class DirectoryClient {
             case .refused(let reason):
                 isConnected = false
                 guard wasAdmitted else { return giveUp(reason) }
+                if backOff.failureCount == 0 {
+                    context.report(.notice("no caches can be found while the coordinator refuses: \(reason)"))
+                }
                 retryDeadline = context.now + backOff.next(&context.random)
             case .message(let text):
                 if case .holders(let message)? = try? DirectoryMessage.parse(text.span.bytes) {

@@ -209,6 +209,8 @@ final class CoordinatorLoop {
         if case .inspect(let request) = message { return inspect(request, number, now) }
         guard let connection = connections[number] else { return }
         if let stream = connection.stream {
+            // Only a connection's first join has passed the access check.
+            if case .join = message { return }
             if case .report = message { router?.acknowledge(number) }
             stream.coordinator.receive(message, from: number, observed: connection.address, now: now)
             return drain(stream)

@@ -83,7 +83,9 @@ final class TreeHost {
             runHost?.noteTree(service, url: url)
         } catch { throw error.isUsage ? .usage(error.message) : .failure(error.message) }
         LocalTrees[name: url.name, listen: arguments.text("listen")] = url
-        context.report(.notice(SafeText.exempt("join with \(url)")))
+        // A service's log is kept, and must not hold the token.
+        let line = "join with \(url)"
+        context.report(.notice(runHost == nil ? SafeText.exempt(line) : line))
     }
 
     /// Where the source itself connects. Loopback outlasts a change of this host's address.

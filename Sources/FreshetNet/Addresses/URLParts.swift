@@ -84,7 +84,9 @@ package struct URLParts: Sendable {
 
     /// True when `text` is a stream's URL, or a list of them, with `signer=`.
     package static func hasSigner(_ text: String) -> Bool {
-        StreamURL.split(list: text).contains { url in
+        // The commas of a join URL separate its hosts.
+        if let url = try? ControlURL(text) { return url.signer != nil }
+        return StreamURL.split(list: text).contains { url in
             guard let parts = try? URLParts(url), ["rtp", "rist", "udp", "freshet"].contains(parts.scheme)
             else {
                 return false

@@ -20,7 +20,8 @@ struct SecretMask {
     private static let groupSchemes: Set = ["rtp", "udp", "rist"]
     /// A shorter secret is masked only in its place: alone it cannot be told from a word or a number.
     private static let shortestAlone = 6
-    private static let learnedLimit = 256
+    /// Enough for each channel of a service to have two.
+    private static let learnedLimit = 8192
 
     /// Longest first.
     private var learned: [[UInt8]] = []

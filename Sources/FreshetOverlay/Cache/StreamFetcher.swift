@@ -262,7 +262,10 @@ package struct StreamFetcher {
     }
 
     private mutating func finishSeek(_ done: FeedDone, _ holder: Holder?, now: Instant) {
-        guard let position = done.next, let back = seek else {
+        // A position beyond the live edge would put every real packet behind the window.
+        guard let position = done.next, let back = seek,
+            position <= (progress.highest ?? position) + AssemblyWindow.capacity
+        else {
             _ = table.noteFailure(of: holder?.address, now: now)
             return
         }

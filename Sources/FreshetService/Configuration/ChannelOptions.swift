@@ -98,6 +98,11 @@ struct ChannelOptions {
         destinations = try destinations.map(rule.location)
         recording = try recording.map(rule.option)
         others = try others.map(rule.option)
+        // Without `cache` these store packets in a temporary folder, which is none of the API's.
+        let storing = others.first { ["serve", "heal", "from"].contains($0.name) && $0.text != "false" }
+        if let storing, !others.contains(where: { $0.name == "cache" }) {
+            throw .usage("through the API, \(storing.name) needs cache", at: storing.location)
+        }
     }
 
     /// `error` of a built-in pipeline, in the words of a service file and at the setting that it is about.

@@ -57,6 +57,10 @@ struct FolderRule: Sendable {
             let kind = (details.valueName ?? "").filter { !"[]".contains($0) }
             if kind == "FILE" || kind == "DIR" {
                 checked = try path(setting)
+                // A recording's name may get a suffix, which must not take it out of the folder.
+                var suffixed = checked
+                suffixed.text += "-2"
+                if kind == "FILE" { _ = try path(suffixed) }
             } else if details.isLocation || kind == "URL" {
                 checked = try location(setting)
             } else if !FolderRule.plainValues.contains(kind) {

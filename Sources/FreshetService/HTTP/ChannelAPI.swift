@@ -30,6 +30,15 @@ struct ChannelAPI {
         guard let tree = directory[parts[2]]?.status.host?.tree else {
             return ChannelAPI.error(404, "there is no channel '\(parts[2])' with a tree")
         }
+        // The page has every member's address, so the tree's token or the API's guards it.
+        if let reason = tree.service.refusal(of: request.bearerToken ?? "", lookingAt: tree.name),
+            refusal(of: request) != nil
+        {
+            return ChannelAPI.error(
+                401, "\(reason); open the dashboard with ?token=…, or send Authorization: Bearer"
+            )
+            .with(header: "www-authenticate", "Bearer")
+        }
         return tree.service.page(of: tree.name)
     }
 

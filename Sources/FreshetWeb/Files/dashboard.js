@@ -116,14 +116,16 @@ async function showDetail() {
   byId("play").hidden = !asks;
   player.open(entry.http && !asks ? `${entry.name}/stream.mp4` : undefined);
   player.setAbsence(ABSENCE[entry.state] ?? "");
-  // A tree without members has no page.
-  const page = entry.treePath && await getJSON(entry.treePath).catch(() => undefined);
+  const page = entry.treePath && await getJSON(entry.treePath).catch((error) => ({ error: error.message }));
   if (item === selected()) showTree(page);
 }
 
 function showTree(page) {
-  byId("tree").hidden = !page?.tree;
-  if (!page?.tree) return;
+  byId("tree").hidden = !page;
+  if (!page?.tree) {
+    byId("drawing").replaceChildren();
+    return setText(byId("undrawn"), page?.error ?? "");
+  }
   const stripe = byId("stripe");
   stripe.hidden = page.stripes < 2;
   if (stripe.length !== page.stripes) {

@@ -52,6 +52,7 @@ struct ControlTargetsTests {
         let url = try ControlURL(" FRESHET://a.example:7401, [2001:db8::1],192.0.2.7:9/show?token=a,b\n")
         #expect(url.description == "freshet://a.example:7401,[2001:db8::1]:7400,192.0.2.7:9/show?token=a%2Cb")
         #expect(try ControlURL(url.description) == url)
+        #expect(URLParts.hasSigner("freshet://a,b/show?signer=\(String(repeating: "A", count: 43))"))
         for hosts in ["a,", ",a", "a,b:0", String(repeating: "a,", count: 16) + "a"] {
             #expect(throws: ControlError.self) { try ControlURL("freshet://\(hosts)/show") }
         }
