@@ -14,6 +14,7 @@ final class NodeBench {
     final class Outbox: NodeOutput {
         var datagrams: [(bytes: [UInt8], port: NodePort, to: PeerAddress)] = []
         var messages: [ControlMessage] = []
+        var openPorts: Set<MulticastPort> = []
         private var children: [Int: [PeerAddress]] = [:]
 
         func send(_ bytes: RawSpan, from port: NodePort, to address: PeerAddress) -> Bool {
@@ -31,6 +32,11 @@ final class NodeBench {
         func tell(_ message: ControlMessage) { messages.append(message) }
         func reconnect() -> Bool { false }
         func rejoin(path: Int) {}
+        func open(_ port: MulticastPort, group: PeerAddress, source: PeerAddress?) -> String? {
+            openPorts.insert(port)
+            return nil
+        }
+        func close(_ port: MulticastPort) { openPorts.remove(port) }
         func describe(_ address: PeerAddress) -> String { address.description }
     }
 

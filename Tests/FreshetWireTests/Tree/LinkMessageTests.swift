@@ -37,6 +37,7 @@ import Testing
             .leave(token: 1, stripes: StripeSet(1), keepsPlace: true), .locate(nonce: 12),
             .located(Sighting(nonce: 12, address: PeerAddress("[2001:db8::1]:5004")!, cookie: 13)),
             .train(nonce: 14, index: 7), .trained(nonce: 14, index: 7, stamp: .max),
+            .park(token: 1, stripes: StripeSet(1)),
         ]
     }()
 
