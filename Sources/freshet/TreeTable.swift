@@ -9,6 +9,8 @@ struct TreeTable {
         var priority: Int
         /// An optional column is left out while no member has a value for it.
         var isOptional = false
+        /// If not empty, the column is left out unless the page has one of these members.
+        var needs: [String] = []
         /// The cell of a member of the page; `nil` where it has no value.
         var cell: (JSONValue) -> String?
     }
@@ -34,7 +36,14 @@ struct TreeTable {
                 megabits($0["uplink"]) ?? megabits($0["measured"]).map { "~" + $0 }
             },
             Column(title: "REACH", priority: 3) { isSource($0) ? nil : string($0["reach"]) },
-            Column(title: "PATH", priority: 14, isOptional: true) { string($0["fed"]) },
+            Column(title: "PATH", priority: 14, isOptional: true) {
+                $0["bridge"] == .boolean(true) ? "bridge" : string($0["fed"])
+            },
+            Column(title: "BY TREE", priority: 10, needs: ["group", "island"]) {
+                number($0["receivedByTree"])
+            },
+            Column(title: "BY GROUP", priority: 9, needs: ["group"]) { number($0["receivedByGroup"]) },
+            Column(title: "BY ISLAND", priority: 8, needs: ["island"]) { number($0["receivedByIsland"]) },
             Column(title: "CACHE", priority: 13, isOptional: true) {
                 integer($0["cache"]?["seconds"]).flatMap(span)
             },
@@ -66,7 +75,8 @@ struct TreeTable {
                 + (TreeTable.number(row.member["member"]) ?? "-")
         }
         add("MEMBER", priority: .max, names)
-        for column in TreeTable.columns {
+        for column in TreeTable.columns
+        where column.needs.isEmpty || column.needs.contains(where: { page[$0] != nil }) {
             let cells = rows.map { column.cell($0.member) }
             if column.isOptional, cells.allSatisfy({ $0 == nil }) { continue }
             add(column.title, priority: column.priority, cells.map { $0 ?? "-" })

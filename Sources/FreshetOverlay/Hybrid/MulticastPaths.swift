@@ -79,7 +79,9 @@ final class MulticastPaths {
     var takenFeed: GroupFeed? { group?.isTaken == true ? group : island?.isTaken == true ? island : nil }
 
     /// The path that feeds the member. Once the stream has ended, the one that did last.
-    private(set) var feedPath = FeedPath.tree
+    private(set) var feedPath = FeedPath.tree { didSet { if feedPath != oldValue { changeCount += 1 } } }
+    /// How often that has changed.
+    private(set) var changeCount = 0
 
     // MARK: In
 

@@ -109,6 +109,8 @@ package struct TreePath: ~Copyable {
             return context.counters.add(.duplicates)
         }
         context.counters.add(.parityIn)
+        // It may overtake the group, and would recover packets that are only under way.
+        if node.isParked(0) { return }
         let former = parity.malformedCount
         parity.take(packet)
         context.counters.add(.malformed, parity.malformedCount - former)
@@ -133,7 +135,8 @@ package struct TreePath: ~Copyable {
 
     /// Limits NACKs as `congestion` says, and tells the coordinator of a change.
     mutating func follow(_ congestion: inout CongestionMonitor, now: Instant) {
-        congestion.noteParents(node.tally.moveCount, now: now)
+        // The tree is slower than a group, and that is no queue.
+        congestion.noteParents(node.tally.moveCount + (multicast?.changeCount ?? 0), now: now)
         repair.setThrottle(congestion.throttle)
         node.congestion.isCongested = congestion.isCongested
         multicast?.isSuspended = congestion.isCongested
