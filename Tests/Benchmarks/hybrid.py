@@ -4,10 +4,11 @@
   --nodes N (viewers, default 20)   --rate MBIT (default 2)   --rtt MS (default 50)   --latency MS (default 800)
   --seconds S (of each steady measurement, default 10)
 
-Time to park counts from a viewer's start, and is read from its statistics, which have one line a second. Time to fall back is
-what the viewers report when multicast is cut for all. The source's unicast is what its device sends beyond one stream, with
-1 % of the group's packets lost at each viewer. CPU and memory are those of two viewers without children, one of them with
---multicast off. Takeover is the longest pause on the island's group when its bridge is killed; all hosts are one island then.
+Time to park counts from a viewer's start, and is read from its statistics, which have one line a second. Time to fall
+back is what the viewers report when multicast is cut for all. The source's unicast is what its device sends beyond one
+stream, with 1 % of the group's packets lost at each viewer. CPU and memory are those of two viewers without children,
+one of them with --multicast off. Takeover is the longest pause on the island's group when its bridge is killed; all
+hosts are one island then.
 """
 import glob
 import json
@@ -60,13 +61,15 @@ def state(node: tree.Node, key: str) -> Any:
     return (lines(node) or [{}])[-1].get(key)
 
 
-def set_filter(nodes: list[tree.Node], rule: str) -> None:
+def set_filter(nodes: list[tree.Node], rule: str, hook: str = "input") -> None:
     for node in nodes:
-        node.host.run("nft", f"flush ruleset; table ip bench {{ chain in {{ type filter hook input priority 0; {rule}; }}; }}")
+        chain = f"type filter hook {hook} priority 0; {rule};"
+        node.host.run("nft", f"flush ruleset; table ip bench {{ chain rules {{ {chain} }}; }}")
 
 
 def cpu_seconds(node: tree.Node) -> float:
-    return sum(int(Path(path).read_text().split()[0]) for path in glob.glob(f"/proc/{node.process.pid}/task/*/schedstat")) / 1e9
+    threads = glob.glob(f"/proc/{node.process.pid}/task/*/schedstat")
+    return sum(int(Path(path).read_text().split()[0]) for path in threads) / 1e9
 
 
 def measure(tools: ModuleType, options: dict[str, Any], hosts: tree.Tree, folder: str) -> None:
@@ -81,7 +84,8 @@ def measure(tools: ModuleType, options: dict[str, Any], hosts: tree.Tree, folder
 
     def start(node: tree.Node, *words: str) -> None:
         log = hosts.path(str(node.number))
-        node.start([tools.FRESHET, "record", url, f"{log}.ts", "--latency", latency, "--stats", f"{log}.stats", *words], log)
+        command = [tools.FRESHET, "record", url, f"{log}.ts", "--latency", latency, "--stats", f"{log}.stats"]
+        node.start(command + list(words), log)
 
     def all_on_group() -> bool:
         return all(state(node, "fed") == "group" for node in viewers)
@@ -107,9 +111,10 @@ def measure(tools: ModuleType, options: dict[str, Any], hosts: tree.Tree, folder
     used = [cpu_seconds(node) for node in pair]
     time.sleep(seconds)
     for name, node, former in zip(("multicast", "tree-only"), pair, used, strict=True):
-        print(f"a {name} viewer: {(cpu_seconds(node) - former) / seconds * 100:.2f} % of a core, {node.figures()[1]:.0f} MB")
+        share = (cpu_seconds(node) - former) / seconds
+        print(f"a {name} viewer: {share * 100:.2f} % of a core, {node.figures()[1]:.0f} MB")
 
-    source.host.run("nft", f"table ip bench {{ chain out {{ type filter hook output priority 0; ip daddr {GROUP} drop; }}; }}")
+    set_filter([source], f"ip daddr {GROUP} drop", hook="output")
     wait_for("all to fall back", lambda: all(state(node, "fed") != "group" for node in viewers))
     pattern = rf"{GROUP}:5004 fell silent: the stream went on after (\d+) ms"
     times = [int(re.findall(pattern, Path(node.log).read_text())[-1]) for node in viewers]
@@ -117,7 +122,8 @@ def measure(tools: ModuleType, options: dict[str, Any], hosts: tree.Tree, folder
 
     time.sleep(3)
     bridge = wait_for("a bridge", lambda: [node for node in viewers if state(node, "bridge")])[0]
-    with subprocess.Popen(late.host.enter + [sys.executable, "-c", LISTENER], stdout=subprocess.PIPE, text=True) as listener:
+    listen = late.host.enter + [sys.executable, "-c", LISTENER]
+    with subprocess.Popen(listen, stdout=subprocess.PIPE, text=True) as listener:
         assert listener.stdout
         listener.stdout.readline()
         bridge.process.kill()

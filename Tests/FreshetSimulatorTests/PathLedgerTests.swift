@@ -52,7 +52,10 @@ struct PathLedgerTests {
 
     @Test("A standby replaces a crashed bridge, and the island's group misses nothing")
     func bridge() throws {
-        let paths = try run(small("hybrid-bridge"))
+        var scenario = try small("hybrid-bridge")
+        // The crashed bridge's parent sends to it for the rest of so short a run.
+        scenario.limits.paths.inflowPercent = 210
+        let paths = try run(scenario)
         #expect(paths.longestTakeover >= .milliseconds(300) && paths.islandMissingCount == 0)
     }
 

@@ -38,9 +38,15 @@ import Testing
             arrives: (Int) -> Bool = { _ in true }
         ) throws {
             for _ in 0..<milliseconds / 10 {
-                source.originate(next)
+                var packet = rtp(next)
+                // With a clock that stands still, the receivers would see a growing queue.
+                let timestamp = UInt32(truncatingIfNeeded: bench.now.nanoseconds / 100_000 * 9)
+                for index in 0..<4 {
+                    packet[4 + index] = UInt8(truncatingIfNeeded: timestamp >> (24 - 8 * index))
+                }
+                source.originate(next, packet)
                 for viewer in viewers where arrives(next) && viewer.outbox.openPorts.contains(.group) {
-                    viewer.receive(rtp(next), on: .multicast(.group), from: sender)
+                    viewer.receive(packet, on: .multicast(.group), from: sender)
                 }
                 next += 1
                 try bench.run(10)
@@ -49,8 +55,12 @@ import Testing
 
         func counts(_ counter: DetailCounter) -> [Int] { viewers.map { $0.context.counters[counter] } }
         func isFed(by path: FeedPath) -> Bool { counts(.feedPath).allSatisfy { $0 == path.rawValue } }
-        var isWhole: Bool {
-            viewers.allSatisfy { $0.delivered.map(\.extendedSequence).sorted() == Array(1..<Int64(next)) }
+        /// The packets that some viewer has not delivered exactly once.
+        var faults: [Int64] {
+            viewers.flatMap { viewer in
+                let counts = Dictionary(grouping: viewer.delivered, by: \.extendedSequence)
+                return (1..<Int64(next)).filter { counts[$0]?.count != 1 }
+            }
         }
     }
 
@@ -64,7 +74,7 @@ import Testing
         #expect(show.viewers.map { $0.count(.received) - 50 } == received)
         try show.bench.run(600)
         try show.send(300)
-        #expect(show.isFed(by: .group) && show.counts(.multicastFallbacks) == [0, 0] && show.isWhole)
+        #expect(show.isFed(by: .group) && show.counts(.multicastFallbacks) == [0, 0] && show.faults == [])
     }
 
     @Test("A loss that a whole branch shares is repaired in one round, by each viewer's own parent")
@@ -73,7 +83,7 @@ import Testing
         try show.send(1200)
         let lost = show.next
         try show.send(20) { $0 != lost }
-        #expect(show.isWhole && show.source.count(.repairsOut) == 1)
+        #expect(show.faults == [] && show.source.count(.repairsOut) == 1)
     }
 
     @Test(
@@ -90,9 +100,9 @@ import Testing
         }
         try show.send(3500)
         try show.send(300) { _ in false }
-        #expect(show.isFed(by: .tree) && show.counts(.multicastFallbacks) == [1, 1] && show.isWhole)
+        #expect(show.isFed(by: .tree) && show.counts(.multicastFallbacks) == [1, 1] && show.faults == [])
         try show.send(1100)
-        #expect(show.isFed(by: .group) && show.isWhole)
+        #expect(show.isFed(by: .group) && show.faults == [])
         #expect(show.viewers.allSatisfy { $0.node.tree?.node.tally.silenceCount == 0 })
     }
 
@@ -108,7 +118,7 @@ import Testing
         try show.send(8000)
         #expect(show.isFed(by: .tree))
         try show.send(3200)
-        #expect(show.isFed(by: .group) && show.counts(.multicastFallbacks) == [1, 1] && show.isWhole)
+        #expect(show.isFed(by: .group) && show.counts(.multicastFallbacks) == [1, 1] && show.faults == [])
     }
 
     @Test("A group that comes and goes is soon not taken any more")
@@ -118,7 +128,7 @@ import Testing
             try show.send(1300)
             try show.send(300) { _ in false }
         }
-        #expect(show.counts(.multicastFallbacks) == [2, 2] && show.isWhole)
+        #expect(show.counts(.multicastFallbacks) == [2, 2] && show.faults == [])
     }
 
     @Test("Packets of another host on the group are dropped")

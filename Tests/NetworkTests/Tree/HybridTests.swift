@@ -164,7 +164,9 @@ struct HybridTests {
             for host in 1...3 { inflow += try await network.counted(host).bytes }
             let stream = try await network.counted(4).bytes
             #expect(inflow * 10 < stream * 15, "\(inflow) bytes came in for \(stream) of the stream")
-            #expect(try await show.members().count { $0["bridge"] as? Bool == true } == 1)
+            let table = try await show.source.start(["top", "URL", "--once"]).end().output
+            let words = table.split(whereSeparator: \.isWhitespace)
+            #expect(words.count { $0 == "bridge" } == 1 && table.contains("BY ISLAND"), "\(table)")
 
             show.recorders.removeValue(forKey: bridge)?.signal(SIGKILL)
             _ = try await elect(among: Array(show.recorders.keys))
