@@ -14,7 +14,7 @@ struct GroupQuality {
 
     /// The shortest interval that is judged.
     static let interval = Nanoseconds.seconds(1)
-    /// A gap counts for at most so many losses towards a bad verdict: one short outage is repaired, and is no reason to leave.
+    /// A gap counts as so many losses at most towards a bad verdict: one short outage is no reason to leave.
     static let burstLimit: Int64 = 4
     /// Fewer losses than this are chance, however few packets an interval has.
     private static let leastBadLoss: Int64 = 6

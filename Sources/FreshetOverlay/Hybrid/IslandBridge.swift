@@ -56,7 +56,7 @@ final class IslandBridge {
         countedCount = sentCount
     }
 
-    /// Sends `notice` to the island's RTCP port. With the stream's `last` number, it is a BYE too, which ends plain players.
+    /// Sends `notice` to the island's RTCP port. With the stream's `last` number, a BYE follows for plain players.
     func announce(_ notice: BridgeNotice, last: Int64? = nil) {
         let packetCount = UInt64(sentCount)
         let byteCount = buffer.write { bytes in

@@ -2,7 +2,8 @@ package import FreshetCore
 package import FreshetWire
 
 /// A node's membership in a relay tree: joins ``TreeNode`` (who sends to whom), ``HopRepair`` (history and NACKs) and
-/// forwarding, and the ``MulticastPaths`` beside the tree. The history, the children and the pipeline share each packet; none is copied.
+/// forwarding, and the ``MulticastPaths`` beside the tree. The history, the children and the pipeline share each
+/// packet; none is copied.
 package struct TreePath: ~Copyable {
     /// The parameters of its parts.
     package struct Configuration {
