@@ -57,6 +57,11 @@ final class CoordinatorChannel: MemberChannel {
     override func send(_ text: [UInt8]) { _ = client.send(text) }
 
     override func reopen() -> Bool {
+        // The coordinator in charge may be none of the URL's.
+        var url = url
+        if url.pin != nil, let last = client.address, last.scope == 0 {
+            url.otherPlaces.append(ControlPlace(host: last.host, port: last.port))
+        }
         guard
             let next = try? ControlClient(
                 url, seed: random.next(), filter: CoordinatorFilter(), thread: thread),

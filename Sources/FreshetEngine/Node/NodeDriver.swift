@@ -311,7 +311,13 @@ final class NodeDriver {
             case .connected:
                 route?.read()
                 if let address = channel.address {
-                    node.tree?.followCoordinator(to: address.peerAddress)
+                    if node.tree?.followCoordinator(to: address.peerAddress) == false,
+                        node.tree?.isAdmitted == false
+                    {
+                        throw .failure(
+                            "the coordinator answers at \(address.host), but the URL leads first to the other IP version; "
+                                + "put that address in the URL")
+                    }
                     addresses?.connect(to: address)
                     if let current = addresses?.current { node.tree?.move(to: current, now: context.now) }
                 }

@@ -14,10 +14,11 @@ struct TreeRejoin: ~Copyable {
     private let control: Poller
     private var backOff = BackOff()
     /// A coordinator has admitted this member. Until then a failure is the command's, and ends the run.
-    private var wasAdmitted = false
+    private var wasAdmitted: Bool
     private var lastFailure: String?
 
-    init() throws(StageError) {
+    init(wasAdmitted: Bool) throws(StageError) {
+        self.wasAdmitted = wasAdmitted
         do throws(SystemCallError) {
             let first = try Poller()
             let second = try Poller()
@@ -55,7 +56,11 @@ struct TreeRejoin: ~Copyable {
             backOff.reset()
             lastFailure = nil
             deadline = context.now
-        } catch { try retry(after: error, context: &context) }
+        } catch {
+            // The timeout ends the run; joining again would only meet it again.
+            if driver.node.hasEnded, !driver.node.awaitsNextStream { throw error }
+            try retry(after: error, context: &context)
+        }
         predecessor = driver.node.asPredecessor
         context.isReadable = false
         context.isControlReadable = false

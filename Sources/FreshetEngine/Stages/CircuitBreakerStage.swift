@@ -108,6 +108,12 @@ struct CircuitBreakerStage<First: ReceivingStage & ~Copyable>: Stage, ~Copyable 
         }
         guard try current.finish(into: &output, context: &context) else { return }
         predecessor = current.driver?.node.asPredecessor
+        // The token file may be a pipe, which can be read only once.
+        if let url = (current.driver?.sockets.channel as? CoordinatorChannel)?.url {
+            let kept = arguments.givenTexts.filter { $0.name != "url" && $0.name != "token-file" }
+            arguments = try StageArguments(
+                descriptor: arguments.descriptor, texts: kept + [("url", url.description)])
+        }
         self.current = nil
         guard let next = fallback.take() else {
             phase = .paused(until: context.now + min(pause, timeout ?? pause))
@@ -146,7 +152,9 @@ struct CircuitBreakerStage<First: ReceivingStage & ~Copyable>: Stage, ~Copyable 
         }
         pause = min(pause * 2, Self.pauses.upperBound)
         try replace(by: try Receiver.member(arguments), isTrial: true, context: &context)
-        if !arguments.flag("stay") { trialDeadline = context.now + Self.trialLimit }
+        // One of several coordinators may be taking the stream over.
+        let hasSeveral = (try? ControlURL(arguments.text("url")))?.otherPlaces.isEmpty == false
+        if !arguments.flag("stay") { trialDeadline = context.now + Self.trialLimit * (hasSeveral ? 4 : 1) }
     }
 
     /// A member that has left does not hear of the end of the stream, and must not wait for it.

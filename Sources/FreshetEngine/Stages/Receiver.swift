@@ -53,7 +53,8 @@ class Receiver {
         }
         let descriptor = scheme == "freshet" ? TreeReceiveStage.descriptor : MulticastReceiveStage.descriptor
         // These describe the first stream.
-        let own = ["url", "group", "protocol", "source", "fallback", "standby"]
+        var own = ["url", "group", "protocol", "source", "fallback", "standby"]
+        if (try? ControlURL(url))?.token.isEmpty == false { own.append("token-file") }
         var texts = arguments.givenTexts.filter {
             descriptor.parameter($0.name) != nil && !own.contains($0.name)
         }

@@ -60,8 +60,9 @@ struct TreeReceiveStage: ReceivingStage, ~Copyable {
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
-        if arguments.flag("stay") { rejoin = try TreeRejoin() }
-        try join(context: &context)
+        guard arguments.flag("stay") else { return try join(context: &context) }
+        rejoin = try TreeRejoin(wasAdmitted: succession?.isTrial == true)
+        do { try join(context: &context) } catch { try rejoin?.retry(after: error, context: &context) }
     }
 
     private mutating func join(context: inout StageContext) throws(StageError) {
@@ -102,7 +103,10 @@ struct TreeReceiveStage: ReceivingStage, ~Copyable {
         guard let goesOn = try rejoin?.run(driver, into: &output, context: &context) else {
             return try driver.run(into: &output, context: &context)
         }
-        if !goesOn { self.driver = nil }
+        if goesOn { return }
+        // A pause for congestion says nothing of the next stream.
+        if driver.node.awaitsNextStream { succession?.isTrial = false }
+        self.driver = nil
     }
 
     mutating func finish(

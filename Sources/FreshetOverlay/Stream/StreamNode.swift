@@ -423,6 +423,7 @@ package struct StreamNode: ~Copyable {
         } else if isDrained, let deadline = timeoutDeadline, deadline <= context.now {
             let milliseconds = configuration.timeout.count / 1_000_000
             guard intake.hasSource || intake.epoch > 0 else {
+                hasEnded = true
                 throw .failure(
                     "no stream came within \(milliseconds) ms; \(configuration.timeoutAdvice)")
             }

@@ -189,10 +189,13 @@ package struct TreePath: ~Copyable {
 
     // MARK: Control
 
-    /// The coordinator that is in charge, and so its NAT reflectors, are at `address` now.
-    package mutating func followCoordinator(to address: PeerAddress) {
-        guard node.configuration.coordinator?.isIPv4 == address.isIPv4 else { return }
+    /// The coordinator that is in charge, and so its NAT reflectors, are at `address` now. False when the member's socket is
+    /// of the other address family.
+    package mutating func followCoordinator(to address: PeerAddress) -> Bool {
+        guard let former = node.configuration.coordinator else { return true }
+        guard former.isIPv4 == address.isIPv4 else { return false }
         node.configuration.coordinator = address
+        return true
     }
 
     /// A link message or RTCP came from `sender`.
@@ -297,6 +300,8 @@ package struct TreePath: ~Copyable {
     /// Chooses the path that feeds the member. All datagrams must have been read, or a group would seem silent.
     mutating func judgeMulticast(context: inout StageContext) {
         if node.isSource { return }
+        // Only packets can end a suspension, and a member without a parent gets none outside the group.
+        if context.now - forwarder.lastPacketAt >= .seconds(3) { multicast?.isSuspended = false }
         multicast?.advance(&node, history: repair.sender, context: &context)
         node.delivery.paths.fed = multicast?.feedPath ?? .tree
         node.delivery.paths.isBridge = multicast?.bridge?.isSending == true
