@@ -70,9 +70,11 @@ struct SAPTests {
             ]
             let hostile = """
                 import socket, time
-                text = b"v=0\\ns=\\x1b[2J\\xc2\\x9b\\"\\nc=IN IP4 239.77.4.4\\na=x-freshet:file:///etc/passwd\\nm=video 1234 udp mpeg\\n"
+                text = b"v=0\\ns=\\x1b[2J\\xc2\\x9b\\"\\nc=IN IP4 239.77.4.4\\n"
+                text += b"a=x-freshet:file:///etc/passwd\\nm=video 1234 udp mpeg\\n"
+                s = socket.socket(type=socket.SOCK_DGRAM)
                 for _ in range(400):
-                    socket.socket(type=socket.SOCK_DGRAM).sendto(b"\\x20\\0\\0\\1\\0\\0\\0\\0" + text, ("224.2.127.254", 9875))
+                    s.sendto(b"\\x20\\0\\0\\1\\0\\0\\0\\0" + text, ("224.2.127.254", 9875))
                     time.sleep(0.25)
                 """
             let tree = ["--name", "show", "--token", "open-sesame", "--announce"]
@@ -156,7 +158,8 @@ struct SAPTests {
         let (scratch, network) = (try Scratch(), try await Namespace())
         let text = """
             { channels: {
-              one: { source: "\(TestMedia.clip("clip.ts"))", loop: true, to: "rtp://239.77.1.1:5004", title: "First", announce: true },
+              one: { source: "\(TestMedia.clip("clip.ts"))", loop: true, to: "rtp://239.77.1.1:5004",
+                title: "First", announce: true },
               two: { source: "rtp://239.77.1.1:5004", to: "udp://239.77.1.2:5004", announce: "Second" },
               three: { source: "rtp://239.77.1.1:5004", to: "udp://239.77.1.3:5004", announce: false },
             } }

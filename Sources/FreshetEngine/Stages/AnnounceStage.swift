@@ -26,7 +26,8 @@ struct AnnounceStage: Stage, ~Copyable {
                 StageParameter("pass", .flag, default: "true", "pass the packets to a next stage"),
             ],
             example:
-                "demux input=media/clip.ts ! packetize ! pace ! announce title=News to=rtp://239.77.1.1:5004 ! udp-send to=rtp://239.77.1.1:5004"
+                "demux input=media/clip.ts ! packetize ! pace ! announce title=News to=rtp://239.77.1.1:5004 "
+                + "! udp-send to=rtp://239.77.1.1:5004"
         )
     }
 
