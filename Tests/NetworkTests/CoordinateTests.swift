@@ -40,6 +40,14 @@ struct CoordinateTests {
         _ = try await again.stop()
     }
 
+    @Test("With --stay, --timeout still ends a wait for the first stream")
+    func stayTimeout() async throws {
+        let (coordinator, url) = try await start("--stream", "show")
+        let end = try await Freshet.run("record", url, scratch.file("none.ts"), "--stay", "--timeout", "2")
+        #expect(end.status == 1 && end.errors.contains("no stream came within"), "\(end)")
+        _ = try await coordinator.stop()
+    }
+
     @Test("The pages are served as JSON over the same port")
     func pages() async throws {
         let (coordinator, url) = try await start("--stream", "show", "--token", "sesame")
@@ -64,6 +72,7 @@ struct CoordinateTests {
             (["coordinate", "--certificate", "a.pem"], "go together"),
             (["coordinate", "--listen", "127.0.0.1:port"], "port must be a number"),
             (["coordinate", "now"], "does not know what to do with 'now'"),
+            (["watch", "freshet://a/b", "--fallback", "freshet://a/c", "--from", "start"], "another stream"),
             (["top", "http://a/b"], "begins with freshet://"),
             (["top", "freshet://a:1/b?pin=short"], "not copied whole"),
         ] {
