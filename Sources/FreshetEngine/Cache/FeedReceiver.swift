@@ -194,7 +194,9 @@ final class FeedReceiver {
             guard hasTree, options.from == nil else { throw .failure(failure) }
             context.report(.notice("lost packets cannot be healed: \(failure)"))
         }
-        if !hasTree, fetcher?.last == nil, let notice = directory.notice { context.report(.notice(notice)) }
+        if !hasTree, !isLastEpoch, fetcher?.last == nil, let notice = directory.notice {
+            context.report(.notice(notice))
+        }
         // A seed that comes later is not announced.
         if fetcher == nil, options.from != nil || !hasTree, directory.isConnected,
             context.now >= locateDeadline
@@ -230,7 +232,8 @@ final class FeedReceiver {
                 fetcher?.fail("sends messages that cannot be read", isLiar: true, now: now)
                 return
             }
-            fetcher?.take(done, isAlone: !member.directory.isConnected && !hasTree, now: now)
+            let isAlone = !member.directory.isConnected && fetcher?.isFollowing == true
+            fetcher?.take(done, isAlone: isAlone, now: now)
             return
         }
         var offset = 0
@@ -291,8 +294,8 @@ final class FeedReceiver {
             try readDirectory(context: &context)
             readAnswers(context: &context)
             act(context: &context)
-            if !context.isStopping { try judge(context: &context) }
         }
+        if now >= min(deadline, advanceDeadline), !context.isStopping { try judge(context: &context) }
         let due = give(into: &output, context: &context)
         if now >= advanceDeadline {
             advanceDeadline = now + FeedReceiver.idleInterval

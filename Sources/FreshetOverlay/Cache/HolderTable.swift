@@ -15,6 +15,7 @@ struct HolderTable {
         /// It has sent a bad packet, and is not asked again.
         var isBanned = false
         var hasServed = false
+        var failureCount = 0
 
         var isWorking: Bool { !isBanned && retryDeadline == nil }
         var isPeer: Bool { holder?.isSource == false }
@@ -45,11 +46,15 @@ struct HolderTable {
     var hasHolders: Bool { entries.contains { $0.holder != nil } }
 
     /// Takes the coordinator's list. A holder that is no longer on it stays if it has served or lied.
-    mutating func update(_ holders: [Holder]) {
+    /// One that has served, and has failed only now and then, is trusted again when its pause is over.
+    mutating func update(_ holders: [Holder], now: Instant) {
         var fresh = entries.filter { $0.holder == nil }
         for holder in holders.prefix(HoldersMessage.holderLimit) {
             var entry = entries.first { $0.holder?.address == holder.address } ?? Entry()
             entry.holder = holder
+            if entry.hasServed, entry.failureCount < 3, entry.retryDeadline ?? now <= now {
+                entry.retryDeadline = nil
+            }
             fresh.append(entry)
         }
         for entry in entries where entry.hasServed || entry.isBanned {
@@ -78,9 +83,20 @@ struct HolderTable {
         var wasWorking = false
         change(address) {
             wasWorking = $0.isWorking
+            if wasWorking { $0.failureCount += 1 }
             $0.retryDeadline = now + HolderTable.retryInterval
         }
         return wasWorking
+    }
+
+    /// A peer has failed, and has not answered since.
+    var hasFailedPeer: Bool { entries.contains { $0.isPeer && !$0.isBanned && $0.retryDeadline != nil } }
+
+    /// The failures were this member's own outage.
+    mutating func forgetFailures() {
+        for index in entries.indices {
+            (entries[index].retryDeadline, entries[index].failureCount) = (nil, 0)
+        }
     }
 
     /// Forgets what other holders lacked, since they may have it by now.
@@ -106,10 +122,12 @@ struct HolderTable {
     }
 
     /// Whom to ask for which of `missing`: the best entry that may hold the earliest packet that anybody may hold.
-    func choose(for missing: RangeSet<Int64>, now: Instant) -> (holder: Holder?, ranges: RangeSet<Int64>)? {
+    func choose(for missing: RangeSet<Int64>, allowsSource: Bool, now: Instant) -> (
+        holder: Holder?, ranges: RangeSet<Int64>
+    )? {
         var best: (holder: Holder?, ranges: RangeSet<Int64>)?
         var bestStart = Int64.max
-        for entry in candidates(now: now) {
+        for entry in candidates(now: now) where allowsSource || entry.holder?.isSource != true {
             var ranges = missing.subtracting(entry.lacks)
             for other in entries where other.isWorking && entry.holder != nil {
                 if other.holder == nil || other.isPeer && !entry.isPeer {

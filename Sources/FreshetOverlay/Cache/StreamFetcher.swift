@@ -63,6 +63,10 @@ package struct StreamFetcher {
     private static let followInterval = Nanoseconds.seconds(1)
     /// How long holders get to appear in the coordinator's list.
     private static let listingTimeout = Nanoseconds.seconds(3)
+    /// How often the list is renewed in any case: the coordinator may be gone when it is needed.
+    private static let listInterval = Nanoseconds.seconds(5)
+    /// So long a silent coordinator and failing peers are taken for this member's own outage.
+    private static let outageTimeout = Nanoseconds.seconds(30)
     /// Requests end at multiples of this, so that a slow reader causes few of them.
     private static let requestGrain: Int64 = 1024
 
@@ -92,7 +96,7 @@ package struct StreamFetcher {
     private var lastFetch = Instant.zero
     private var lastLocate: Instant?
     /// When the list of holders came, and since when a newer one has been waited for.
-    private var listedAt = Instant.zero, staleSince: Instant?
+    private var listedAt = Instant.zero, unansweredSince: Instant?
     private var isConnected = false
     private var isAbandoned = false
     /// The gap that the user has been told of.
@@ -171,8 +175,9 @@ package struct StreamFetcher {
     /// The coordinator has told the state of this epoch, and perhaps its holders.
     package mutating func take(_ message: HoldersMessage, now: Instant) {
         if let holders = message.holders {
-            table.update(holders)
-            (listedAt, staleSince) = (now, nil)
+            if now - (unansweredSince ?? now) > .seconds(1) { table.forgetFailures() }
+            table.update(holders, now: now)
+            (listedAt, unansweredSince) = (now, nil)
         }
         first = message.first ?? first
         if let first, !hasDelivered { window.skip(to: first) }
@@ -310,12 +315,17 @@ package struct StreamFetcher {
             openingDeadline = nil
             window.skip(to: window.firstHeld ?? window.next)
         }
+        // Whether the coordinator answers tells a holder's stall from this member's own outage.
+        if let request = open, request.deadline - now < .milliseconds(1500) {
+            locate(every: .seconds(1), now: now)
+        }
         if let request = open, now >= request.deadline { fail("does not answer", now: now) }
         progress.forget(before: now - configuration.patience - configuration.latency * 3)
         if let back = seek {
             locate(every: .milliseconds(500), now: now)
             return open == nil ? askForKeyframe(back, now: now) : ()
         }
+        locate(every: StreamFetcher.listInterval, now: now)
         let due = min(isAbandoned ? newest : progress.highest(at: now - configuration.latency), last ?? .max)
         if window.next <= due, !window.isReady { skipGap(due: due, now: now, counters: &counters) }
         guard open == nil, seek == nil else { return }
@@ -330,6 +340,7 @@ package struct StreamFetcher {
     private mutating func locate(every interval: Nanoseconds, now: Instant) {
         guard !isAbandoned, lastLocate.map({ now - $0 >= interval }) ?? true else { return }
         lastLocate = now
+        unansweredSince = unansweredSince ?? now
         actions.append(.locate(from: window.next))
     }
 
@@ -344,19 +355,20 @@ package struct StreamFetcher {
 
     private mutating func ask(for missing: RangeSet<Int64>, due: Int64, now: Instant) {
         table.forget(before: window.next)
-        guard let (holder, ranges) = table.choose(for: missing, now: now), holder == nil || !isAbandoned
+        // An old list may lack a peer that would spare the source, and peers seem to fail in this member's own outage.
+        // So the source is asked on a new list, or when the coordinator seems to be gone.
+        let silence = table.hasFailedPeer ? StreamFetcher.outageTimeout : StreamFetcher.stallTimeout
+        let allowsSource =
+            now - listedAt <= StreamFetcher.listingTimeout || now - (unansweredSince ?? now) > silence
+        guard let (holder, ranges) = table.choose(for: missing, allowsSource: allowsSource, now: now),
+            holder == nil || !isAbandoned
         else {
             let before = lastLocate
             locate(every: .milliseconds(table.hasHolders ? 1000 : 250), now: now)
             if before != nil, before != lastLocate { table.forgetRefusals() }
             return
         }
-        if holder != nil { locate(every: .seconds(holder?.isSource == true ? 1 : 5), now: now) }
-        // An old list may lack a peer that would spare the source. The coordinator may be gone, though.
-        if holder?.isSource == true, now - listedAt > StreamFetcher.listingTimeout {
-            staleSince = staleSince ?? now
-            if let staleSince, now - staleSince < StreamFetcher.stallTimeout { return }
-        }
+        if holder?.isSource == true { locate(every: .seconds(1), now: now) }
         var request = FeedRequest(epoch: epoch)
         request.ranges = RangeSet(ranges.ranges.prefix(FeedRequest.rangeLimit))
         if holder != nil, isFollowing, last == nil {

@@ -1,0 +1,88 @@
+import FreshetCore
+import FreshetNet
+import FreshetWire
+import TestSupport
+import Testing
+
+@testable import FreshetEngine
+
+/// A feed on the loopback, in virtual time, and one client.
+private final class FeedBench {
+    let key = SipKey(low: 1, high: 2)
+    var now = Instant.zero + .seconds(1)
+    private let scratch: Scratch
+    private let store: PacketStore
+    private let control: ControlServer
+    private let server: FeedServer
+    private let connection: FeedConnection
+
+    init(bitRate: Int? = nil) throws {
+        scratch = try Scratch()
+        store = try PacketStore(at: scratch.file("cache"))
+        store.add(Array(100..<300) + [400])
+        control = try ControlServer(
+            listen: .loopback(.ipv4, port: 0), certificate: .kept(in: scratch.file("state")),
+            limits: FeedServer.limits)
+        server = FeedServer(control, key: key, bitRate: bitRate)
+        connection = try FeedConnection()
+    }
+
+    func ticket(epoch: UInt32 = 2, era: UInt32 = 10, key: SipKey? = nil) -> Ticket {
+        Ticket(
+            epoch: epoch, parent: .none, child: .none, stripes: [], backupStripes: [], era: era, serial: 0,
+            key: key ?? self.key)
+    }
+
+    /// Asks for packets 0 to 349. Time passes only while the server waits for its rate limit.
+    func fetch(_ ticket: Ticket?) async throws -> (numbers: [Int64], done: FeedDone?, failure: String?) {
+        var request = FeedRequest(epoch: 2)
+        (request.ticket, request.ranges) = (ticket, RangeSet(0..<350))
+        let holder = Holder(
+            address: PeerAddress(v4: 0x7F00_0001, port: UInt16(control.port)), pin: control.pin,
+            ticket: self.ticket(), holding: Holding(epoch: 2, first: 0, last: 0), isSource: false)
+        connection.send(request, to: holder)
+        var (numbers, done, failure): ([Int64], FeedDone?, String?) = ([], nil, nil)
+        try await wait(for: "the answer", within: 30) {
+            server.run(store, live: nil, era: 10, streamRate: 0, now: now)
+            if server.isBacklogged { now = now + .milliseconds(100) }
+            while let event = connection.next() {
+                guard case .message(let message) = event else {
+                    failure = "\(event)"
+                    break
+                }
+                if message.first != 0 { done = try FeedDone(parsing: message.span.bytes) }
+                var offset = 0
+                while done == nil, let record = FeedRecord(parsing: message.span.bytes, at: offset) {
+                    numbers.append(record.number)
+                    offset = record.packet.upperBound
+                }
+            }
+            return done != nil || failure != nil
+        }
+        return (numbers, done, failure)
+    }
+}
+
+struct FeedServerTests {
+    @Test("Nothing is served without a ticket, or with one of another holder, epoch or time")
+    func tickets() async throws {
+        let bench = try FeedBench()
+        for ticket in [
+            nil, bench.ticket(key: SipKey(low: 9, high: 9)), bench.ticket(epoch: 4), bench.ticket(era: 7),
+        ] {
+            let answer = try await bench.fetch(ticket)
+            #expect(answer.numbers.isEmpty && answer.failure?.contains("the ticket is not valid") == true)
+        }
+        let answer = try await bench.fetch(bench.ticket(era: 8))
+        #expect(answer.numbers == Array(100..<300) && answer.done == FeedDone(last: 400, next: 400))
+    }
+
+    @Test("Serving keeps to its rate")
+    func rate() async throws {
+        // 200 records of 210 bytes take 3.4 s.
+        let bench = try FeedBench(bitRate: 100_000)
+        let start = bench.now
+        #expect(try await bench.fetch(bench.ticket()).numbers.count == 200)
+        #expect(bench.now - start >= .seconds(3))
+    }
+}
