@@ -3,9 +3,9 @@
   scripts/bench cache
   --rate MBIT (default 2)   --rtt MS (default 50)   --minutes N (default 60)
 
-A source stores N minutes, and a tenth of that, as fast as its disk allows; memory is its peak resident set. Then a seed serves the
-smaller cache through freshet emulate. The first frame is when a player has all of the first picture of --from -30s. The backlog
-is the last 60 s, at the default serving rate.
+A source stores N minutes, and a tenth of that, at 200 Mbit/s at most; memory is its peak resident set. Then a seed
+serves the smaller cache through freshet emulate. The first frame is when a player has all of the first picture of
+--from -30s. The backlog is the last 60 s, at the default serving rate.
 """
 import os
 import re
@@ -23,8 +23,10 @@ VIDEO_START = b"\x00\x00\x01\xe0"
 def fill(tools: ModuleType, host: Any, minutes: float, rate: float) -> tuple[float, int]:
     """Fills the folder named `minutes`. The peak memory in MB, and the packets that the disk was too slow for."""
     pipeline = (f"demux input=in.ts loop={round(minutes * 5)} ! packetize ! pace speed={min(100, 200 / rate)} ! "
-                f"tree-send name=show listen=127.0.0.1:0 cache={minutes} keep=24h cache-size=100G serve=127.0.0.1:0 pass=false")
-    with subprocess.Popen(host.enter + [tools.FRESHET, "run", pipeline, "--stats", "stats"], stderr=subprocess.DEVNULL) as source:
+                f"tree-send name=show listen=127.0.0.1:0 cache={minutes} keep=24h cache-size=100G "
+                "serve=127.0.0.1:0 pass=false")
+    command = host.enter + [tools.FRESHET, "run", pipeline, "--stats", "stats"]
+    with subprocess.Popen(command, stderr=subprocess.DEVNULL) as source:
         peak = 0
         while source.poll() is None:
             with open(f"/proc/{source.pid}/status") as status:

@@ -84,6 +84,10 @@ struct CachingReceiver<Tree: TreeMemberStage & ~Copyable>: Stage, ~Copyable {
         try runTree(into: &output, context: &context)
         try runFallback(isEnding: false, context: &context)
         try runReceiver(into: &output, context: &context)
+        if let receiver, receiver.isTreeUseless {
+            receiver.hasTree = false
+            (isLeavingTree, fallback) = (true, nil)
+        }
         // A tree that is about to end by itself serves its children better than one that is left.
         if receiver?.isFinished == true, tree?.driver?.node.tree?.node.finalSequence == nil {
             context.finishSource()

@@ -62,6 +62,9 @@ final class FeedReceiver {
 
     // MARK: The tree
 
+    /// The stream was over before the tree brought a packet, and no other is waited for.
+    var isTreeUseless: Bool { options.from != nil && !options.stays && !hasLive && fetcher?.last != nil }
+
     /// The tree has brought nothing since `joinedAt`, and is left.
     func takeOver(since joinedAt: Instant, wasEarly: Bool) {
         (hasTree, hasTakenOver) = (false, true)

@@ -6,8 +6,8 @@ final class CoordinatorChannel: MemberChannel {
     let url: ControlURL
     /// Of all clients, one after the other.
     private let thread: ControlThread
-    /// Watches the client of the moment, so that who waits for the channel need not know of another.
-    private let poller: Poller
+    /// Shared by the clients, so that the channel keeps its descriptor. A poller would not do: Linux nests only five.
+    private let wakeup: Wakeup
     private var client: ControlClient
     private var random: PRNG
     /// Why there is no connection now; taken by ``takeNotice()``.
@@ -19,22 +19,21 @@ final class CoordinatorChannel: MemberChannel {
         var seeds = PRNG(seed: random.next())
         let thread: ControlThread
         let client: ControlClient
+        let wakeup: Wakeup
+        do { wakeup = try Wakeup() } catch { throw .failure(error.message) }
         do throws(ControlError) {
             thread = try ControlThread()
-            client = try ControlClient(url, seed: seeds.next(), filter: CoordinatorFilter(), thread: thread)
+            client = try ControlClient(
+                url, seed: seeds.next(), filter: CoordinatorFilter(), thread: thread, wakeup: wakeup)
         } catch { throw .failure("\(error)") }
-        do throws(SystemCallError) {
-            let made = try Poller()
-            try made.add(client.descriptor, tag: 0)
-            poller = consume made
-        } catch { throw .failure(error.message) }
+        self.wakeup = wakeup
         self.url = url
         self.thread = thread
         self.client = client
         self.random = seeds
     }
 
-    override var descriptor: Int32 { poller.number }
+    override var descriptor: Int32 { wakeup.number }
 
     override var address: SocketAddress? { client.address }
 
@@ -64,10 +63,8 @@ final class CoordinatorChannel: MemberChannel {
         }
         guard
             let next = try? ControlClient(
-                url, seed: random.next(), filter: CoordinatorFilter(), thread: thread),
-            (try? poller.add(next.descriptor, tag: 0)) != nil
+                url, seed: random.next(), filter: CoordinatorFilter(), thread: thread, wakeup: wakeup)
         else { return false }
-        poller.remove(client.descriptor)
         client = next
         return true
     }

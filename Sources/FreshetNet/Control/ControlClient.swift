@@ -36,12 +36,14 @@ public final class ControlClient: Sendable {
     }
 
     /// A client whose messages pass `filter`. It must speak first on each connection, and expect an answer.
+    /// Clients that replace each other may share a `wakeup`, and so have one ``descriptor``.
     package init(
         _ url: ControlURL, seed: UInt64, filter: (any ControlFilter)?, sendLimit: Int = 1 << 20,
-        thread: ControlThread? = nil, from: String? = nil
+        thread: ControlThread? = nil, from: String? = nil, wakeup shared: Wakeup? = nil
     ) throws(ControlError) {
         let wakeup: Wakeup
-        do throws(SystemCallError) { wakeup = try Wakeup() } catch { throw .failure(error.message) }
+        do throws(SystemCallError) { if let shared { wakeup = shared } else { wakeup = try Wakeup() } } catch
+        { throw .failure(error.message) }
         let used: ControlThread
         if let thread { used = thread } else { used = try ControlThread() }
         self.thread = used

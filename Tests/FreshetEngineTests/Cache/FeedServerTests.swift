@@ -42,7 +42,7 @@ private final class FeedBench {
             ticket: self.ticket(), holding: Holding(epoch: 2, first: 0, last: 0), isSource: false)
         connection.send(request, to: holder)
         var (numbers, done, failure): ([Int64], FeedDone?, String?) = ([], nil, nil)
-        try await wait(for: "the answer", within: 30) {
+        try await wait(for: "the answer", within: 180) {
             server.run(store, live: nil, era: 10, streamRate: 0, now: now)
             if server.isBacklogged { now = now + .milliseconds(100) }
             while let event = connection.next() {

@@ -173,6 +173,7 @@ struct CacheTests {
             "record", String(url), cache + ".ts", "--from", "start", "--heal", "--heal-for", "1", "--secret",
             secret)
         #expect(ended.status == 0 && ended.errors.contains("1 packets are lost"), "\(ended)")
+        #expect(!ended.errors.contains("no source yet"), "\(ended)")
         let expected =
             sent.prefix(100 * payload) + sent.prefix((slots.count - 1) * payload).dropFirst(101 * payload)
         #expect(FileManager.default.contents(atPath: cache + ".ts") == expected)
@@ -182,7 +183,7 @@ struct CacheTests {
     @Test("Without a holder, --from fails and says why; and a full disk costs only cached packets")
     func fullDisk() async throws {
         let scratch = try Scratch()
-        let source = try await TreeSource(input, ["--wait-viewers", "1", "--speed", "1.5"])
+        let source = try await TreeSource(input, ["--wait-viewers", "1"])
         let (folder, file) = (scratch.file("small"), scratch.file("show.ts"))
         let script = #"mkdir "$0" && mount -t tmpfs -o size=200k none "$0" && exec "$@""#
         let recorder = try Running(
@@ -192,7 +193,8 @@ struct CacheTests {
                 "--cache", folder,
             ]
                 + ["--latency", "1500", "--stats", scratch.file("stats")])
-        try await reach(1, of: "received", in: scratch.file("stats"))
+        // Until the second keyframe, the tree itself gives a newcomer the start.
+        try await reach(160, of: "received", in: scratch.file("stats"))
         let refused = try await source.start(["record", "URL", scratch.file("past.ts"), "--from", "start"])
             .end()
         #expect(refused.status == 1 && refused.errors.contains("no peer serves this stream"), "\(refused)")
