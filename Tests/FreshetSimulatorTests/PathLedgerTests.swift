@@ -55,7 +55,7 @@ struct PathLedgerTests {
         var scenario = try small("hybrid-bridge")
         // The crashed bridge's parent sends to it for the rest of so short a run.
         scenario.limits.paths.inflowPercent = 210
-        let paths = try run(scenario)
+        let paths = run(scenario)
         #expect(paths.longestTakeover >= .milliseconds(300) && paths.islandMissingCount == 0)
     }
 
