@@ -28,10 +28,12 @@ struct SAPTests {
                 "ffmpeg",
                 ffmpeg + ["-i", "sap://239.255.255.255", "-an", "-frames:v", "5", "-f", "framemd5", "-"])
             let vlc = try network.startAsUser("cvlc", ["-vv", "--no-dbus", "--services-discovery", "sap"])
+            // One track only: of two, FFmpeg's SAP input does not always recognise the first.
             let sender = try network.start(
                 Freshet.path,
                 [
-                    "send", TestMedia.clip("clip.ts"), "--loop", "--announce", "Evening news", "--to",
+                    "send", TestMedia.clip("clip.ts"), "--loop", "--streams", "v:0", "--announce",
+                    "Evening news", "--to",
                     "rtp://239.255.1.1:5004",
                 ])
             let played = try await player.end(within: 60)
