@@ -3,14 +3,14 @@
   scripts/bench serve
   --channels N,... (default 10,100)   --seconds S (measured, default 6)   --rate MBIT (default 8)   --systems NAME,...
 
-Systems: serve (stream.ts), watch (one process a channel; up to 10 channels), serve-hls and mediamtx-hls (up to 10 channels
-unless --systems names them). MediaMTX has no MPEG-TS over HTTP, so it is compared on HLS. It is left out unless it is on the
-PATH or in $MEDIAMTX: micromamba create -p DIR -c conda-forge mediamtx.
+Systems: serve (stream.ts), watch (one process a channel; up to 10 channels), serve-hls and mediamtx-hls (up to 10
+channels unless --systems names them). MediaMTX has no MPEG-TS over HTTP, so it is compared on HLS. It is left out
+unless it is on the PATH or in $MEDIAMTX: micromamba create -p DIR -c conda-forge mediamtx.
 
-A channel has --rate, or less so that all have 200. What is measured runs on the first core, source and clients on the second.
-CPU is user and system seconds for each gigabit offered, and memory the peak resident set. Exit status 1 when serve needs more than
-20 MB and 2 MB a channel, delivers less than 95 %, or needs over a quarter of the watch processes' CPU with less than three
-quarters of its own in the kernel.
+A channel has --rate, or less so that all have 200. What is measured runs on the first core, source and clients on the
+second. CPU is user and system seconds for each gigabit offered, and memory the peak resident set. Exit status 1 when
+serve needs more than 20 MB and 2 MB a channel, delivers less than 95 %, or needs over a quarter of the watch processes'
+CPU with less than three quarters of its own in the kernel.
 """
 import json
 import os
@@ -90,7 +90,7 @@ def commands(freshet: str, mediamtx: str, system: str, count: int, folder: str) 
     places = ["{}:{}".format(*group(index)) for index in range(count)]
     if system == "watch":
         bases = [f"http://127.0.0.1:{HTTP_PORT + index}" for index in range(count)]
-        return ([[freshet, "watch", f"rtp://{place}", "--out", base] for place, base in zip(places, bases)],
+        return ([[freshet, "watch", f"rtp://{place}", "--out", base] for place, base in zip(places, bases, strict=True)],
                 [base + "/stream.ts" for base in bases])
     settings: dict[str, object] = {"listen": HTTP_PORT, "channels": {f"c{n}": f"rtp://{p}" for n, p in enumerate(places)}}
     if system == "mediamtx-hls":
@@ -150,14 +150,15 @@ def main(tools: ModuleType, words: Words) -> int:
     tools.enter_namespace(["serve"] + words)
     mediamtx = os.environ.get("MEDIAMTX") or shutil.which("mediamtx") or ""
     missed = False
-    print("| channels | Mbit/s each | system | CPU-s/Gbit | in the kernel | peak MB | delivered |\n|---|---|---|---|---|---|---|")
+    print("| channels | Mbit/s each | system | CPU-s/Gbit | in the kernel | peak MB | delivered |\n" + "|---" * 7 + "|")
     for count in map(int, options["channels"].split(",")):
         rate, rows = min(options["rate"], 200 / count), {}
         with tempfile.TemporaryDirectory() as folder:
             media, video = os.path.join(folder, "media.ts"), str(int(rate * 900_000))
-            subprocess.run(tools.FFMPEG + ["-f", "lavfi", "-i", "testsrc2=s=320x180:r=25", "-t", str(options["seconds"] + 12),
-                                           "-c:v", "libx264", "-preset", "ultrafast", "-g", "25", "-b:v", video, "-maxrate", video,
-                                           "-bufsize", video, "-nal-hrd", "cbr", "-muxrate", str(int(rate * 1e6)), media], check=True)
+            subprocess.run(tools.FFMPEG + [
+                "-f", "lavfi", "-i", "testsrc2=s=320x180:r=25", "-t", str(options["seconds"] + 12), "-c:v", "libx264",
+                "-preset", "ultrafast", "-g", "25", "-b:v", video, "-maxrate", video, "-bufsize", video, "-nal-hrd", "cbr",
+                "-muxrate", str(int(rate * 1e6)), media], check=True)
             for system in options["systems"].split(",") if options["systems"] else SYSTEMS[:4 if count <= 10 else 1]:
                 if system == "mediamtx-hls" and not mediamtx:
                     continue

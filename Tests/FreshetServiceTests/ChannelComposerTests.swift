@@ -38,7 +38,8 @@ import Testing
         ),
         (
             group + ", transcode: 'all', to: 'udp://127.0.0.1:6000'",
-            "multicast-receive jitter depacketize transcode packetize pace depacketize tee [channel-serve] [packetize udp-send]"
+            "multicast-receive jitter depacketize transcode packetize pace depacketize "
+                + "tee [channel-serve] [packetize udp-send]"
         ),
         (tree + ", standby: true", "tree-receive reorder depacketize channel-serve"),
         ("source: ['a.ts', 'b.mp4'], loop: true", "demux transcode packetize pace depacketize channel-serve"),

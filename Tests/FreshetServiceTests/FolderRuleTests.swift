@@ -40,6 +40,7 @@ import Testing
         "record: '../a.ts'", "record: 'new/../../a.ts'", "record: 'ROOT/a.ts'", "record: 'ROOT/inner/a.ts'",
         "record: 'link/a.ts'", "record: 'dangling'", "record: '.%Z./a.ts'",
         "record: { output: 'a.ts', index: 'ROOT/a.csv' }", "to: 'rtp://127.0.0.1:6000', sdp: 'ROOT/a.sdp'",
+        "cache: 'ROOT/cache'",
         "record: 'ROOT/in', segment: 10", "secret: 'ROOT/a.secret'", "tree: true, sign: 'ROOT/a.key'",
     ])
     func `a path outside the folders is refused`(settings: String) {

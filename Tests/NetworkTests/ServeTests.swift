@@ -16,7 +16,8 @@ import Testing
         try "earlier".write(toFile: scratch.file("news.ts"), atomically: true, encoding: .utf8)
         func file(title: String = "News", _ others: String) -> String {
             """
-            log: "json", hook: 'echo "$FRESHET_CHANNEL $FRESHET_EVENT $FRESHET_BYTES" >> \(scratch.file("hooks"))', channels: {
+            log: "json",
+            hook: 'echo "$FRESHET_CHANNEL $FRESHET_EVENT $FRESHET_BYTES" >> \(scratch.file("hooks"))', channels: {
               news: { source: "\(group.url())", record: "\(scratch.file("news.ts"))", latency: 1000, title: "\(title)" },
               broken: "\(scratch.file("missing.ts"))",
               \(others) }
@@ -36,7 +37,7 @@ import Testing
         try await served.reload(
             file(title: "New", files + "added: '\(group.url())'"), until: "1 added, 0 changed, 1 removed")
         try await served.reload(
-            file("other: { source: 'a.ts', lop: true }"), until: "service.json5:5:28: channel other has no")
+            file("other: { source: 'a.ts', lop: true }"), until: "service.json5:6:28: channel other has no")
         try await served.reload(
             file(files + "added: { source: '\(group.url())', latency: 90 }"), until: "0 added, 1 changed")
         #expect(try await sender.end(within: 60).status == 0)

@@ -224,7 +224,7 @@ struct ChannelComposer {
         return resolved
     }
 
-    /// `lines`, which begin with the same stage, as one line with branches. Packets are live when they come in their own time.
+    /// `lines`, which begin with the same stage, as one line with branches. Live packets come in their own time.
     private static func merge(_ lines: [[StageNode]], isLive: Bool) -> [StageNode] {
         func isSame(_ a: StageNode, _ b: StageNode) -> Bool {
             a.name == b.name

@@ -14,9 +14,7 @@ struct FolderRule: Sendable {
     ]
     /// What help calls values that name no file and no program.
     private static let plainValues: Set<String> = [
-        "ADDR", "ADDRESS", "ADDRESS:PORT", "FACTOR", "HOST:PORT", "IF", "LIST", "N", "NAME", "SCHEME", "SIZE",
-        "TIME",
-        "TITLE", "TOKEN", "WHEN", "-TIME|start",
+        "ADDRESS:PORT", "FACTOR", "LIST", "N", "NAME", "SCHEME", "SIZE", "-TIME|start", "TITLE", "TOKEN",
     ]
 
     /// What a request's body is called in locations.

@@ -16,8 +16,8 @@ package final class Site: HTTPHandler {
     private let page: WebFile.Page
     private let start = WallTime.now
 
-    /// A site with `page` at `/`, and `routes` beside its own. `metrics` writes `/metrics`. `health` writes the members of `/healthz`, and
-    /// returns whether all is well.
+    /// A site with `page` at `/`, and `routes` beside its own. `metrics` writes `/metrics`. `health` writes the
+    /// members of `/healthz`, and returns whether all is well.
     package init(
         page: WebFile.Page, metrics: @escaping (inout PrometheusWriter) -> Void,
         health: @escaping (inout JSONWriter) -> Bool,
