@@ -10,7 +10,7 @@ package struct KeyframeSearch {
     /// A search that has seen nothing.
     package init() {}
 
-    /// Shows a sample of the stream before the run, so that an audio frame is not taken for a keyframe where there is video.
+    /// Shows a sample of the stream before the run, so that an audio frame is not taken for a video keyframe.
     package mutating func prime(_ packet: RawSpan) { note(packet, number: KeyframeSearch.past) }
 
     /// Shows the run's next RTP packet.

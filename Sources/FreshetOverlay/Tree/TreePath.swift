@@ -189,8 +189,8 @@ package struct TreePath: ~Copyable {
 
     // MARK: Control
 
-    /// The coordinator that is in charge, and so its NAT reflectors, are at `address` now. False when the member's socket is
-    /// of the other address family.
+    /// The coordinator that is in charge, and so its NAT reflectors, are at `address` now. False when the member's
+    /// socket is of the other address family.
     package mutating func followCoordinator(to address: PeerAddress) -> Bool {
         guard let former = node.configuration.coordinator else { return true }
         guard former.isIPv4 == address.isIPv4 else { return false }
