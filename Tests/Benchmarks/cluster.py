@@ -3,8 +3,8 @@
   scripts/bench cluster
   --repeats N (of each takeover, default 3)   --streams N (default 30)   --viewers N (default 1000)
 
-A newcomer starts at the moment of the fault, with the failed coordinator first in its URL; its time ends with the first byte of
-its recording. Writes are etcd's revisions while that many members of control-load join one stream and report.
+A newcomer starts at the moment of the fault, with the failed coordinator first in its URL; its time ends with the first
+byte of its recording. Writes are etcd's revisions while that many members of control-load join one stream and report.
 With CONTROL_LOAD=PROGRAM, control-load is not built.
 """
 import collections
@@ -127,7 +127,7 @@ def main(tools: ModuleType, words: list[str]) -> int:
         program = os.path.join(tools.ROOT, ".build", "release", "control-load")
     for fault in (signal.SIGKILL, signal.SIGSTOP):
         times = [takeover(tools, fault) for _ in range(options["repeats"])]
-        print(f"newcomer after {fault.name}: median {statistics.median(times):.1f} s, at most {max(times):.1f} s", flush=True)
+        print(f"newcomer after {fault.name}: median {statistics.median(times):.1f} s, at most {max(times):.1f} s")
     print(f"{options['streams']} streams over three coordinators: {spread(tools, options['streams'])}")
     for viewers in (10, options["viewers"]):
         print(f"writes to etcd with {viewers} viewers: {writes(tools, program, viewers)}")
