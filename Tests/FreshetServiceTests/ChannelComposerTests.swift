@@ -22,26 +22,26 @@ import Testing
             .text
     }
 
-    @Test(arguments: [
+    private static let layouts: [(String, String)] = [
         (group, "multicast-receive reorder depacketize channel-serve"),
         (
-            group + ", record: 'a.ts', to: 'srt://127.0.0.1:9000'",
+            "\(group), record: 'a.ts', to: 'srt://127.0.0.1:9000'",
             "multicast-receive reorder depacketize tee [channel-serve] [record] [push]"
         ),
         (
-            group + ", to: 'rtp://127.0.0.1:6000'",
+            "\(group), to: 'rtp://127.0.0.1:6000'",
             "multicast-receive tee [reorder depacketize channel-serve] [dedup packetize udp-send]"
         ),
         (
-            group + ", tree: true",
+            "\(group), tree: true",
             "multicast-receive jitter depacketize tee [channel-serve] [packetize tree-send]"
         ),
         (
-            group + ", transcode: 'all', to: 'udp://127.0.0.1:6000'",
+            "\(group), transcode: 'all', to: 'udp://127.0.0.1:6000'",
             "multicast-receive jitter depacketize transcode packetize pace depacketize "
                 + "tee [channel-serve] [packetize udp-send]"
         ),
-        (tree + ", standby: true", "tree-receive reorder depacketize channel-serve"),
+        ("\(tree), standby: true", "tree-receive reorder depacketize channel-serve"),
         ("source: ['a.ts', 'b.mp4'], loop: true", "demux transcode packetize pace depacketize channel-serve"),
         (
             "source: 'a.ts', to: 'rtp://127.0.0.1:6000', http: false",
@@ -51,7 +51,9 @@ import Testing
             "pipeline: 'demux input=a.ts ! packetize ! pace ! depacketize ! channel-serve'",
             "demux packetize pace depacketize channel-serve"
         ),
-    ])
+    ]
+
+    @Test(arguments: layouts)
     func `outputs share their stages as far as they are equal`(settings: String, expected: String) throws {
         #expect(names(try plan(settings).pipeline.stages) == expected)
     }

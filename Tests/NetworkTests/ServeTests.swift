@@ -9,6 +9,15 @@ import Testing
 
     init() throws { scratch = try Scratch() }
 
+    @Test func `a channel is a member of a tree, and keeps a cache`() async throws {
+        let tree = try await TreeSource(clip, ["--loop"])
+        let channel = "source: '\(tree.url)', cache: '\(scratch.file("cache"))'"
+        let served = try await Served("channels: { a: { \(channel) } }", in: scratch)
+        _ = try await served.channel("a") { ($0["statistics"] as? [String: Any])?["cached"] as? Int ?? 0 > 0 }
+        #expect(try await served.process.stop().status == 0)
+        #expect(try await tree.process.stop().status == 0)
+    }
+
     @Test func `reloads, a failing channel and a stalled client leave a recording and a client bit-exact`()
         async throws
     {

@@ -30,6 +30,20 @@ import Testing
         return client
     }
 
+    @Test func `a join behind a refused one on the same connection admits nobody`() throws {
+        let service = try start { $0.requiresToken = true }
+        let source = try source(of: service)
+        let stranger = try ServiceClient(service.joinURL(name: "show"), seed: 2)
+        try stranger.join(.source, port: 5_002)
+        var join = JoinMessage()
+        join.stream = "show"
+        _ = stranger.client.send(ControlMessage.join(join).text)
+        _ = try stranger.wait { if case .leave(let leave) = $0 { leave } else { nil } }
+        try wait { service.connectionCount == 1 }
+        #expect(service.memberCount(name: "show") == 1)
+        source.client.close()
+    }
+
     @Test func `a viewer is given the source for a parent in one round trip`() throws {
         let service = try start()
         let source = try source(of: service)

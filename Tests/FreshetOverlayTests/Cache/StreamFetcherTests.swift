@@ -5,7 +5,7 @@ import Testing
 
 /// A fetcher in virtual time, with a stream of ten packets a step and holders that answer at the next step.
 private final class FetchBench {
-    enum Manner { case honest, silent, dripping, lying }
+    enum Manner { case honest, silent, dripping, lying, misleading }
 
     struct Peer {
         var held: RangeSet<Int64>
@@ -101,7 +101,7 @@ private final class FetchBench {
         case .silent: return
         case .lying: return fetcher.fail("lies", isLiar: true, now: now)
         case .dripping: numbers = now.nanoseconds % 1_000_000_000 == 0 ? Array(numbers.prefix(1)) : []
-        case .honest: open = nil
+        case .honest, .misleading: open = nil
         }
         let bytes = [UInt8](repeating: 0, count: 20)
         for number in numbers {
@@ -114,6 +114,7 @@ private final class FetchBench {
         } else if let end = request.ranges.ranges.last?.upperBound {
             done.next = held.ranges.first { $0.upperBound > end }.map { max($0.lowerBound, end) }
         }
+        if peer.manner == .misleading { done.next = 1 << 40 }
         fetcher.take(done, isAlone: false, now: now)
     }
 
@@ -216,6 +217,17 @@ struct StreamFetcherTests {
         bench.end()
         let start = bench.given.ranges.first?.lowerBound ?? 0
         #expect(abs(start - (first + 1000)) < 50 && bench.given == RangeSet(start..<bench.highest + 1))
+    }
+
+    @Test("A holder cannot move a seek beyond the live edge")
+    func misled() {
+        let bench = FetchBench(.back(.seconds(10))) { $0.isLate = true }
+        bench.highest += 2000
+        bench.peers = [.init(held: FetchBench.all(), manner: .misleading), .init(held: FetchBench.all())]
+        bench.list()
+        bench.run(20)
+        bench.end()
+        #expect(bench.given.contains(first + 1500) && bench.given.contains(bench.highest))
     }
 
     @Test("A follower that falls out of its holder's cache goes on at the newest packets")
