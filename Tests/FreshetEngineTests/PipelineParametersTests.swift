@@ -11,8 +11,13 @@ import Testing
         "WEB": "http://127.0.0.1:8080",
     ]
 
+    /// Read once: the tests make thousands of pipelines.
+    private static let descriptions = EmbeddedPipelines.all.map { file in
+        (name: file.name, read: Result { try PipelineFile.read(file.text, name: file.name, file: file.name) })
+    }
+
     private static func description(_ command: String) throws -> PipelineDescription {
-        try PipelineFile.read(try #require(EmbeddedPipelines.text(of: command)), name: command, file: command)
+        try #require(descriptions.first { $0.name == command }).read.get()
     }
 
     /// The pipeline of "COMMAND name=value …".

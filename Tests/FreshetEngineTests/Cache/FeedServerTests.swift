@@ -34,7 +34,7 @@ private final class FeedBench {
     }
 
     /// Asks for packets 0 to 349. Time passes only while the server waits for its rate limit.
-    func fetch(_ ticket: Ticket?) async throws -> (numbers: [Int64], done: FeedDone?, failure: String?) {
+    func fetch(_ ticket: Ticket?) throws -> (numbers: [Int64], done: FeedDone?, failure: String?) {
         var request = FeedRequest(epoch: 2)
         (request.ticket, request.ranges) = (ticket, RangeSet(0..<350))
         let holder = Holder(
@@ -42,7 +42,7 @@ private final class FeedBench {
             ticket: self.ticket(), holding: Holding(epoch: 2, first: 0, last: 0), isSource: false)
         connection.send(request, to: holder)
         var (numbers, done, failure): ([Int64], FeedDone?, String?) = ([], nil, nil)
-        try await wait(for: "the answer", within: 180) {
+        try wait {
             server.run(store, live: nil, era: 10, streamRate: 0, now: now)
             if server.isBacklogged { now = now + .milliseconds(100) }
             while let event = connection.next() {
@@ -65,24 +65,24 @@ private final class FeedBench {
 
 struct FeedServerTests {
     @Test("Nothing is served without a ticket, or with one of another holder, epoch or time")
-    func tickets() async throws {
+    func tickets() throws {
         let bench = try FeedBench()
         for ticket in [
             nil, bench.ticket(key: SipKey(low: 9, high: 9)), bench.ticket(epoch: 4), bench.ticket(era: 7),
         ] {
-            let answer = try await bench.fetch(ticket)
+            let answer = try bench.fetch(ticket)
             #expect(answer.numbers.isEmpty && answer.failure?.contains("the ticket is not valid") == true)
         }
-        let answer = try await bench.fetch(bench.ticket(era: 8))
+        let answer = try bench.fetch(bench.ticket(era: 8))
         #expect(answer.numbers == Array(100..<300) && answer.done == FeedDone(last: 400, next: 400))
     }
 
     @Test("Serving keeps to its rate")
-    func rate() async throws {
+    func rate() throws {
         // 200 records of 210 bytes take 3.4 s.
         let bench = try FeedBench(bitRate: 100_000)
         let start = bench.now
-        #expect(try await bench.fetch(bench.ticket()).numbers.count == 200)
+        #expect(try bench.fetch(bench.ticket()).numbers.count == 200)
         #expect(bench.now - start >= .seconds(3))
     }
 }
