@@ -28,7 +28,8 @@ struct CommandTests {
         for path in Repository.files(below: "Pipelines", named: ".json5") {
             let checked = try await Freshet.run("check", Repository.path(path))
             #expect(checked.status == 0, "\(checked)")
-            #expect(checked.output.contains("!") || checked.output.contains("→"), "\(checked)")
+            // The pipeline of `seed` is that one stage.
+            #expect(["!", "→", "seed"].contains(where: checked.output.contains), "\(checked)")
         }
         for command in ["send", "watch", "record", "relay"] {
             let shown = try await Freshet.run(command, "--show-pipeline")

@@ -16,7 +16,7 @@ struct OptionTests {
         ("send a.ts -loop", "did you mean --loop?"),
         ("watch URL --latancy 1", "did you mean --latency?"),
         ("watch URL --segment 1", "an option of record"),
-        ("watch URL --interface lo", "?interface=NAME"),
+        ("watch URL --interface lo", "multicast group"),
         ("send a.ts --to URL --pace of", "did you mean off?"),
         ("watch 127.0.0.1:9", "no scheme"), ("record URL", "needs OUTPUT"),
         ("send a.ts --to URL --sdp --loop", "--sdp needs a value"),
