@@ -51,7 +51,15 @@ public final class HostNetwork: Sendable {
             done
         }
         device() { on $1 sh -ec "ip addr add $3 dev $2; ip link set $2 up"; }
-        wire() { ip link add $2 netns $1 type veth peer name $5 netns $4; device $1 $2 $3; device $4 $5 $6; }
+        # The kernel takes up to a second to notice a carrier, and sets IPv6 up only then.
+        carrier() {
+            for try in $(seq 200); do on $1 ip link show $2 | grep -q 'state UP' && return; sleep 0.05; done
+            false
+        }
+        wire() {
+            ip link add $2 netns $1 type veth peer name $5 netns $4; device $1 $2 $3; device $4 $5 $6
+            carrier $1 $2; carrier $4 $5
+        }
         lan() { ip link add name $1 up type bridge; }
         plug() { ip link add name $2-$3 up master $1 type veth peer name $3 netns $2; device $2 $3 $4; }
         drop() { on $1 nft "table inet test { chain $2 { type filter hook $2 priority 0; $3 drop; }; }"; }

@@ -5,7 +5,7 @@ import Synchronization
 public struct Place: Sendable {
     /// The address, without brackets.
     public let address: String
-    /// The media port; the odd one after it is for control.
+    /// The media port; the five after it are for RTCP, FEC and a coordinator's reflectors.
     public let port: Int
 
     private static let next = Mutex(0)
@@ -15,13 +15,13 @@ public struct Place: Sendable {
     private static func nextNumber() -> Int {
         next.withLock { next in
             next += 1
-            return (Int(getpid()) % 60 * 100 + next) % 6000
+            return (Int(getpid()) % 20 * 100 + next) % 2000
         }
     }
 
     private init(number: Int, address: String) {
         self.address = address
-        port = 20_000 + 2 * number
+        port = 20_000 + 6 * number
     }
 
     /// A multicast group of IPv4 (the site's scope).
