@@ -185,7 +185,9 @@ package struct CongestionMonitor {
         episode?.firstResidual = current.firstResidual ?? residual
         // The retransmissions were what filled the link.
         let hasLossFallen = current.peakLoss > sample.lossPerMille * 3 / 2 + 100
-        let isWorse = residual > before.residualPerMille + 40 && sample.kilobits * 100 < before.kilobits * 97
+        // A sample's rate is uncertain by a few packets, which is much in a slow stream.
+        let kilobits = sample.kilobits * (sample.receivedCount + 3) / max(1, sample.receivedCount)
+        let isWorse = residual > before.residualPerMille + 40 && kilobits * 100 < before.kilobits * 97
         if isWorse, !hasLossFallen, before.residualPerMille <= Self.severeLimit, current.count < 3 {
             (isCongested, unusableCount) = (false, 0)
             queue.rebase()
