@@ -5,7 +5,7 @@ internal import FreshetNet
 struct CacheOptions {
     /// What a member that serves without a folder keeps.
     private static let temporaryKeep = Nanoseconds.seconds(30)
-    private static let leastByteCount = 4 << 20
+    private static let leastByteCount = 4_000_000
 
     /// Empty for none.
     var folder = ""
@@ -53,7 +53,9 @@ struct CacheOptions {
         limits.keep = arguments.duration("keep") ?? usual
         if isStoring, limits.keep < .seconds(1) { throw .usage("\(stage.name): keep must be at least 1s") }
         let size = arguments.text("cache-size")
-        guard let byteCount = CacheOptions.byteCount(size), byteCount >= CacheOptions.leastByteCount else {
+        guard let byteCount = try? ByteSize.read(size, name: "cache-size"),
+            byteCount >= CacheOptions.leastByteCount
+        else {
             throw .usage(
                 "\(stage.name): cache-size must be a size of 4M or more, such as 500M or 2G, not '\(size)'")
         }
@@ -69,13 +71,4 @@ struct CacheOptions {
 
     /// Every packet is stored.
     var isStoring: Bool { !folder.isEmpty || address != nil }
-
-    /// Bytes of `500M`, `1.5 GB` or `2GiB`. The units are powers of 1024.
-    static func byteCount(_ text: String) -> Int? {
-        let number = text.prefix { $0.isASCII && $0.isNumber || $0 == "." }
-        let unit = text[number.endIndex...].drop { $0 == " " }.lowercased()
-        let power = ["", "k", "m", "g", "t"].firstIndex { [$0, $0 + "b", $0 + "ib"].contains(unit) }
-        guard let power, let value = Double(number) else { return nil }
-        return Int(exactly: (value * Double(1 << (10 * power))).rounded())
-    }
 }

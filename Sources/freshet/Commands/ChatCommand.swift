@@ -35,7 +35,7 @@ enum ChatCommand {
             options: [
                 address("nick", "NAME", "your name in the chat (default: USER)"),
                 address(
-                    "peer", "HOST:PORT", "a member to gossip with, where multicast does not reach; repeatable"
+                    "peer", "HOST:PORT", "a member to gossip with, where multicast does not reach"
                 )
                 .with(\.parameter.isList, true),
                 address(

@@ -41,6 +41,10 @@ struct TopCommand {
                             "REACH",
                             "open; mapped: behind a NAT that can be traversed; closed: behind one that cannot"
                         ),
+                        ("PATH", "what feeds it: tree, group or island"),
+                        ("BY TREE, GROUP, ISLAND", "packets that came by each path"),
+                        ("CACHE", "how much of the stream it holds"),
+                        ("SERVED, HEALED", "packets sent from its cache; fetched to fill gaps"),
                     ]),
                 HelpSection(
                     heading: "In a terminal",

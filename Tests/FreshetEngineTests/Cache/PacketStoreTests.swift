@@ -120,14 +120,4 @@ struct PacketStoreTests {
             error?.message.contains("format 2") == true
                 && scratch.text("freshet-cache") == "freshet cache 2\n")
     }
-
-    @Test("Sizes are read as people write them")
-    func sizes() {
-        #expect(
-            ["2G", "2 GB", "2gib", "2048M", "2147483648"].allSatisfy { CacheOptions.byteCount($0) == 2 << 30 }
-        )
-        #expect(CacheOptions.byteCount("1.5m") == 3 << 19)
-        #expect(
-            ["", "G", "-1G", "2X", "1.2.3M", "99999999999T"].allSatisfy { CacheOptions.byteCount($0) == nil })
-    }
 }
