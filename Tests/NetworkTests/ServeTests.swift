@@ -9,6 +9,17 @@ import Testing
 
     init() throws { scratch = try Scratch() }
 
+    @Test func `a channel's file stage keeps what was written before`() async throws {
+        try "earlier".write(toFile: scratch.file("a.ts"), atomically: true, encoding: .utf8)
+        let stages = "demux input=\(clip) ! file path=\(scratch.file("a.ts"))"
+        let served = try await Served(
+            "channels: { a: { pipeline: '\(stages)', restart: 'never' } }", in: scratch)
+        _ = try await served.channel("a", is: "ended")
+        #expect(try await served.process.stop().status == 0)
+        #expect(
+            scratch.text("a.ts").hasPrefix("earlier") && fileSize(scratch.file("a.ts")) == fileSize(clip) + 7)
+    }
+
     @Test func `a channel is a member of a tree, and keeps a cache`() async throws {
         let tree = try await TreeSource(clip, ["--loop"])
         let channel = "source: '\(tree.url)', cache: '\(scratch.file("cache"))'"

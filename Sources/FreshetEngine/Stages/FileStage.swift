@@ -24,8 +24,9 @@ public struct FileStage: Stage, ~Copyable {
     /// A stage with the given parameters; reserves the file and changes nothing on disk.
     public init(arguments: StageArguments) throws(StageError) {
         let policy = OutputReservation.Policy(noOverwrite: arguments.flag("no-overwrite"))
-        reservation = try OutputReservation(
-            path: arguments.text("path"), policy: arguments.flag("append") ? .append : policy)
+        // A channel restarts by itself, and must not replace what it wrote before.
+        let appends = arguments.flag("append") || RunHost.current != nil && policy == .replace
+        reservation = try OutputReservation(path: arguments.text("path"), policy: appends ? .append : policy)
     }
 
     /// Opens the file.
