@@ -27,6 +27,8 @@ struct SeedStage: Stage, ~Copyable {
 
     private let arguments: StageArguments
     private let options: CacheOptions
+    /// A service's log is kept, and must not hold the token.
+    private let isHosted = RunHost.current != nil
     private var url: ControlURL
     private var service: CoordinatorService?
     private var member: CacheMember?
@@ -78,7 +80,8 @@ struct SeedStage: Stage, ~Copyable {
             url = service.joinURL(name: url.name)
             self.service = service
         } catch { throw error.isUsage ? .usage(error.message) : .failure(error.message) }
-        context.report(.notice(SafeText.exempt("play with --from start from \(url)")))
+        let line = "play with --from start from \(url)"
+        context.report(.notice(isHosted ? line : SafeText.exempt(line)))
     }
 
     mutating func process(

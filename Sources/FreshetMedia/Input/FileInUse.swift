@@ -32,7 +32,7 @@ extension stat {
 /// Marks a file as an input of this process while the value lives. No output may write to such a file.
 package final class FileInUse: Sendable {
     private static let counts = Mutex<[FileIdentity: Int]>([:])
-    private static let permanent = Mutex<[FileInUse]>([])
+    private static let permanent = Mutex<[String: (use: FileInUse, descriptor: Int32)]>([:])
     private let identity: FileIdentity
 
     /// Marks the regular file of `status`; `nil` for anything else.
@@ -57,14 +57,13 @@ package final class FileInUse: Sendable {
         }
     }
 
-    /// Marks the file at `path` until the process ends: for a file that is read once, such as a pipeline file.
+    /// Marks the file at `path` until that path is marked again: for a file that is read once, such as a pipeline file.
     package static func keep(path: String) {
         guard let use = FileInUse(path: path) else { return }
         permanent.withLock { kept in
-            if kept.contains(where: { $0.identity == use.identity }) { return }
-            kept.append(use)
             // While it is open, a new file cannot get its inode after an editor has replaced it.
-            _ = NamedPipe.openAtOnce(path, O_RDONLY)
+            let former = kept.updateValue((use, NamedPipe.openAtOnce(path, O_RDONLY)), forKey: path)
+            if let former, former.descriptor >= 0 { _ = close(former.descriptor) }
         }
     }
 

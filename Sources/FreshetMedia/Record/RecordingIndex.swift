@@ -89,10 +89,21 @@ final class RecordingIndex {
         report("the last line of \(file.path) was cut off and has been removed")
     }
 
-    /// The files that the index lists, oldest first.
+    /// The files that the index lists, oldest first. Retention deletes the oldest first, so the rows before 10,000
+    /// missing files in a row are not read: months of them would delay the recording.
     func listedFiles() -> [RecordedFile] {
-        RecordingIndex.tail(of: file.path, byteCount: 1 << 30).bytes.split(separator: UInt8(ascii: "\n"))
-            .compactMap { row($0)?.file }
+        let bytes = RecordingIndex.tail(of: file.path, byteCount: 1 << 30).bytes
+        var files: [RecordedFile] = []
+        var (end, missingCount) = (bytes.endIndex, 0)
+        while end > 0, missingCount < 10_000 {
+            let newline = bytes[..<end].lastIndex(of: UInt8(ascii: "\n")) ?? -1
+            if newline + 1 < end, let listed = row(bytes[(newline + 1)..<end])?.file {
+                files.append(listed)
+                missingCount = stat.of(listed.path) == nil ? missingCount + 1 : 0
+            }
+            end = newline
+        }
+        return files.reversed()
     }
 
     /// The file of a complete row, and where it ends in microseconds.

@@ -105,7 +105,10 @@ final class Channel {
                 definition.plan.pipeline, host: host, on: try resources.loop(), slack: definition.plan.slack,
                 wakeup: resources.wakeup)
             run = Run(hosted: hosted, start: now)
-        } catch { return planRestart(after: error, at: now) }
+        } catch {
+            // Making the stages may have waited long for a name server.
+            return planRestart(after: error, at: MonotonicClock.now)
+        }
         status.host = host
         log(status.error.isEmpty ? .info : .debug, "started")
         resources.runHook(of: definition, event: "start")

@@ -14,7 +14,8 @@ final class HookRunner {
     }
 
     private static let runningLimit = 16
-    private static let waitingLimit = 4096
+    /// For each channel, so that a hook that hangs costs no other channel its hooks.
+    private static let waitingLimit = 256
 
     private let log: ServiceLog
     private var waiting: [Hook] = []
@@ -27,7 +28,7 @@ final class HookRunner {
 
     /// Queues `command` for `event` of `channel`. Each of `values` becomes the variable `FRESHET_` + its name.
     func add(_ command: String, channel: String, event: String, _ values: [String: String]) {
-        guard waiting.count < HookRunner.waitingLimit else {
+        guard waiting.count(where: { $0.channel == channel }) < HookRunner.waitingLimit else {
             return log.write(.warning, "the \(event) hook is skipped: too many hooks wait", channel: channel)
         }
         waiting.append(Hook(command: command, channel: channel, event: event, values: values))
