@@ -83,14 +83,15 @@ struct RingInlet: Stage, ~Copyable {
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         repeat {
-            while !output.isFull {
-                guard let packet = ring.pop(into: context.pool) else { break }
+            while !output.isFull, ring.count > 0 {
+                // The pool is empty: the packets are left for the next pass.
+                guard let packet = ring.pop(into: context.pool) else { return ring.signalSpace() }
                 output.append(packet)
             }
             ring.signalSpace()
             if ring.isDrained { return context.finishSource() }
-            // A ring that still has packets is left for the next pass: the output or the pool is full.
-            if ring.count > 0 { return }
+            // Only a full output may leave packets behind. One that has come just now brings no wake-up.
+            if output.isFull, ring.count > 0 { return }
         } while !ring.awaitData()
         context.isReadable = false
     }
