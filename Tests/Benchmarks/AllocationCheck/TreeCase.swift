@@ -32,16 +32,18 @@ final class TreeCase {
         while let event = origin.context.events.popFirst() {
             if case .notice(let text) = event { url = String(text.split(separator: " ").last ?? "") }
         }
+        // The source is not paced, so a member that falls behind once would pause for congestion.
+        let member = [("url", url), ("congestion", "off")]
         let relay = try stage(
             "tree-receive",
-            [("url", url), ("give", "false"), ("batch", batch), ("children", "\(TreeCase.childCount)")],
+            member + [("give", "false"), ("batch", batch), ("children", "\(TreeCase.childCount)")],
             contexts(seed: 2)())
         try add(relay, [relay])
         // One after the other, so that the relay is the source's one child.
         try turn(for: "the relay's packets") { $0.receivedCount > 0 }
         for number in 0..<TreeCase.childCount {
             let context = contexts(seed: UInt64(10 + number))
-            let child = try stage("tree-receive", [("url", url), ("no-forward", "true")], context())
+            let child = try stage("tree-receive", member + [("no-forward", "true")], context())
             sinks.append(makeSink(context()))
             try add(child, [child, sinks[number]])
         }
@@ -95,7 +97,7 @@ final class TreeCase {
         }
     }
 
-    /// The fewest allocations of the relay in one of many windows, and how many packets it took in that: what it tells
+    /// The fewest allocations of the relay in one of many windows, and the packets of such windows: what it tells
     /// the coordinator once in a while is no part of the path of packets, and a window is short beside that while on a
     /// slow machine too.
     func measure() -> (allocations: Int, packetCount: Int) {
@@ -108,10 +110,9 @@ final class TreeCase {
                 allocations += counts.allocations
                 packetCount += counts.packetCount
             }
-            // How many packets come in a window is the machine's business: of equal ones the fullest tells most.
-            if (allocations, -packetCount) < (best.allocations, -best.packetCount) {
-                best = (allocations, packetCount)
-            }
+            // How many packets come in one window depends on the machine, so equal windows add up.
+            if allocations < best.allocations { best = (allocations, 0) }
+            if allocations == best.allocations { best.packetCount += packetCount }
         }
         return best
     }
