@@ -63,7 +63,8 @@ struct SenderTests {
             let payload = padded[start..<min(700, start + perDatagram)].flatMap { $0 }
             // The numbers begin anew on the way.
             source.send((isRTP ? header(number % 60, timestamp: number) : []) + payload)
-            try await Task.sleep(for: .milliseconds(1))
+            // Not a suspension: waiting for a thread again could take so long that it is an outage.
+            usleep(1000)
         }
         try await wait(for: "the recording") { contents(output).count >= 700 * 188 }
         let ended = try await recorder.stop()

@@ -95,8 +95,7 @@ struct CacheTests {
             ])
         let holder = try source.start([
             "relay", "URL", "--cache", scratch.file("killed"), "--serve", "127.0.0.1:0", "--serve-rate",
-            "400k", "--stats",
-            scratch.file("holder"),
+            "400k", "--linger", "5min", "--stats", scratch.file("holder"),
         ])
         func record(_ name: String, _ options: String...) throws -> Running {
             try source.start(
