@@ -17,7 +17,7 @@ final class EtcdDirectory {
     /// As last read.
     private(set) var directory = StreamDirectory()
     /// A running coordinator whose settings differ from this one's.
-    private(set) var misfit: (address: String, settings: String)?
+    private(set) var mismatch: (address: String, settings: String)?
 
     init(_ options: EtcdOptions, address: String, settings: String, streamLimit: Int) throws(ControlError) {
         etcd = try EtcdClient(options)
@@ -41,7 +41,7 @@ final class EtcdDirectory {
     /// Reads the directory, and registers this coordinator if its address is free and its settings fit.
     func register() throws(ControlError) {
         try read()
-        guard misfit == nil, !directory.coordinators.contains(where: { $0.address == address }) else {
+        guard mismatch == nil, !directory.coordinators.contains(where: { $0.address == address }) else {
             return
         }
         if lease == 0 { lease = try etcd.grant(ClusterState.leaseInterval) }
@@ -73,11 +73,11 @@ final class EtcdDirectory {
     private func read() throws(ControlError) {
         var found = StreamDirectory()
         let entries = try etcd.entries(under: prefix)
-        misfit = nil
+        mismatch = nil
         for entry in entries where entry.lease != 0 {
             if let name = name(in: entry.key, after: coordinatorKey("")), ControlPlace(name) != nil {
                 found.coordinators.append(.init(address: name, lease: entry.lease))
-                if entry.value != settings, name != address { misfit = (name, entry.value) }
+                if entry.value != settings, name != address { mismatch = (name, entry.value) }
             } else if let name = name(in: entry.key, after: streamKey("")) {
                 found.streams[name] = .init(
                     owner: .init(address: entry.value, lease: entry.lease), revision: entry.revision)

@@ -63,7 +63,7 @@ final class EtcdSession {
             }
             failureCount = 0
             guard let obstacle else { return }
-            if directory.misfit != nil || MonotonicClock.now >= deadline { throw .failure(obstacle) }
+            if directory.mismatch != nil || MonotonicClock.now >= deadline { throw .failure(obstacle) }
             _ = try? poller.wait(until: MonotonicClock.now + EtcdSession.renewInterval)
         }
     }
@@ -115,7 +115,7 @@ final class EtcdSession {
     /// Why this coordinator is not registered; `nil` when it is.
     private var obstacle: String? {
         if directory.isRegistered { return nil }
-        guard let (address, theirs) = directory.misfit else {
+        guard let (address, theirs) = directory.mismatch else {
             return "another coordinator advertises this address; give each its own --advertise"
         }
         return "the coordinator at \(address) runs with '\(theirs)' and this one with '\(settings)'; "
