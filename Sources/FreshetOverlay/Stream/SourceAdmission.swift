@@ -101,7 +101,8 @@ struct SourceAdmission: ~Copyable {
         context: inout StageContext
     ) -> Bool {
         let (arrival, isTaken) = (packet.info.arrival, paths[id.path].selector.sender != nil)
-        guard candidates.index(of: id) != nil || isValid(packet.bytes, header) else {
+        let isNew = candidates.index(of: id) == nil
+        guard !isNew || isValid(packet.bytes, header) else {
             if isTaken {
                 context.counters.add(.foreign)
             } else {
@@ -110,6 +111,7 @@ struct SourceAdmission: ~Copyable {
             return false
         }
         if !isTaken { paths[id.path].lastArrival = arrival }
+        if isNew { failover.noteNewSender(beside: candidates.all, paths) }
         let index = candidates.note(
             id, isRepair: header?.isRetransmission ?? false, arrival: arrival,
             hasSource: SourceFailover.source(of: paths) != nil, counters: &context.counters)
@@ -166,7 +168,7 @@ struct SourceAdmission: ~Copyable {
         }
         paths[id.path].selector.choose(
             id.sender, id.ssrc, candidate.lastArrival, isRepair: candidate.isRepair, since: first)
-        candidates.release(id)
+        candidates.release(id, counters: &context.counters)
         for stray in candidates.all where stray.heldCount > 0 && former == nil {
             let count = stray.heldCount == 1 ? "1 stray packet" : "\(stray.heldCount) stray packets"
             context.report(.notice("dropped \(count) from \(output.describe(stray.id.sender))"))

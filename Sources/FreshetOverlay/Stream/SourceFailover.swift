@@ -6,6 +6,9 @@ internal import FreshetWire
 /// A sender is first on probation (RFC 3550 A.1), so that stray packets start no stream. Then the ``SourceSelector`` of its
 /// path decides, unless the node keeps a standby: one that stays, or has several paths. There a steady second sender takes
 /// over when the source falls silent or sends BYE, and the primary takes over again once it is steady.
+///
+/// Without probation, a sender is followed from its first packet. Once some sender has sent one packet and no second, the
+/// others need two. So of noise with a random SSRC in every packet, at most one packet is ever delivered.
 struct SourceFailover {
     typealias Candidate = SourceCandidates.Candidate
 
@@ -20,6 +23,8 @@ struct SourceFailover {
     private static let tentativeSpan = Nanoseconds.seconds(5)
     /// A report tells nothing of raw transport stream but that its host sends: it counts so soon after a packet.
     private static let reportWindow = Nanoseconds.milliseconds(100)
+    /// A source that has sent one packet is replaced at once by a sender of so many.
+    private static let overtakingCount = 16
 
     /// How a candidate becomes the source.
     enum Reason {
@@ -33,6 +38,9 @@ struct SourceFailover {
 
     let keepsStandby: Bool
     private let probation: Int
+    /// One packet may be noise: no tree names the source, and no signature proves it.
+    private let mayHearNoise: Bool
+    private var hasHeardNoise = false
     private var tentativeUntil: Instant?
     /// The source that was replaced, when, and whether by a standby.
     private var primary: (id: SourceID, lostAt: Instant, hadStandby: Bool)?
@@ -41,6 +49,9 @@ struct SourceFailover {
         // A tree's coordinator names the source.
         keepsStandby = configuration.tree == nil && (configuration.stays || configuration.paths.count > 1)
         probation = configuration.tree == nil ? configuration.probation : 0
+        mayHearNoise =
+            configuration.tree == nil && configuration.authentication == nil
+            && !configuration.admitsAnyPayload
     }
 
     /// The source, on the first path that has it.
@@ -52,13 +63,26 @@ struct SourceFailover {
         return nil
     }
 
+    /// True if there is a source, and it has sent only one packet.
+    private static func hasOnePacketSource(_ paths: borrowing FixedRing<DirectPath>) -> Bool {
+        for path in 0..<paths.count where paths[path].selector.hasRepeated { return false }
+        return source(of: paths) != nil
+    }
+
+    /// A packet came from a sender that is not among `candidates`.
+    mutating func noteNewSender(beside candidates: [Candidate], _ paths: borrowing FixedRing<DirectPath>) {
+        guard mayHearNoise, !hasHeardNoise else { return }
+        if SourceFailover.hasOnePacketSource(paths) { hasHeardNoise = true }
+        if candidates.contains(where: \.isNewcomer) { hasHeardNoise = true }
+    }
+
     /// Why `candidate` becomes the source at `now`; `nil` when it does not.
     func reason(
         for candidate: Candidate, holdLimit: Int, _ paths: borrowing FixedRing<DirectPath>, now: Instant
     ) -> Reason? {
         let (id, selector) = (candidate.id, paths[candidate.id.path].selector)
         guard let source = SourceFailover.source(of: paths) else {
-            return hasPassed(candidate, paths[id.path]) ? .selected : nil
+            return hasPassed(candidate, paths[id.path], isKnown: false) ? .selected : nil
         }
         let isAdmitted = selector.admits(id.sender, id.ssrc, now, isRepair: candidate.isRepair)
         let isSameStream = id.ssrc == source.ssrc && !id.isRaw
@@ -66,7 +90,13 @@ struct SourceFailover {
         {
             return .selected
         }
-        guard hasPassed(candidate, paths[id.path]) else { return nil }
+        let isKnown = isSameStream || selector.isBack(id.sender, id.ssrc, now)
+        guard hasPassed(candidate, paths[id.path], isKnown: isKnown) else { return nil }
+        if mayHearNoise, candidate.heldCount >= SourceFailover.overtakingCount,
+            SourceFailover.hasOnePacketSource(paths)
+        {
+            return .superseded
+        }
         if id.sender == selector.sender, candidate.heldCount >= max(holdLimit - 1, 16) { return .superseded }
         if let tentativeUntil, now < tentativeUntil, candidate.heldCount >= probation { return .superseded }
         if keepsStandby, !isSameStream || paths.count == 1 {
@@ -99,10 +129,12 @@ struct SourceFailover {
         if primary?.hadStandby != true { primary = (source, now, candidate.isConcurrent) }
     }
 
-    /// True after enough packets, or after a sender report that names the sender's stream.
-    private func hasPassed(_ candidate: Candidate, _ path: borrowing DirectPath) -> Bool {
+    /// True after enough packets, or after a sender report that names the sender's stream. `isKnown` says that its SSRC is
+    /// that of the source, or of the one before.
+    private func hasPassed(_ candidate: Candidate, _ path: borrowing DirectPath, isKnown: Bool) -> Bool {
         let slow = SourceFailover.slowProbation
-        if candidate.packetCount >= probation { return true }
+        let leastCount = hasHeardNoise && !isKnown ? 2 : 1
+        if candidate.packetCount >= max(probation, leastCount) { return true }
         if candidate.packetCount >= slow.count, candidate.lastArrival - candidate.firstArrival >= slow.span {
             return true
         }

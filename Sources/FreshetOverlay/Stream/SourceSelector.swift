@@ -24,6 +24,8 @@ struct SourceSelector {
     private(set) var sender: PeerAddress?
     private(set) var ssrc: UInt32 = 0
     private(set) var lastArrival = Instant.zero
+    /// More than one packet of the chosen stream has come.
+    private(set) var hasRepeated = false
     /// The longest time between two packets of late: it shrinks by a sixteenth of the time that passes.
     private var longestPause = Nanoseconds.milliseconds(20)
     /// The chosen source was marked as a repair when it was chosen: it may be a member that repairs another's stream.
@@ -41,6 +43,7 @@ struct SourceSelector {
         let pause = min(max(.zero, arrival - lastArrival), SourceSelector.pauseCeiling)
         longestPause = max(pause, longestPause - pause / 16)
         lastArrival = max(lastArrival, arrival)
+        hasRepeated = true
         return true
     }
 
@@ -57,6 +60,7 @@ struct SourceSelector {
         } else if let former = self.sender, former != sender, !awaitsReturn(arrival) {
             replaced = (former, self.ssrc, arrival)
         }
+        hasRepeated = self.sender != nil && ssrc == self.ssrc || isBack
         self.sender = sender
         self.ssrc = ssrc
         lastArrival = start
@@ -73,7 +77,8 @@ struct SourceSelector {
         isChosenByRepair && !isRepair && ssrc == self.ssrc
     }
 
-    private func isBack(_ sender: PeerAddress, _ ssrc: UInt32, _ arrival: Instant) -> Bool {
+    /// True for the source that was replaced a moment ago.
+    func isBack(_ sender: PeerAddress, _ ssrc: UInt32, _ arrival: Instant) -> Bool {
         replaced.map { $0.sender == sender && $0.ssrc == ssrc } ?? false && awaitsReturn(arrival)
     }
 
