@@ -26,8 +26,8 @@ package enum MulticastPort: Int, CaseIterable, Sendable {
 final class MulticastPaths {
     /// The groups are joined after so long even if the tree has brought nothing.
     private static let treePatience = Nanoseconds.seconds(3)
-    /// A new bridge resumes behind the last packet on the island unless that is older than this.
-    private static let resumeLimit = Nanoseconds.seconds(2)
+    /// A bridge resigns when it has been without a parent for so long. That is before a standby could miss its notices.
+    private static let starvationTimeout = Nanoseconds.milliseconds(100)
 
     /// The stream's SSRC.
     let epoch: UInt32
@@ -48,8 +48,8 @@ final class MulticastPaths {
     private var isEnding = false
     private var isClosed = false
     private var member = MemberID.none
-    /// The newest packet that a bridge has sent.
-    private var islandLast: (sequence: Int64, at: Instant)?
+    /// The next packet of the live stream, as far as the member knows.
+    private var liveSequence = Int64.min
 
     /// The paths of `offer`. Groups that no member may join are reported and left alone.
     init(
@@ -99,6 +99,7 @@ final class MulticastPaths {
             return
         }
         election?.hear(notice, from: sender, now: now)
+        if notice.state == .sending { bridge?.skip(to: liveSequence) }
     }
 
     // MARK: Time
@@ -108,6 +109,7 @@ final class MulticastPaths {
         if isClosed { return }
         let now = context.now
         member = node.member
+        liveSequence = node.highestSequence.map { max($0, node.parentSequence ?? $0) &+ 1 } ?? .min
         guard hasStarted(node, now: now), !isSuspended else {
             leaveAll(node)
             feedPath = .tree
@@ -117,7 +119,7 @@ final class MulticastPaths {
         isEnding = node.finalSequence != nil
         if !isEnding { choose(&node, context: &context) }
         if election != nil { elect(node, now: now) }
-        bridge?.advance(history: history, context: &context)
+        bridge?.advance(history: history, flushes: isEnding, context: &context)
     }
 
     /// The burst from the parent comes first: the group would compete with it, and be far ahead of it.
@@ -137,7 +139,9 @@ final class MulticastPaths {
         } else if let island {
             if election == nil, now >= listenDeadline { listen(context: &context) }
             parked = parkable(node)
-            if let sequence = island.quality.highest { islandLast = (sequence, island.quality.lastArrival) }
+            if let sequence = island.quality.highest {
+                bridge?.noteHeard(sequence, at: island.quality.lastArrival)
+            }
             if election == nil || bridge?.isSending == true {
                 island.leave()
             } else {
@@ -186,17 +190,41 @@ final class MulticastPaths {
     }
 
     private func elect(_ node: borrowing TreeNode, now: Instant) {
+        let starvation = isEnding ? nil : starvation(of: node, now: now)
+        if starvation ?? .zero >= MulticastPaths.starvationTimeout {
+            let state = election?.suspend(now: now)
+            return announce(state, node, now: now)
+        }
         let isInTree = (0..<node.stripeCount).allSatisfy { node.path(of: $0).count > 0 }
         let isNeeded = group?.isPromising(now: now) != true || bridge?.isSending == true
-        let canBridge = volunteers && bridge != nil && isInTree && isNeeded
-        guard let state = election?.advance(own: canBridge ? notice(.sending, node) : nil, now: now),
-            let bridge
+        let isFed = starvation == nil || bridge?.isSending == true
+        let canBridge = volunteers && bridge != nil && isInTree && isNeeded && isFed
+        let state = election?.advance(own: canBridge ? notice(.sending, node) : nil, now: now)
+        announce(state, node, now: now)
+        // At the end there is no time for an election.
+        guard isEnding, volunteers, election?.isUncontested == true, bridge?.canResume(now: now) == true
         else { return }
+        election?.resume(now: now)
+        announce(.sending, node, now: now)
+    }
+
+    /// For how long no stripe has had a parent that sends; `nil` while one has.
+    private func starvation(of node: borrowing TreeNode, now: Instant) -> Nanoseconds? {
+        var latest = Instant.zero
+        for stripe in 0..<node.stripeCount {
+            guard let since = node.stripes[stripe].starvingSince else { return nil }
+            latest = max(latest, since)
+        }
+        return now - latest
+    }
+
+    /// Tells the LAN of `state`, if there is one, and starts or stops sending to match.
+    private func announce(_ state: BridgeNotice.State?, _ node: borrowing TreeNode, now: Instant) {
+        guard let state, let bridge else { return }
         bridge.announce(notice(state, node))
         if state == .leaving { bridge.stop() }
-        guard state == .sending, !bridge.isSending else { return }
-        let last = islandLast.flatMap { now - $0.at < MulticastPaths.resumeLimit ? $0.sequence : nil }
-        bridge.start(from: last.map { $0 &+ 1 }, now: now)
+        guard state == .sending, let deadline = election?.leaseDeadline else { return }
+        bridge.send(until: deadline, live: liveSequence, now: now)
     }
 
     private func notice(_ state: BridgeNotice.State, _ node: borrowing TreeNode) -> BridgeNotice {
@@ -223,6 +251,8 @@ final class MulticastPaths {
         guard election != nil else { return }
         stopBridging(node)
         election = nil
+        // The member will not hear whether another one sends.
+        bridge?.skip(to: liveSequence)
         output.close(.islandControl)
     }
 
