@@ -110,6 +110,11 @@ final class MulticastPaths {
         let now = context.now
         member = node.member
         liveSequence = node.highestSequence.map { max($0, node.parentSequence ?? $0) &+ 1 } ?? .min
+        defer {
+            if island != nil {
+                node.delivery.paths.heardBridge = election?.bridge?.notice.member ?? MemberID.none
+            }
+        }
         guard hasStarted(node, now: now), !isSuspended else {
             leaveAll(node)
             feedPath = .tree

@@ -23,6 +23,8 @@ package struct PathReport: Equatable, Sendable {
     package var fed = FeedPath.tree
     /// It sends the stream to its island's group.
     package var isBridge = false
+    /// The other member that it hears as its island's bridge, or `MemberID.none`; `nil` if it does not say.
+    package var heardBridge: MemberID?
     /// Packets by path.
     package var byTree = 0, byGroup = 0, byIsland = 0
 
@@ -33,6 +35,9 @@ package struct PathReport: Equatable, Sendable {
         let name = try fields.string("fed", default: "")
         fed = FeedPath.allCases.first { $0.name == name } ?? .tree
         isBridge = try fields.boolean("bridge", default: false)
+        if fields.has("heardBridge") {
+            heardBridge = MemberID(try fields.integer("heardBridge", in: 0...UInt32.max, default: 0))
+        }
         byTree = try fields.integer("receivedByTree", in: 0...1 << 48, default: 0)
         byGroup = try fields.integer("receivedByGroup", in: 0...1 << 48, default: 0)
         byIsland = try fields.integer("receivedByIsland", in: 0...1 << 48, default: 0)
@@ -42,6 +47,7 @@ package struct PathReport: Equatable, Sendable {
     package func write(into writer: inout JSONWriter) {
         writer.member("fed", fed.name)
         if isBridge { writer.member("bridge", true) }
+        if let heardBridge { writer.member("heardBridge", heardBridge.number) }
         writer.member("receivedByTree", byTree)
         writer.member("receivedByGroup", byGroup)
         writer.member("receivedByIsland", byIsland)
