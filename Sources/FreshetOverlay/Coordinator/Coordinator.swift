@@ -79,6 +79,7 @@ public struct Coordinator: ~Copyable {
     var claims: [MemberID: [(child: MemberID, stripe: Int)]] = [:]
     var settledAt: Instant?
     var rollCall = RollCall()
+    var islands = IslandDirectory()
     /// Members that report congestion or a full uplink, and when they are looked at next.
     var congestionSuspects: Set<MemberID> = []
     var congestionDeadline: Instant?

@@ -348,7 +348,8 @@ extension Coordinator {
             place = place + 1 == size ? 0 : place + 1
             guard leaf != member, let parent = forest.parent(leaf, stripe), parent != member,
                 !forest.isAtOrAbove(member, of: parent, stripe), canReach(parent, from: member),
-                canReach(member, from: leaf), isUrgent || isAtRest(leaf, stripe),
+                canReach(member, from: leaf),
+                isUrgent || isAtRest(leaf, stripe) && !islands.isNeeded(records[leaf].id, now: now),
                 !avoided.contains(where: { forest.isAtOrAbove($0, of: parent, stripe) })
             else { continue }
             let way = delay(of: member, below: parent, stripe)
