@@ -86,7 +86,8 @@ extension Coordinator {
         let free = unkeptPlaces(member)
         // Who is about to go leaves its place to the one that succeeds it.
         guard place.childCount <= free, records[other].role == .viewer, records[other].connection != nil,
-            isPlaceSure(other), !isConvicted(other)
+            isPlaceSure(other), !isConvicted(other), !isNeededBridge(other),
+            Int(place.depth) >= leastDepth(of: member, stripe)
         else {
             return nil
         }
@@ -124,7 +125,7 @@ extension Coordinator {
 
     /// `member` has children where it had promised places: those who hold it as a backup beyond what it has left get
     /// another.
-    private mutating func takeBackPromises(of member: Int) {
+    mutating func takeBackPromises(of member: Int) {
         while freePlaces(member) < 0, let holder = records[member].promisedTo.last {
             guard replaceBackup(member, of: Int(holder)) else { break }
         }

@@ -41,6 +41,7 @@ extension Coordinator {
         records[member].receivePerMille += (worst - records[member].receivePerMille) / 4
         judge(member, report, worst: worst)
         moveSlow(report.slowChildren, of: member)
+        reviewIsland(of: member)
         renewBackups(member)
         renewColdBackups(member)
         refresh(member)

@@ -116,7 +116,8 @@ extension Coordinator {
         let depth = Int(forest[member, stripe].depth)
         let height = forest.height(of: member, stripe)
         for limit in [min(depth - 1, usual - height), depth - 1] where limit > 0 {
-            let search = Search(stripe: stripe, excluded: [old], height: height, depthBelow: limit)
+            var search = Search(stripe: stripe, excluded: [old], height: height, depthBelow: limit)
+            search.leastDepth = leastDepth(of: member, stripe) - 1
             guard let parent = bestParent(for: member, search), Int(forest[parent, stripe].depth) < limit
             else { continue }
             setParent(member, stripe, to: parent)
@@ -141,7 +142,8 @@ extension Coordinator {
         let depth = Int(forest[member, stripe].depth)
         guard depth > 1, isAtRest(member, stripe) else { return 0 }
         let height = forest.height(of: member, stripe)
-        if records[member].slotLimit > 0, height + depth <= configuration.depthLimit,
+        let leastDepth = leastDepth(of: member, stripe)
+        if records[member].slotLimit > 0, height + depth <= configuration.depthLimit, leastDepth == 1,
             takeLeafPlace(member, stripe, depthBelow: depth, delayBelow: forest[member, stripe].delay)
         {
             finishMove(member, stripe)
@@ -150,8 +152,9 @@ extension Coordinator {
         let exchanged = mayExchange ? exchange(member, stripe) : 0
         if exchanged > 0 { return exchanged }
         // A shorter way may be a level deeper, as long as the tree is no deeper for it.
-        let depthBelow = min(depth + 1, max(depth, usualDepth - height))
-        let search = Search(stripe: stripe, excluded: [old], height: height, depthBelow: depthBelow)
+        let depthBelow = isNeededBridge(member) ? depth : min(depth + 1, max(depth, usualDepth - height))
+        var search = Search(stripe: stripe, excluded: [old], height: height, depthBelow: depthBelow)
+        search.leastDepth = leastDepth - 1
         guard let parent = bestParent(for: member, search) else { return 0 }
         // What is too deep is not kept waiting.
         if mayExchange, !isAtRest(parent, stripe) { return 0 }

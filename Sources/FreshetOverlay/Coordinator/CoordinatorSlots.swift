@@ -49,6 +49,7 @@ extension Coordinator {
 
     /// `member` is gone, and its places with it.
     mutating func releaseSlots(_ member: Int) {
+        islands.remove(records[member].id)
         let slots = Int64(records[member].slotLimit)
         if let home = records[member].home { slotsOfStripe[home] -= slots }
         if slots > 0 { forwarderCount -= 1 }

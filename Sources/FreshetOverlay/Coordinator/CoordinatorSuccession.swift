@@ -95,7 +95,8 @@ extension Coordinator {
 
     private func canSucceed(_ member: Int, below parent: Int, above tops: [Int], _ stripe: Int) -> Bool {
         guard records[member].childCount == 0, freePlaces(member) > 1, canReach(parent, from: member),
-            !isHungry(member, stripe), isAtRest(member, stripe)
+            !isHungry(member, stripe), isAtRest(member, stripe),
+            Int(forest[parent, stripe].depth) + 1 >= leastDepth(of: member, stripe)
         else { return false }
         // Somebody below a top would be above it and below it for a moment.
         return tops.allSatisfy {

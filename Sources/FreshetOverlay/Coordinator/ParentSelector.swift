@@ -19,6 +19,8 @@ extension Coordinator {
         var isForBackup = false
         /// Only candidates less deep than this.
         var depthBelow = Buckets.depthCount
+        /// Only candidates at least this deep.
+        var leastDepth = 0
     }
 
     /// True when `member` may be offered to others at all.
@@ -40,6 +42,7 @@ extension Coordinator {
         guard isOfferable(member), hasPlace(member, search) else { return false }
         let place = forest[member, search.stripe]
         guard place.depth != Forest.detached, Int(place.depth) < search.depthBelow,
+            Int(place.depth) >= search.leastDepth,
             Int(place.depth) + 1 + search.height <= configuration.depthLimit
         else { return false }
         if records[member].home == nil {
@@ -59,7 +62,7 @@ extension Coordinator {
         var best: (score: Int64, member: Int)?
         var seen = 0
         var levels = 0
-        for depth in 0..<min(search.depthBelow, configuration.depthLimit) {
+        for depth in 0..<min(search.depthBelow, configuration.depthLimit) where depth >= search.leastDepth {
             if buckets.offers(stripe: search.stripe, depth: depth) == 0 { continue }
             for candidate in candidates(near: records[member].cell, stripe: search.stripe, depth: depth) {
                 guard canTake(candidate, search), isAllowed(candidate, for: member, search) else { continue }
