@@ -152,7 +152,8 @@ struct ParityPeersTests {
                 let ended = try await recorder.end(within: 15)
                 if name == "mended" { try expectMended(scratch.file(name + ".stats"), ended) }
             }
-            let found = difference(scratch.file("whole"), scratch.file("mended"))
+            let isWhole = try Statistics(scratch.file("whole.stats"))["lost"] == 0
+            let found = difference(scratch.file("whole"), scratch.file("mended"), strict: isWhole)
             #expect(found == nil, "\(found ?? "")")
             #expect(fileSize(scratch.file("whole")) > 800_000)
         }

@@ -67,7 +67,8 @@ struct PeersSendTests {
             let ended = try await recorder.end(within: 15)
             #expect(ended.status == 0, "\(ended)")
             try await witness?.stop(SIGINT)
-            let found = difference(sender.keepsBytes ? input : witnessed, output)
+            // The witness may lose packets too.
+            let found = difference(sender.keepsBytes ? input : witnessed, output, strict: sender.keepsBytes)
             #expect(found == nil, "\(sender): \(found ?? "") \(ended)")
             #expect(fileSize(output) > 100_000)
             #expect(try Statistics(scratch.file("stats"))["lost"] == 0)
@@ -93,7 +94,8 @@ struct PeersSendTests {
             #expect(sent.status == 0, "\(sent)")
             let ended = try await recorder.end(within: 15)
             #expect(ended.status == 0, "\(ended)")
-            let found = difference(own, output)
+            // A lost datagram joins parts of two TS packets.
+            let found = difference(own, output, strict: false)
             #expect(found == nil, "\(found ?? "") \(ended)")
             #expect(fileSize(output) > 100_000)
         }

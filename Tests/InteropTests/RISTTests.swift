@@ -76,6 +76,7 @@ struct RISTTests {
     private func fault(_ input: String, _ output: String) throws -> String? {
         let sent = try Data(contentsOf: URL(fileURLWithPath: input))
         let got = FileManager.default.contents(atPath: output) ?? Data()
+        expectOnlyLoss(sent, got)
         guard !got.isEmpty, let start = sent.range(of: got.prefix(1316))?.lowerBound else {
             return "nothing of it came"
         }

@@ -39,6 +39,7 @@ struct BadInputTests {
         let sent = try #require(FileManager.default.contents(atPath: input))
         let got = try #require(FileManager.default.contents(atPath: delivery.recording))
         #expect(got == sent)
+        expectOnlyLoss(sent, got)
     }
 
     @Test("No such interface")

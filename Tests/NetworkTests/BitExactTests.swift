@@ -139,6 +139,7 @@ struct BitExactTests {
             #expect(found == nil, "\(found ?? "")")
             let counted = try Statistics(scratch.file("stats"))
             #expect(counted["duplicates"] * 2 == counted["received"] && counted["lost"] == 0)
+            neverExcused { #expect(counted["duplicates"] * 2 <= counted["received"]) }
         }
     }
 

@@ -62,20 +62,8 @@ struct DamageTests {
         let missing = (sent.count - got.count + 1315) / 1316
         let lost = run.counted["lost"]
         #expect(lost > 0)
-        #expect(Int(lost) == missing, "\(lost) counted, \(missing) missing")
-        #expect(isInOrder(got, in: sent))
-    }
-
-    /// True when `part` is `whole` with whole TS packets left out.
-    private func isInOrder(_ part: Data, in whole: Data) -> Bool {
-        var place = 0
-        for start in stride(from: 0, to: part.count, by: 188) {
-            let packet = part[start..<start + 188]
-            while place + 188 <= whole.count, whole[place..<place + 188] != packet { place += 188 }
-            if place + 188 > whole.count { return false }
-            place += 188
-        }
-        return true
+        neverExcused { #expect(Int(lost) == missing, "\(lost) counted, \(missing) missing") }
+        expectOnlyLoss(sent, got)
     }
 
     /// What became of a stream on a bad way.
@@ -151,6 +139,7 @@ struct DamageTests {
             let whole = try #require(FileManager.default.contents(atPath: input))
             let got = scratch.bytes("out.ts")
             #expect(got.count > before)
+            expectOnlyLoss(whole + whole, got)
             // All of the second run is there, to its last byte.
             #expect(got.suffix(whole.count / 2) == whole.suffix(whole.count / 2), "\(ended)")
         }

@@ -37,7 +37,7 @@ struct DestinationTests {
             let found = difference(input, scratch.file("out.ts"))
             #expect(found == nil, "\(found ?? "")")
             let counted = try Statistics(scratch.file("stats"))
-            #expect(counted["duplicates"] == 0 && counted["sourceChanges"] == 1)
+            neverExcused { #expect(counted["duplicates"] == 0 && counted["sourceChanges"] == 1) }
         }
     }
 }

@@ -20,6 +20,7 @@ struct EmulatorTests {
         #expect(sent.status == 0, "\(sent)")
         try await recorder.end(within: 15)
         let figures = try await path.figures()
+        expectOnlyLoss(try Data(contentsOf: URL(fileURLWithPath: input)), scratch.bytes("out.ts"))
         return (scratch.bytes("out.ts"), try Statistics(scratch.file("stats"))["lost"], figures.forward)
     }
 
@@ -33,8 +34,9 @@ struct EmulatorTests {
             #expect(first.recording != other.recording)
             #expect(first.forward["lost.random"] > 20)
             for run in [first, again, other] {
-                #expect(
-                    run.forward["in"] == run.forward["out"] + run.forward["lost.random"], "\(run.forward)")
+                let lost = run.forward["lost.random"] + run.forward["lost.room"]
+                neverExcused { #expect(run.forward["in"] == run.forward["out"] + lost, "\(run.forward)") }
+                #expect(run.forward["lost.room"] == 0)
                 // The last packets may be among the lost, and nobody knows of them.
                 #expect(abs(run.lost - Double(run.forward["lost.random"])) <= 2)
             }
@@ -73,11 +75,11 @@ struct EmulatorTests {
             for recorder in recorders { try await recorder.end(within: 15) }
             #expect(difference(input, scratch.file("1.ts")) == nil)
             let figures = try await network.figures()
-            #expect(figures.ports[0].up["lost.random"] == 0)
+            neverExcused { #expect(figures.ports[0].up["lost.random"] == 0) }
             let lost = try (1..<4).map { try Statistics(scratch.file("\($0)"))["lost"] }
             #expect(lost[0] == 0 && lost[1] > 0 && lost[2] > 3 * lost[1], "\(lost)")
             for host in 1..<4 {
-                #expect(figures.ports[host].down["in"] == figures.ports[0].up["out"])
+                neverExcused { #expect(figures.ports[host].down["in"] == figures.ports[0].up["out"]) }
             }
         }
     }
@@ -107,9 +109,9 @@ struct EmulatorTests {
             try await recorders[1].end(within: 15)
             try await recorders[0].stop()
             #expect(difference(input, scratch.file("1.ts")) == nil)
-            #expect(scratch.bytes("0.ts").isEmpty)
+            neverExcused { #expect(scratch.bytes("0.ts").isEmpty) }
             let figures = try await network.figures()
-            #expect(figures.ports[0].down["lost.cut"] == figures.ports[0].down["in"])
+            neverExcused { #expect(figures.ports[0].down["lost.cut"] == figures.ports[0].down["in"]) }
             #expect(figures.ports[0].down["in"] > 500)
         }
     }

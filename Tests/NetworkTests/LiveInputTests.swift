@@ -70,10 +70,10 @@ struct LiveInputTests {
         let url = "http://127.0.0.1:\(place.port)/clip.ts"
         let taken = try await Freshet.run("run", "demux input=\(url) ! file path=\(scratch.file("out.ts"))")
         #expect(taken.status == 0, "\(taken)")
-        #expect(difference(clip, scratch.file("out.ts")) == nil)
+        neverExcused { #expect(difference(clip, scratch.file("out.ts")) == nil) }
         let once = "demux input=\(url) reconnect=true ! file path=\(scratch.file("once.ts"))"
         #expect(try await Freshet.run("run", once).status == 0, "a file on a server has an end")
-        #expect(difference(clip, scratch.file("once.ts")) == nil)
+        neverExcused { #expect(difference(clip, scratch.file("once.ts")) == nil) }
         try await server.stop()
     }
 
@@ -102,7 +102,8 @@ struct LiveInputTests {
         let input = "demux input=http://127.0.0.1:\(place.port)/ reconnect=true"
         let taker = try Freshet.start("run", "\(input) ! file path=\(scratch.file("out.ts"))")
         #expect(try await server.end(within: 30).status == 0)
-        try await wait(for: "all of it") { difference(clip, scratch.file("out.ts")) == nil }
+        try await wait(for: "all of it") { fileSize(scratch.file("out.ts")) >= fileSize(clip) }
+        #expect(difference(clip, scratch.file("out.ts")) == nil)
         let ended = try await taker.stop()
         #expect(ended.status == 0)
         #expect(ended.errors.contains("has ended; waiting for it"), "\(ended)")

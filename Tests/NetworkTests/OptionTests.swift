@@ -89,7 +89,9 @@ struct OptionTests {
             let sent = try await sender.stop()
             #expect(try await recorder.end().status == 0 && sent.status == 0, "\(sent)")
             let start = scratch.bytes("direct.ts").prefix(10_000)
-            #expect(start == FileManager.default.contents(atPath: input)?.prefix(10_000))
+            let stream = try Data(contentsOf: URL(fileURLWithPath: input))
+            #expect(start == stream.prefix(10_000))
+            expectOnlyLoss(stream, start)
             try await coordinator.stop()
         }
     }

@@ -82,7 +82,7 @@ struct RecordingTests {
             sender.signal(SIGKILL)
             let ended = try await recorder.end(within: 15)
             #expect(ended.status == 0, "\(ended)")
-            #expect(scratch.bytes("out.ts").count % 188 == 0)
+            neverExcused { #expect(scratch.bytes("out.ts").count % 188 == 0) }
         }
     }
 
@@ -106,7 +106,9 @@ struct RecordingTests {
             let whole = parts.enumerated().reduce(into: Data()) {
                 $0 += scratch.bytes($1.element).dropFirst($1.offset == 0 ? 0 : 2 * 188)
             }
-            #expect(whole == FileManager.default.contents(atPath: input))
+            let stream = try Data(contentsOf: URL(fileURLWithPath: input))
+            #expect(whole == stream)
+            expectOnlyLoss(stream, whole)
             // The parts follow each other without a gap and are as long as the stream.
             let rows = scratch.text("index.csv").split(separator: "\n").dropFirst().map {
                 $0.split(separator: ",")
@@ -188,7 +190,7 @@ struct RecordingTests {
         let expected = try await Frames.decodedVideo(of: input).map(\.hashes)
         for output in outputs {
             let recorded = try await Frames.decodedVideo(of: output).map(\.hashes)
-            #expect(recorded == expected)
+            neverExcused { #expect(recorded == expected) }
         }
     }
 }

@@ -69,6 +69,9 @@ struct SenderTests {
         try await wait(for: "the recording") { contents(output).count >= 700 * 188 }
         let ended = try await recorder.stop()
         #expect(contents(output) == packets.flatMap { $0 }, "\(ended)")
+        // After a stall, the stray packets may pass for a source.
+        expectOnlyLoss(
+            Data(([packets[9], packets[9], packets[9]] + packets).joined()), Data(contents(output)))
         #expect(ended.errors.contains("3 stray packets") && !ended.errors.contains("lost"), "\(ended)")
     }
 
@@ -88,7 +91,7 @@ struct SenderTests {
         let ended = try await relay.stop()
         #expect(ended.errorLines.last?.contains("in all, 1 packet lost") == true, "\(ended)")
         try await recorder.stop()
-        #expect(contents(output) == order.sorted().flatMap { packets[$0] })
+        neverExcused { #expect(contents(output) == order.sorted().flatMap { packets[$0] }) }
     }
 
     @Test("With --stay, a group and a tree are recorded across a restart of their source")
@@ -117,7 +120,8 @@ struct SenderTests {
             try await wait(for: "both streams in \(output)") { contents(output).count >= 2 * stream.count }
             #expect(!recorder.hasEnded)
             let ended = try await recorder.stop()
-            #expect(ended.status == 0 && contents(output) == stream + stream, "\(ended)")
+            #expect(ended.status == 0, "\(ended)")
+            neverExcused { #expect(contents(output) == stream + stream, "\(ended)") }
         }
     }
 }

@@ -78,7 +78,7 @@ struct ServerInputTests {
             #expect(refused.errors.contains("--ca-file") && scratch.bytes("out.ts").isEmpty, "\(refused)")
         }
         #expect(try await record(other.url + "/in.ts", "--insecure").status == 0)
-        #expect(difference(clip, scratch.file("out.ts")) == nil)
+        neverExcused { #expect(difference(clip, scratch.file("out.ts")) == nil) }
         for (server, status) in [(own, Int32(0)), (other, 1)] {
             try write(
                 "a.m3u8",

@@ -107,14 +107,15 @@ struct TrustTests {
                     !$0.contains("no.")
                 })
             let counted = try Statistics(scratch.file("stats"))
-            #expect(counted["unsigned"] > 0 && counted["forged"] == 0 && counted["sourceChanges"] == 1)
+            #expect(counted["unsigned"] > 0)
+            neverExcused { #expect(counted["forged"] == 0 && counted["sourceChanges"] == 1) }
             #expect(counted["signatureChecks"] <= 0.15 * counted["received"])
             try await capture.end()
             // A TS packet in the clear would hold one of these 8-byte pieces at a multiple of four.
             let (captured, plain) = (scratch.bytes("capture"), scratch.bytes("input.ts"))
             let seen = pieces(of: captured).intersection(pieces(of: plain))
-            #expect(
-                captured.count > plain.count && seen.isSubset(of: TrustTests.piecesOfTheEnd), "\(seen.count)")
+            #expect(captured.count > plain.count)
+            neverExcused { #expect(seen.isSubset(of: TrustTests.piecesOfTheEnd), "\(seen.count)") }
         }
     }
 
@@ -149,7 +150,9 @@ struct TrustTests {
             for receiver in [viewer, pipeline] { #expect(try await receiver.end().status == 0) }
             let recorded = scratch.bytes("a.ts")
             #expect(recorded.count < fileSize(clip) && recorded == scratch.bytes("b.ts"))
-            #expect(try Data(contentsOf: URL(fileURLWithPath: clip)).starts(with: recorded))
+            let whole = try Data(contentsOf: URL(fileURLWithPath: clip))
+            #expect(whole.starts(with: recorded))
+            for name in ["a.ts", "b.ts"] { expectOnlyLoss(whole, scratch.bytes(name), name) }
         }
     }
 
@@ -173,7 +176,7 @@ struct TrustTests {
             try await expectExact(recorder, "a.ts")
             let counted = try Statistics(scratch.file("stats"))
             #expect(counted["recoveredByFEC"] > 0 && counted["requestsOut"] > 0, "\(scratch.text("stats"))")
-            #expect(counted["forged"] == 0)
+            neverExcused { #expect(counted["forged"] == 0) }
         }
     }
 
@@ -209,7 +212,8 @@ struct TrustTests {
             }
             try await tree.expectExact(recorders, input)
             #expect(try await relay.end().status == 0)
-            #expect(try recorders.allSatisfy { try Statistics($0.file + ".stats")["forged"] == 0 })
+            let forged = try recorders.map { try Statistics($0.file + ".stats")["forged"] }
+            neverExcused { #expect(forged == [0, 0]) }
         }
     }
 

@@ -1,5 +1,6 @@
 public import Foundation
 import Synchronization
+import Testing
 
 /// How a program ended.
 public struct Outcome: Sendable, CustomStringConvertible {
@@ -25,7 +26,16 @@ public struct Outcome: Sendable, CustomStringConvertible {
 }
 
 /// A program at work as a process of its own. It is killed when the test lets go of it.
+///
+/// A crash fails the test, whether or not the test looks at the exit status, and no stall excuses it.
 public final class Running: Sendable {
+    /// What the Swift runtime prints for a crash, and what a shell prints when its child crashes.
+    private static let crashMessages = [
+        "Fatal error", "Precondition failed", "*** Signal ", "*** Program crashed", "Illegal instruction",
+        "Segmentation fault",
+    ]
+    private static let crashSignals = [SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV]
+
     /// The command line, for messages.
     public let command: String
     /// Where standard output and standard error go.
@@ -37,6 +47,7 @@ public final class Running: Sendable {
     private let scratch: Scratch
     private let began = ContinuousClock.now
     private let ended = Mutex<(status: Int32, at: ContinuousClock.Instant)?>(nil)
+    private let sentSignals = Mutex<Set<Int32>>([])
 
     /// Starts `program` (a path, or a name on the PATH) with `arguments`.
     /// - Parameters:
@@ -59,22 +70,47 @@ public final class Running: Sendable {
 
     deinit {
         if !hasEnded {
-            kill(identifier, SIGKILL)
+            send(SIGKILL)
             var status: Int32 = 0
             waitpid(identifier, &status, 0)
+            reportCrash(status)
         }
     }
 
     /// True when the process is gone; reaps it.
     public var hasEnded: Bool {
-        ended.withLock { ended in
+        var reaped: Int32?
+        let hasEnded = ended.withLock { ended in
             if ended != nil { return true }
             var status: Int32 = 0
             guard waitpid(identifier, &status, WNOHANG) == identifier else { return false }
             let code = status & 0x7F == 0 ? status >> 8 & 0xFF : 128 + status & 0x7F
             ended = (code, ContinuousClock.now)
+            reaped = status
             return true
         }
+        if let reaped { reportCrash(reaped) }
+        return hasEnded
+    }
+
+    /// Fails the test if the process crashed. `status` is from `waitpid`.
+    private func reportCrash(_ status: Int32) {
+        guard let cause = crash(status) else { return }
+        neverExcused { Issue.record("\(command) crashed: \(cause)\n  stderr: \(errors.suffix(4000))") }
+    }
+
+    private func crash(_ status: Int32) -> String? {
+        let (signal, code) = (status & 0x7F, status >> 8 & 0xFF)
+        let sent = sentSignals.withLock { $0 }
+        // How another program ends after a signal is no fault of Freshet.
+        guard command.contains(Freshet.path) else {
+            return signal != 0 && sent.isEmpty ? "signal \(signal)" : nil
+        }
+        if signal != 0, !sent.contains(signal) { return "signal \(signal)" }
+        // A shell may stand between the test and Freshet, or the test may kill Freshet while it prints a backtrace.
+        if Running.crashSignals.contains(code - 128) { return "status \(code)" }
+        let errors = errors
+        return Running.crashMessages.first { errors.contains($0) }
     }
 
     /// What it has written on standard output so far.
@@ -87,7 +123,12 @@ public final class Running: Sendable {
     }
 
     /// Sends it a signal.
-    public func signal(_ number: Int32) { if !hasEnded { kill(identifier, number) } }
+    public func signal(_ number: Int32) { if !hasEnded { send(number) } }
+
+    private func send(_ number: Int32) {
+        sentSignals.withLock { _ = $0.insert(number) }
+        kill(identifier, number)
+    }
 
     /// Waits for its end; kills it and throws when that takes longer than `seconds`.
     @discardableResult
@@ -96,7 +137,7 @@ public final class Running: Sendable {
             try await wait(for: "the end of \(command)", within: seconds) { hasEnded }
         } catch {
             let said = errors
-            kill(identifier, SIGKILL)
+            signal(SIGKILL)
             throw TimedOut("the end of \(command) (\(seconds) s); it said: \(said.suffix(2000))")
         }
         return outcome

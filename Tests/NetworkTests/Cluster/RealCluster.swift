@@ -146,7 +146,8 @@ final class RealCluster {
             #expect(ended.status == 0, "\(ended)")
             let got = try Data(contentsOf: URL(fileURLWithPath: file))
             let isExact = !got.isEmpty && got == whole.prefix(got.count)
-            #expect(isExact, "\(difference(input, file) ?? "")\n\(ended)")
+            let found = difference(input, file)
+            #expect(isExact, "\(found ?? "")\n\(ended)")
         }
         #expect(Set(stream.recorders.map { fileSize($0.file) }).count == 1)
     }

@@ -18,7 +18,9 @@ struct HybridTests {
             self.network = network
             scratch = try Scratch()
             let place = Place.local()
-            reference = try network.start(0, Freshet.path, ["record", place.url(), scratch.file("sent.ts")])
+            reference = try network.start(
+                0, Freshet.path,
+                ["record", place.url(), scratch.file("sent.ts"), "--stats", scratch.file("sent.stats")])
             try await place.isHeard(by: reference)
             let words = ["--loop", "--latency", "800", "--wait-viewers", "\(viewers)", "--to", place.url()]
             source = try await TreeSource(
@@ -65,9 +67,10 @@ struct HybridTests {
             let sent = try await source.process.stop(within: 20)
             #expect(sent.status == 0, "\(sent)")
             try await reference.end()
+            let isWhole = try Statistics(scratch.file("sent.stats"))["lost"] == 0
             for (host, recorder) in recorders {
                 let ended = try await recorder.end()
-                let found = difference(scratch.file("sent.ts"), scratch.file("\(host).ts"))
+                let found = difference(scratch.file("sent.ts"), scratch.file("\(host).ts"), strict: isWhole)
                 #expect(ended.status == 0 && found == nil, "\(found ?? "")\n\(ended)")
             }
         }

@@ -160,6 +160,7 @@ struct TreeNatTests {
                 #expect(ended.status == 0, "\(ended)")
                 let got = try Data(contentsOf: URL(fileURLWithPath: scratch.file("\(host).ts")))
                 #expect(got.count > 188 && whole.suffix(got.count) == got, "\(host): \(got.count)")
+                expectOnlyLoss(whole, got, host)
             }
             try await coordinator.stop()
         }

@@ -146,6 +146,7 @@ struct TreeTests {
             let whole = try Data(contentsOf: URL(fileURLWithPath: clip))
             let got = try Data(contentsOf: URL(fileURLWithPath: second.file))
             #expect(got.count > 188 && got.count < whole.count && whole.suffix(got.count) == got)
+            expectOnlyLoss(whole, got)
             let check = try await run("ffprobe", ["-v", "error", "-count_frames", "-i", second.file])
             #expect(check.errors.isEmpty, "\(check)")
         }
