@@ -80,13 +80,27 @@ import Testing
         for _ in 0..<20 {
             var options = SampleMuxer.Options()
             options.formatName = "mkv"
-            let remuxer = try Remuxer(options, streams: "")
+            var remuxer: Remuxer? = try Remuxer(options, streams: "")
             let bench = Bench()
             var input = PacketBatch(capacity: 8)
-            guard var packet = bench.context.allocate() else { continue }
-            packet.append(source.span.bytes.extracting(0..<1316))
-            input.append(packet)
-            try remuxer.take(&input, context: &bench.context)
+            if var packet = bench.context.allocate() {
+                packet.append(source.span.bytes.extracting(0..<1316))
+                input.append(packet)
+            }
+            // A worker thread retains the scope that it was started in until it ends. No other test has this scope.
+            weak var retained: InterruptScope?
+            do {
+                let scope = try InterruptScope()
+                retained = scope
+                scope.run {
+                    #expect(throws: Never.self) { try remuxer?.take(&input, context: &bench.context) }
+                }
+            }
+            try #require(retained != nil, "no worker thread was started")
+            remuxer = nil
+            let deadline = Date().addingTimeInterval(20)
+            while retained != nil && Date() < deadline { usleep(1000) }
+            try #require(retained == nil, "the worker thread outlives its remuxer")
         }
     }
 
