@@ -1,6 +1,9 @@
 import FreshetCore
 import FreshetEngine
+import FreshetNet
 import FreshetPipelines
+import Glibc
+import TestSupport
 import Testing
 
 /// A source of numbered packets, for tests.
@@ -225,16 +228,24 @@ struct OrderSink: Stage, ~Copyable {
     }
 
     @Test func aFullBranchLosesItsOwnPacketsOnly() throws {
-        // Inline: the first branch's stage is never given time before the tee has pushed a whole batch.
+        // The program reads nothing, and runs until the test has seen a drop and removes the empty folder.
+        let scratch = try Scratch()
+        let command = "sh -c \"while test -e \(scratch.path); do sleep 0.05; done\""
         let pipeline = try Pipeline(
             text:
-                "test-count count=20000 ! tee queue=8 policy=drop-oldest [ exec-sink command='sleep 0.3' ] [ test-order ]",
+                "test-count count=20000 ! tee queue=8 policy=drop-oldest [ exec-sink command='\(command)' ] [ test-order ]",
             registry: registry)
         var options = EngineOptions()
         options.threads = .split
         let engine = try Engine(pipeline, options: options)
-        do { try engine.run { _ in } } catch { #expect("\(error)".contains("came where")) }
-        #expect(engine.counters().contains { $0.name == "tee" && $0.counters[.queueDrops] > 0 })
+        func hasDropped() -> Bool {
+            engine.counters().contains { $0.name == "tee" && $0.counters[.queueDrops] > 0 }
+        }
+        let deadline = MonotonicClock.now + .seconds(60)
+        do {
+            try engine.run { _ in if hasDropped() || MonotonicClock.now > deadline { rmdir(scratch.path) } }
+        } catch { #expect("\(error)".contains("came where")) }
+        #expect(hasDropped())
     }
 
     @Test func everyEmbeddedPipelineCanBeChecked() throws {
