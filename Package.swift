@@ -237,3 +237,19 @@ let package = Package(
         .testTarget(name: "InteropTests", dependencies: ["TestSupport", "freshet"], swiftSettings: house),
     ]
 )
+
+// `FRESHET_ONLY_TARGETS` names targets, separated by spaces. The package then has only those and their dependencies.
+// SwiftPM otherwise builds every test target, whatever the filter.
+if let names = Context.environment["FRESHET_ONLY_TARGETS"] {
+    var needed: Set<String> = []
+    var waiting = names.split(separator: " ").map(String.init)
+    while let name = waiting.popLast() {
+        guard needed.insert(name).inserted else { continue }
+        guard let target = package.targets.first(where: { $0.name == name }) else {
+            fatalError("FRESHET_ONLY_TARGETS names '\(name)', which is no target")
+        }
+        for case .byNameItem(let dependency, _) in target.dependencies { waiting.append(dependency) }
+    }
+    package.products = []
+    package.targets.removeAll { !needed.contains($0.name) }
+}
