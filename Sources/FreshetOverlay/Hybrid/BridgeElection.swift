@@ -56,8 +56,7 @@ struct BridgeElection {
 
     /// Does what is due, and returns what to tell the LAN now. `own` is this member's notice if it can be the bridge.
     mutating func advance(own: BridgeNotice?, now: Instant) -> BridgeNotice.State? {
-        if let at = bridge?.at, now - at >= BridgeElection.timeout { bridge = nil }
-        if let at = candidate?.at, now - at >= BridgeElection.timeout { candidate = nil }
+        expire(now: now)
         if state != nil, now >= leaseDeadline { return suspend(now: now) }
         guard let own, !isBeaten(own) else { return resign() }
         guard now >= speakDeadline else { return nil }
@@ -72,6 +71,7 @@ struct BridgeElection {
 
     /// This member has been out of touch. It gives the role up, and listens before it claims it again.
     mutating func suspend(now: Instant) -> BridgeNotice.State? {
+        expire(now: now)
         listen(for: BridgeElection.listenInterval, now: now)
         return resign()
     }
@@ -84,6 +84,11 @@ struct BridgeElection {
         state = .sending
         speakDeadline = now + BridgeElection.interval
         leaseDeadline = now + BridgeElection.timeout
+    }
+
+    private mutating func expire(now: Instant) {
+        if let at = bridge?.at, now - at >= BridgeElection.timeout { bridge = nil }
+        if let at = candidate?.at, now - at >= BridgeElection.timeout { candidate = nil }
     }
 
     private mutating func listen(for span: Nanoseconds, now: Instant) {

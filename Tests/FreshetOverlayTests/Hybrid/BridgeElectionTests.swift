@@ -55,4 +55,13 @@ import Testing
         lan.run(410)
         #expect(lan.senders == [1])
     }
+
+    @Test
+    func `a member without a parent forgets a silent bridge, so its deadline does not stay in the past`() {
+        var election = BridgeElection(now: .zero)
+        let notice = BridgeNotice(ssrc: 2, state: .sending, member: MemberID(7))
+        election.hear(notice, from: PeerAddress(v4: 1, port: 1), now: .zero)
+        _ = election.suspend(now: .zero + BridgeElection.timeout)
+        #expect(election.bridge == nil && election.nextDeadline == nil)
+    }
 }
