@@ -36,10 +36,11 @@ public final class ControlClient: Sendable {
     }
 
     /// A client whose messages pass `filter`. It must speak first on each connection, and expect an answer.
-    /// Clients that replace each other may share a `wakeup`, and so have one ``descriptor``.
+    /// Clients that replace each other may share a `wakeup`, and so have one ``descriptor``. One that `isEager`
+    /// tries about three times a second at first.
     package init(
         _ url: ControlURL, seed: UInt64, filter: (any ControlFilter)?, sendLimit: Int = 1 << 20,
-        thread: ControlThread? = nil, from: String? = nil, wakeup shared: Wakeup? = nil
+        thread: ControlThread? = nil, from: String? = nil, wakeup shared: Wakeup? = nil, isEager: Bool = false
     ) throws(ControlError) {
         let wakeup: Wakeup
         do throws(SystemCallError) { if let shared { wakeup = shared } else { wakeup = try Wakeup() } } catch
@@ -47,7 +48,9 @@ public final class ControlClient: Sendable {
         let used: ControlThread
         if let thread { used = thread } else { used = try ControlThread() }
         self.thread = used
-        core = ClientCore(url, filter, PRNG(seed: seed), sendLimit, wakeup, from)
+        core = ClientCore(
+            url, ControlTargets(url.places, isEager: isEager), filter, PRNG(seed: seed), sendLimit, wakeup,
+            from)
         used.hub.poke(core)
     }
 
@@ -58,6 +61,9 @@ public final class ControlClient: Sendable {
 
     /// The address of the latest connection.
     package var address: SocketAddress? { core.address }
+
+    /// The hosts that coordinators have named, beside those of the URL.
+    package var learnedPlaces: [ControlPlace] { core.learnedPlaces }
 
     /// Sends `text`; false when there is no connection or the queue is full.
     public func send(_ text: [UInt8]) -> Bool {
@@ -92,6 +98,7 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
         var isClosed = false
         var isPaused = false
         var address: SocketAddress?
+        var learnedPlaces: [ControlPlace] = []
         /// Connections opened, and how many of them the owner has been told of.
         var openCount = 0, toldCount = 0
     }
@@ -103,6 +110,8 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
 
     private var random: PRNG
     private var targets: ControlTargets
+    /// Looks the names of the next round up, since the hub's thread serves other connections too.
+    private var lookup: BackgroundJob<[ControlPlace: [SocketAddress]]>?
     private var filter: (any ControlFilter)?
     /// When a target that has not answered is left for another.
     private var silenceDeadline: Instant?
@@ -119,12 +128,13 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
     private var retryAt: Instant? = .zero
 
     init(
-        _ url: ControlURL, _ filter: (any ControlFilter)?, _ random: PRNG, _ sendLimit: Int, _ wakeup: Wakeup,
+        _ url: ControlURL, _ targets: ControlTargets, _ filter: (any ControlFilter)?, _ random: PRNG,
+        _ sendLimit: Int, _ wakeup: Wakeup,
         _ from: String?
     ) {
         self.url = url
         self.filter = filter
-        targets = ControlTargets(url.places)
+        self.targets = targets
         self.random = random
         self.wakeup = wakeup
         self.from = from
@@ -134,6 +144,7 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
     // MARK: Any thread
 
     var address: SocketAddress? { state.withLock { $0.address } }
+    var learnedPlaces: [ControlPlace] { state.withLock { $0.learnedPlaces } }
 
     func send(_ text: [UInt8]) -> Bool {
         state.withLock { state in
@@ -194,13 +205,31 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
             return nil
         }
         if retryAt > now { return retryAt }
+        guard let found = resolve(hub) else { return nil }
+        let target = targets.next { found[$0] ?? [] }
+        guard target.address != nil else {
+            closed(1, isRefused: false, reason: "its name cannot be resolved")
+            return self.retryAt
+        }
         isConnecting = true
-        let target = targets.next()
         silenceDeadline = targets.hasAlternative ? MonotonicClock.now + targets.attemptTimeout : nil
         let made = hub.connect(self, to: target, pin: url.pin, from: from, number: 1)
         // It may have failed already: then `closed` was called, and says when to try again.
         if isConnecting { link = made }
         return isConnecting ? silenceDeadline : self.retryAt
+    }
+
+    /// The addresses for the next attempt; `nil` until they are there, and then the hub is poked.
+    private func resolve(_ hub: ControlHub) -> [ControlPlace: [SocketAddress]]? {
+        let places = targets.placesToResolve
+        let find: @Sendable () -> [ControlPlace: [SocketAddress]] = {
+            Dictionary(places.map { ($0, $0.addresses()) }) { first, _ in first }
+        }
+        if places.allSatisfy({ SocketAddress($0.host, port: $0.port) != nil }) { return find() }
+        lookup = lookup ?? BackgroundJob(name: "freshet-lookup", find) { hub.poke(self) }
+        guard let found = lookup?.result else { return nil }
+        lookup = nil
+        return found
     }
 
     private func abandon(_ reason: String) {
@@ -225,6 +254,9 @@ private final class ClientCore: ControlEndpoint, @unchecked Sendable {
             isRedirecting = true
             abandon("")
         case .abandon(let reason): abandon(reason)
+        }
+        if verdict != .deliver, verdict != .discard {
+            state.withLock { [learned = targets.learned] in $0.learnedPlaces = learned }
         }
         silenceDeadline = targets.hasAlternative && abandonment == nil ? silenceTimeout.map { now + $0 } : nil
         return abandonment == nil && verdict != .discard

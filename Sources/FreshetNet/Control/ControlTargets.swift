@@ -14,10 +14,13 @@ struct ControlTargets {
 
     /// Hosts that are remembered beside those of the URL.
     private static let learnedLimit = 32
+    /// An eager client waits at most so long between its first so many rounds.
+    private static let eager = (wait: Nanoseconds.milliseconds(500), roundCount: 240)
 
     private let given: [ControlPlace]
-    private let resolve: (ControlPlace) -> [SocketAddress]
-    private var learned: [ControlPlace] = []
+    private let isEager: Bool
+    /// The hosts that coordinators have named.
+    private(set) var learned: [ControlPlace] = []
     private var round: [Target] = []
     private var failedRoundCount = 0
     private var backOff = BackOff()
@@ -27,10 +30,10 @@ struct ControlTargets {
     /// The target of the latest attempt.
     private(set) var current: Target
 
-    init(_ places: [ControlPlace], resolve: @escaping (ControlPlace) -> [SocketAddress] = { $0.addresses() })
-    {
+    /// Targets at `places`. A client that `isEager` backs off only after two minutes.
+    init(_ places: [ControlPlace], isEager: Bool = false) {
         given = places
-        self.resolve = resolve
+        self.isEager = isEager
         current = Target(place: places[0], address: nil)
     }
 
@@ -55,8 +58,15 @@ struct ControlTargets {
         learn([place])
     }
 
-    /// Begins an attempt.
-    mutating func next() -> Target {
+    /// The hosts whose addresses the next attempt needs. Names are looked up again for each round.
+    var placesToResolve: [ControlPlace] { redirect.map { [$0] } ?? (round.isEmpty ? given + learned : []) }
+
+    /// Begins an attempt. `resolve` gives the addresses of the ``placesToResolve``.
+    mutating func next(resolve: (ControlPlace) -> [SocketAddress]) -> Target {
+        func targets(of place: ControlPlace) -> [Target] {
+            let found = resolve(place).map { Target(place: place, address: $0) }
+            return found.isEmpty ? [Target(place: place, address: nil)] : found
+        }
         isRedirected = redirect != nil
         if let place = redirect {
             let first = targets(of: place)
@@ -88,14 +98,13 @@ struct ControlTargets {
         // Two coordinators that redirect to each other must not keep a client busy.
         guard isRoundOver || redirect != nil && isRedirected else { return .zero }
         failedRoundCount += 1
+        if isEager, failedRoundCount <= ControlTargets.eager.roundCount {
+            var brief = BackOff(base: ControlTargets.eager.wait)
+            return brief.next(&random)
+        }
         // A takeover needs some seconds, so with several targets the wait grows at a third of the pace.
         var grown = backOff
         defer { if !hasAlternative || failedRoundCount % 3 == 0 { backOff = grown } }
         return grown.next(&random)
-    }
-
-    private func targets(of place: ControlPlace) -> [Target] {
-        let found = resolve(place).map { Target(place: place, address: $0) }
-        return found.isEmpty ? [Target(place: place, address: nil)] : found
     }
 }

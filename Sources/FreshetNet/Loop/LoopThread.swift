@@ -38,5 +38,12 @@ public final class LoopThread: @unchecked Sendable {
         pthread_join(thread, nil)
     }
 
+    /// Lets the thread end by itself: nobody waits for it.
+    func detach() {
+        if isJoined { return }
+        isJoined = true
+        pthread_detach(thread)
+    }
+
     deinit { join() }
 }

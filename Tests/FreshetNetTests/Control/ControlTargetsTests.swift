@@ -3,14 +3,30 @@ import Testing
 
 @testable import FreshetNet
 
+extension ControlTargets {
+    fileprivate mutating func next() -> Target {
+        let (names, wanted) = (["all": ["192.0.2.1", "192.0.2.2"], "unknown": []], placesToResolve)
+        return next { place in
+            #expect(wanted.contains(place))
+            return (names[place.host] ?? [place.host]).compactMap { SocketAddress($0, port: place.port) }
+        }
+    }
+}
+
 struct ControlTargetsTests {
     private func place(_ host: String) -> ControlPlace { ControlPlace(host: host, port: 7400) }
 
-    private func targets(_ hosts: String...) -> ControlTargets {
-        ControlTargets(hosts.map(place)) { place in
-            let names = ["all": ["192.0.2.1", "192.0.2.2"], "unknown": []]
-            return (names[place.host] ?? [place.host]).compactMap { SocketAddress($0, port: place.port) }
+    private func targets(_ hosts: String...) -> ControlTargets { ControlTargets(hosts.map(place)) }
+
+    @Test("An eager client tries at least twice a second for its first rounds, and then backs off")
+    func eager() {
+        var (targets, random) = (ControlTargets([place("192.0.2.1")], isEager: true), PRNG(seed: 1))
+        let waits = (0..<260).map { _ in
+            _ = targets.next()
+            return targets.ended(after: .zero, &random)
         }
+        #expect(waits.prefix(240).allSatisfy { $0 > .zero && $0 <= .milliseconds(500) })
+        #expect(waits.suffix(10).allSatisfy { $0 > .seconds(1) })
     }
 
     @Test("A round tries every address of every host once, and only then waits")
