@@ -17,7 +17,7 @@ package final class ServerWaker: Sendable {
 }
 
 /// An HTTP server on a thread of its own. Ends when it is released.
-package final class HTTPService {
+package final class HTTPService: Sendable {
     /// The port that it listens on.
     package let port: Int
     private let waker: ServerWaker
@@ -49,7 +49,10 @@ package final class HTTPService {
         waker.set(server)
     }
 
-    deinit {
+    deinit { stop() }
+
+    /// Ends serving, and waits for the thread.
+    func stop() {
         server.stop()
         thread.join()
         waker.set(nil)

@@ -21,7 +21,9 @@ final class LiveHLS: RemuxThread, @unchecked Sendable {
 
     /// A remuxer of `source` whose first segment has `firstNumber`. It serves the segments of `earlier` too.
     init(of source: BroadcastRing, firstNumber: Int, after earlier: LiveHLS?) {
-        files = Mutex(Files(segments: earlier?.files.withLock { $0.segments } ?? [], nextNumber: firstNumber))
+        // The earlier thread may still add a segment, which no client has seen.
+        let kept = earlier?.files.withLock { $0.segments.dropLast($0.nextNumber - firstNumber) } ?? []
+        files = Mutex(Files(segments: Array(kept), nextNumber: firstNumber))
         super.init(of: source, as: .hls(firstNumber: firstNumber))
     }
 

@@ -68,6 +68,12 @@ class RemuxThread: LiveRemuxerEnds, @unchecked Sendable {
         thread = nil
     }
 
+    /// Ends it without waiting, as the HTTP loop must.
+    func stopInBackground() {
+        isStopped.store(true, ordering: .releasing)
+        if let thread = thread.take() { _ = BackgroundJob(name: "freshet-stop") { thread.join() } }
+    }
+
     override func read(into buffer: UnsafeMutableRawBufferPointer) -> Int {
         while !isStopped.load(ordering: .acquiring) {
             if readerCount.load(ordering: .relaxed) > 0 { noteUse() } else if isIdle { return 0 }

@@ -89,7 +89,7 @@ package final class StreamRoutes: Sendable {
         }
         let movie = remuxers.withLock { remuxers in
             if let movie = remuxers.movie, !movie.hasEnded, movie.source === ring { return movie }
-            remuxers.movie?.stop()
+            remuxers.movie?.stopInBackground()
             let capacity = max(board.ringByteCount, StreamRoutes.movieRingByteCount)
             let movie = LiveMP4(of: ring, capacity: capacity, waker: board.waker)
             remuxers.movie = movie
@@ -107,7 +107,7 @@ package final class StreamRoutes: Sendable {
         let hls = remuxers.withLock { remuxers in
             let isOpen = board.isOpen.load(ordering: .relaxed)
             if let hls = remuxers.hls, !hls.hasEnded || !isOpen, hls.source === ring { return hls }
-            remuxers.hls?.stop()
+            remuxers.hls?.stopInBackground()
             let number = remuxers.hls?.nextNumber ?? remuxers.nextSegment
             let hls = LiveHLS(of: ring, firstNumber: number, after: remuxers.hls)
             remuxers.hls = hls

@@ -1,4 +1,5 @@
 public import FreshetCore
+internal import FreshetNet
 internal import Synchronization
 
 /// `http-serve`: lets browsers and players watch the line by a URL.
@@ -43,6 +44,7 @@ public struct HTTPServeStage: Stage, ~Copyable {
     private let board: StreamBoard
     private let servesMP4: Bool
     private var server: HTTPService?
+    private var closing: BackgroundJob<Void>?
     private var feed: StreamFeed?
     private var waitingByteCount = 0
     private var wakeDeadline: Instant?
@@ -116,7 +118,7 @@ public struct HTTPServeStage: Stage, ~Copyable {
     public mutating func finish(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
-        guard server != nil else { return true }
+        guard let service = server else { return hasClosed(now: context.now) }
         if drainStart == nil {
             drainStart = context.now
             lastProgress = context.now
@@ -139,9 +141,13 @@ public struct HTTPServeStage: Stage, ~Copyable {
             wakeDeadline = context.now + HTTPServeStage.wakeInterval
             return false
         }
-        server = nil
-        wakeDeadline = nil
-        return true
+        (server, closing) = (nil, BackgroundJob(name: "freshet-stop") { service.stop() })
+        return hasClosed(now: context.now)
+    }
+
+    private mutating func hasClosed(now: Instant) -> Bool {
+        wakeDeadline = closing?.isDone == false ? now + HTTPServeStage.wakeInterval : nil
+        return wakeDeadline == nil
     }
 
     /// When clients are to be woken, or looked after at the end.
