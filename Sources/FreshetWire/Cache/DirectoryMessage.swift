@@ -149,6 +149,8 @@ package struct HoldersMessage: Equatable, Sendable {
     package var epoch: UInt32 = 0
     /// The epoch's first packet and its newest, where known.
     package var first, highest: Int64?
+    /// How long ago the first packet was sent, if the source has said so.
+    package var ageMilliseconds: Int64?
     /// `highest` is the last packet.
     package var hasEnded = false
     /// Another source may follow one that has ended.
@@ -165,6 +167,7 @@ package struct HoldersMessage: Equatable, Sendable {
         epoch = try fields.epoch("epoch")
         first = try fields.sequence("first")
         highest = try fields.sequence("highest")
+        ageMilliseconds = try StreamOrigin(fields)?.ageMilliseconds
         hasEnded = try fields.boolean("ended", default: false)
         awaitsNext = try fields.boolean("awaits", default: true)
         seen = try fields.addressIfThere("seen")
@@ -178,6 +181,7 @@ package struct HoldersMessage: Equatable, Sendable {
         writer.member("epoch", epoch)
         if let first { writer.member("first", first) }
         if let highest { writer.member("highest", highest) }
+        if let ageMilliseconds { writer.member("age", ageMilliseconds) }
         writer.member("ended", hasEnded)
         writer.member("awaits", awaitsNext)
         if let seen { writer.member("seen", seen.description) }

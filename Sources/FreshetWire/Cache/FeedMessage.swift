@@ -55,6 +55,8 @@ package struct FeedDone: Equatable, Sendable {
     package var next: Int64?
     /// The holder still receives this epoch.
     package var isLive = false
+    /// The holder has stopped receiving this epoch before its end.
+    package var isInterrupted = false
 
     /// An answer with these values.
     package init(last: Int64? = nil, next: Int64? = nil, isLive: Bool = false) {
@@ -69,6 +71,7 @@ package struct FeedDone: Equatable, Sendable {
         last = try fields.sequence("last")
         next = try fields.sequence("next")
         isLive = try fields.boolean("live", default: false)
+        isInterrupted = try fields.boolean("interrupted", default: false)
     }
 
     /// The message as JSON text.
@@ -77,6 +80,7 @@ package struct FeedDone: Equatable, Sendable {
             if let last { writer.member("last", last) }
             if let next { writer.member("next", next) }
             writer.member("live", isLive)
+            if isInterrupted { writer.member("interrupted", true) }
         }
     }
 }

@@ -60,6 +60,8 @@ public struct JoinMessage: Equatable, Sendable {
     public var streamKilobits: UInt32 = 0
     /// The groups that carry the stream too: told by the source.
     package var multicast = MulticastOffer()
+    /// Where and when the stream began: told by the source.
+    package var origin: StreamOrigin?
     /// Set on a connection that takes no place in the tree, and carries ``DirectoryMessage``s.
     package var idle: IdleRole?
     /// What the member understands.
@@ -97,6 +99,7 @@ public struct JoinMessage: Equatable, Sendable {
         epoch = try fields.integer("epoch", in: 0...UInt32.max, default: 0)
         streamKilobits = try fields.integer("rate", in: 0...100_000_000, default: 0)
         multicast = try MulticastOffer(fields)
+        origin = try StreamOrigin(fields)
         if fields.has("idle") { idle = IdleRole(rawValue: try fields.string("idle")) ?? .cache }
         features = try Features(fields)
     }
@@ -133,6 +136,7 @@ public struct JoinMessage: Equatable, Sendable {
         if epoch != 0 { writer.member("epoch", epoch) }
         if streamKilobits != 0 { writer.member("rate", streamKilobits) }
         multicast.write(into: &writer)
+        origin?.write(into: &writer)
         if let idle { writer.member("idle", idle.rawValue) }
         features.write(into: &writer)
     }
@@ -164,6 +168,8 @@ public struct WelcomeMessage: Equatable, Sendable {
     public var mirrorNonce: UInt64 = 0
     /// The groups that carry the stream too.
     package var multicast = MulticastOffer()
+    /// Where and when the stream began, if its source has said so.
+    package var origin: StreamOrigin?
     /// What the coordinator understands.
     package var features: Features = []
     /// Of several coordinators: the revision at which this one was given the stream. A later one has a higher revision.
@@ -197,6 +203,7 @@ public struct WelcomeMessage: Equatable, Sendable {
         coordinators = try fields.strings(
             "coordinators", countLimit: WelcomeMessage.coordinatorLimit, byteCountLimit: 261)
         multicast = try MulticastOffer(fields)
+        origin = try StreamOrigin(fields)
         features = try Features(fields)
     }
 
@@ -217,6 +224,7 @@ public struct WelcomeMessage: Equatable, Sendable {
         if revision != 0 { writer.member("revision", revision) }
         if !coordinators.isEmpty { writer.member("coordinators", coordinators) }
         multicast.write(into: &writer)
+        origin?.write(into: &writer)
         features.write(into: &writer)
     }
 }

@@ -167,6 +167,8 @@ public struct StreamStateMessage: Equatable, Sendable {
     public var era: UInt32
     /// The groups that carry the stream too.
     package var multicast = MulticastOffer()
+    /// Where and when it began, if its source has said so.
+    package var origin: StreamOrigin?
 
     /// A state of these values.
     public init(epoch: UInt32, hasEnded: Bool, highestSequence: Int64, era: UInt32) {
@@ -182,6 +184,7 @@ public struct StreamStateMessage: Equatable, Sendable {
         highestSequence = try fields.integer("highest", in: Int64.min...Int64.max, default: 0)
         era = try fields.integer("era", in: 0...UInt32.max, default: 0)
         multicast = try MulticastOffer(fields)
+        origin = try StreamOrigin(fields)
     }
 
     func write(into writer: inout JSONWriter) {
@@ -190,6 +193,7 @@ public struct StreamStateMessage: Equatable, Sendable {
         writer.member("highest", highestSequence)
         writer.member("era", era)
         multicast.write(into: &writer)
+        origin?.write(into: &writer)
     }
 }
 
