@@ -1,7 +1,8 @@
 import FreshetCore
-import FreshetOverlay
 import FreshetWire
 import Testing
+
+@testable import FreshetOverlay
 
 /// Moves by the coordinator's order: made before they are broken, at both ends.
 @Suite struct TreeNodeMoveTests: LoneNodeSuite {
@@ -151,6 +152,47 @@ import Testing
         }
         let wanted = MovedMessage(stripes: StripeSet(0), from: MemberID(4), to: MemberID(2), reason: .refused)
         #expect(told == [wanted])
+    }
+
+    @Test func `a backup that still sends, because every LEAVE was lost, is told again`() {
+        var tokens: [UInt32: UInt32] = [:]
+        var node = fedNode(&tokens)
+        _ = sent(&node)
+        for parent: UInt32 in [2, 3] {
+            hear(
+                .path(token: tokens[parent] ?? 0, path([8, parent], epoch: 1)), from: parent, &node,
+                at: at(20))
+        }
+        let told = sent(&node).compactMap { to, message -> UInt32? in
+            if case .leave = message { to } else { nil }
+        }
+        #expect(told == [3] && node.parent(of: 0) == MemberID(2))
+    }
+
+    @Test func `a member that has left follows no assignment that was under way`() {
+        var tokens: [UInt32: UInt32] = [:]
+        var node = fedNode(&tokens)
+        node.leave(now: at(20))
+        pass(&node, until: at(21))
+        _ = sent(&node)
+        assign(&node, parent: 4, at: at(22))
+        #expect(sent(&node).isEmpty)
+    }
+
+    @Test(arguments: [true, false])
+    func `a parked child asks for its slot again if its parent no longer holds it`(isHeld: Bool) {
+        var tokens: [UInt32: UInt32] = [:]
+        var node = fedNode(&tokens)
+        node.setParked(StripeSet(0), now: at(20))
+        _ = sent(&node)
+        let token = tokens[2] ?? 0
+        for step in 1...6 {
+            let now = at(400 * Int64(step))
+            hear(.pong(token: token, stamp: 0, NetworkCoordinate()), from: 2, &node, at: now)
+            if isHeld { hear(.path(token: token, path([8, 2], epoch: 1)), from: 2, &node, at: now) }
+        }
+        let asks = sent(&node).contains { if case .activate = $0.message { $0.to == 2 } else { false } }
+        #expect(asks != isHeld)
     }
 
     // MARK: Loops

@@ -83,6 +83,8 @@ public struct TreeNode: ~Copyable {
     var reportDeadline: Instant?
     var linkDeadline: Instant?
     var leavingAt: Instant?
+    /// It has left, and follows no assignment that was still under way.
+    var hasLeft = false
     /// How far the stream had come when somebody who knows last said so; `nil` before. Numbers on the wire are extended
     /// to the one nearest to it.
     public internal(set) var knownSequence: Int64?

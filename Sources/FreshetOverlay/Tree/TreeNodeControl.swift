@@ -9,8 +9,7 @@ extension TreeNode {
         isConnected = true
         messages.removeAll()
         var join = configuration.join
-        join.resuming = member
-        if member != .none { join.proof = JoinMessage.proof(of: member, under: ticketKey) }
+        credential?.prove(in: &join)
         if !routers.isEmpty { join.routers = routers }
         join.coordinate = coordinate.errorPerMille < 1000 ? coordinate : nil
         if member != .none { join.places = placeReports(closing: false) }
@@ -18,6 +17,11 @@ extension TreeNode {
         if !isSource, member != .none { join.epoch = epoch }
         messages.append(.join(join))
         if isSource { tellStart() }
+    }
+
+    /// What proves this member's identity; `nil` before it is welcome.
+    var credential: MemberCredential? {
+        member == .none ? nil : MemberCredential(member: member, key: ticketKey)
     }
 
     /// The source's numbers begin: who joins must know at which multiple of 65 536.
@@ -69,7 +73,11 @@ extension TreeNode {
         links[link]?.down?.isGone = forward.isGone
     }
 
+    /// True when `epoch` is the one after a stream that has ended here. A membership lasts until the end of its stream.
+    private func isNext(_ epoch: UInt32) -> Bool { !isSource && isEnding && epoch != self.epoch }
+
     private mutating func noteWelcome(_ welcome: WelcomeMessage) {
+        if isNext(welcome.epoch) { return }
         member = welcome.member
         follow(isSource ? configuration.join.epoch : welcome.epoch)
         noteKnown(welcome.highestSequence)
@@ -93,7 +101,7 @@ extension TreeNode {
     private mutating func noteState(_ state: StreamStateMessage) {
         if state.era != 0 { era = state.era }
         // What the stream is, how far it has come and when it is over, the source knows itself.
-        if isSource { return }
+        if isSource || isNext(state.epoch) { return }
         follow(state.epoch)
         noteKnown(state.highestSequence)
         guard state.hasEnded, finalSequence == nil, announcedEnd == nil else { return }
@@ -104,7 +112,7 @@ extension TreeNode {
     // MARK: Assignments
 
     private mutating func noteAssignment(_ assign: AssignMessage) {
-        guard epoch != 0 || !assign.offers.isEmpty, leavingAt == nil else { return }
+        guard epoch != 0 || !assign.offers.isEmpty, leavingAt == nil, !hasLeft else { return }
         if epoch == 0, let ticket = assign.offers.first?.ticket { epoch = ticket.epoch }
         var primary = [Int](repeating: -1, count: stripes.count)
         var backups = [[Int]](repeating: [], count: stripes.count)
@@ -234,10 +242,11 @@ extension TreeNode {
     public mutating func leave(now: Instant) {
         self.now = now
         if leavingAt != nil { return }
-        leavingAt = now + configuration.handoverInterval
+        // At the end of the stream there is nothing to hand over.
+        leavingAt = finalSequence == nil ? now + configuration.handoverInterval : now
         messages.append(.leave(LeaveMessage()))
         let span = UInt32(configuration.handoverInterval.count / 1_000_000)
-        for link in links.indices {
+        for link in links.indices where finalSequence == nil {
             guard let down = links[link]?.down, let address = links[link]?.address else { continue }
             send(.handover(token: down.token, stripes: down.stripes, milliseconds: span), to: address)
         }

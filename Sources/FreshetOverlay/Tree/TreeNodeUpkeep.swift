@@ -73,7 +73,7 @@ extension TreeNode {
         }
         let isFromParent = links[link]?.up.map { $0.phase != .greeting && $0.token == token } ?? false
         let isFromChild = links[link]?.down?.token == token
-        if isFromParent { noteParkedParent(link) }
+        if isFromParent { noteParkedParent(link, message) }
         switch message {
         case .accept(_, var acceptance) where isFromParent:
             if epoch != self.epoch { acceptance.highestSequence = 0 }
@@ -138,7 +138,7 @@ extension TreeNode {
         self.now = now
         for stripe in stripes.indices where !isSource && finalSequence == nil { watch(stripe) }
         pulse()
-        while let farewell = farewells.next(now: now) { send(farewell.message, to: farewell.address) }
+        repeatFarewells(now: now)
         locate()
         announceAddress()
         if let linkDeadline, linkDeadline <= now { keepLinks() }
@@ -150,6 +150,11 @@ extension TreeNode {
             end(at: announced.sequence)
         }
         if let leavingAt, childCount == 0 || leavingAt <= now { goAway() }
+    }
+
+    /// Sends the copies of LEAVE that are due.
+    mutating func repeatFarewells(now: Instant) {
+        while let farewell = farewells.next(now: now) { send(farewell.message, to: farewell.address) }
     }
 
     /// When ``advance(to:)`` is to be called next; `nil` when nothing is pending.
@@ -343,7 +348,7 @@ extension TreeNode {
     }
 
     private mutating func goAway() {
-        leavingAt = nil
+        (leavingAt, hasLeft) = (nil, true)
         forgetNeighbours()
         reportDeadline = nil
         linkDeadline = nil

@@ -161,7 +161,13 @@ extension TreeNode {
         let stripe = Int(path.stripe)
         guard stripes.indices.contains(stripe) else { return }
         let isParent = stripes[stripe].parent == link
-        guard isParent || stripes[stripe].candidate == link else { return }
+        guard isParent || stripes[stripe].candidate == link else {
+            // A former parent that is still a backup has missed every LEAVE, and would send and hold the slot for good.
+            if links[link]?.up?.wanted.has(stripe) == false {
+                sendLeave(link, StripeSet(stripe), keepsPlace: true)
+            }
+            return
+        }
         let isLoop = path.ancestors.contains(member) || !isParent && hasChild(in: path.ancestors, stripe)
         if isLoop || path.ancestors.isFull {
             tally.loopCount += 1

@@ -64,6 +64,8 @@ struct UpstreamStripe {
     var parkedLink = -1
     /// The parked parent has sent a packet since it was last told to stop.
     var hasParkedParentSent = false
+    /// PONGs of the parked parent since its last PATH of this stripe.
+    var pongsWithoutPath = 0
 
     /// Multicast brings the stripe, and the parent sends only retransmissions.
     var isParked: Bool { parkedLink >= 0 && parkedLink == parent }

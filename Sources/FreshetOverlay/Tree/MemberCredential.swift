@@ -1,0 +1,15 @@
+package import FreshetCore
+package import FreshetWire
+
+/// What shows a coordinator that it, or one with the same key, has admitted a member before.
+package struct MemberCredential: Equatable, Sendable {
+    /// The member's number.
+    package let member: MemberID
+    /// The `key` of its `welcome`.
+    package let key: SipKey
+
+    /// Makes `join` that of this member.
+    func prove(in join: inout JoinMessage) {
+        (join.resuming, join.proof) = (member, JoinMessage.proof(of: member, under: key))
+    }
+}
