@@ -1,18 +1,11 @@
+package import FreshetWire
+
 /// An access token for one stream and one role that expires: `v1.ROLE.EXPIRY.MAC`.
 ///
 /// EXPIRY is in Unix seconds. MAC is a keyed BLAKE2b-128 of `v1.ROLE.EXPIRY.STREAM`, in base64url.
 package struct ScopedToken: Sendable {
     /// What a token's holder may do.
-    package enum Role: String, CaseIterable, Sendable {
-        /// Receive, and forward to other viewers.
-        case viewer
-        /// The same, and join as a relay or a standby relay.
-        case relay
-        /// Send the stream.
-        case source
-        /// See the tree.
-        case inspect
-    }
+    package typealias Role = TokenRole
 
     /// The role that the token names.
     package let role: Role

@@ -1,4 +1,5 @@
 import FreshetTrust
+import FreshetWire
 import Testing
 
 struct ScopedTokenTests {

@@ -1,5 +1,7 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetOverlay
+internal import FreshetWire
 
 /// The parameters for storing and serving, read.
 struct CacheOptions {
@@ -12,6 +14,8 @@ struct CacheOptions {
     var limits = PacketStore.Limits()
     /// Where the feed listens.
     var address: SocketAddress?
+    /// No host was given, so the feed listens for IPv4 and IPv6.
+    var servesBothVersions = false
     /// In bits a second; `nil` for the default.
     var serveRate: Int?
     var linger = Nanoseconds.zero
@@ -44,6 +48,7 @@ struct CacheOptions {
         folder = arguments.text("cache")
         if stage.parameter("serve") != nil, !arguments.text("serve").isEmpty {
             address = try TreeOptions.address(arguments.text("serve"), "serve", of: stage.name)
+            servesBothVersions = SocketAddress.split(arguments.text("serve"))?.0.isEmpty == true
             serveRate = arguments.bitRate("serve-rate")
             if serveRate ?? .max < 100_000 { throw .usage("\(stage.name): serve-rate must be at least 100k") }
         }
@@ -62,13 +67,23 @@ struct CacheOptions {
         limits.byteCount = byteCount
     }
 
-    /// True when a stage with these arguments stores every packet.
-    static func isAsked(in arguments: StageArguments) -> Bool {
-        ["cache", "serve"].contains {
-            arguments.descriptor.parameter($0) != nil && !arguments.text($0).isEmpty
-        }
-    }
-
     /// Every packet is stored.
     var isStoring: Bool { !folder.isEmpty || address != nil }
+
+    /// What a ``CacheMember`` needs of them.
+    var member: CacheMember.Configuration {
+        var member = CacheMember.Configuration()
+        (member.isStoring, member.hasFolder) = (isStoring, !folder.isEmpty)
+        (member.serves, member.linger) = (address != nil, linger)
+        return member
+    }
+}
+
+extension ControlURL {
+    /// The name and tokens that its coordinator is shown.
+    var access: JoinMessage {
+        var join = JoinMessage()
+        (join.stream, join.token, join.sourceToken) = (name, token, sourceToken)
+        return join
+    }
 }

@@ -1,5 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetOverlay
 internal import FreshetWire
 internal import Synchronization
 
@@ -11,11 +12,7 @@ final class CacheMailbox: Sendable {
         var packets: [UInt8] = []
         /// The stage's own request. A new one replaces an open one.
         var request: (serial: Int, request: FeedRequest)?
-        /// The epoch that still arrives.
-        var live: UInt32?
-        var reader: (epoch: UInt32, number: Int64)?
-        /// The era of new tickets.
-        var era: UInt32 = 0
+        var state = CacheState()
         var isStopping = false
     }
 
@@ -83,7 +80,7 @@ final class CacheThread: @unchecked Sendable {
                 taken.packets = []
                 return taken
             }
-            store.reader = input.reader
+            store.reader = input.state.reader
             let counts = write(to: store)
             let now = MonotonicClock.now
             if let (serial, request) = input.request.take() {
@@ -91,9 +88,9 @@ final class CacheThread: @unchecked Sendable {
             }
             if !input.isStopping {
                 feed?.run(
-                    store, live: input.live, era: input.era, streamRate: streamRate(store, now), now: now)
+                    store, input.state, streamRate: streamRate(store, now), now: now)
             }
-            publish(store, counts, live: input.live)
+            publish(store, counts, live: input.state.live)
             if input.isStopping { return mailbox.output.withLock { $0.isClosed = true } }
             let interval = feed?.isBacklogged == true ? CacheThread.backlogInterval : CacheThread.turnInterval
             _ = try? poller.wait(until: now + interval)
@@ -123,7 +120,7 @@ final class CacheThread: @unchecked Sendable {
 
     private func answer(_ request: FeedRequest, serial: Int, from store: PacketStore, now: Instant) {
         var answer = FeedAnswer(request, now: now)
-        while !answer.isFinished, let message = answer.next(from: store, live: nil, now: now) {
+        while !answer.isFinished, let message = answer.next(from: store, CacheState(), now: now) {
             mailbox.answers.withLock { $0.append((serial, message)) }
         }
     }

@@ -1,16 +1,10 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetOverlay
 internal import FreshetWire
 
 /// A client's connection to one holder at a time.
-final class FeedConnection {
-    /// What happens on it.
-    enum Event {
-        case message([UInt8])
-        /// It is over; the text completes "the holder …".
-        case failed(String)
-    }
-
+final class FeedConnection: FeedLink {
     private let thread: ControlThread
     private var client: ControlClient?
     private var holder: Holder?
@@ -43,7 +37,7 @@ final class FeedConnection {
     }
 
     /// The next event.
-    func next() -> Event? {
+    func next() -> FeedEvent? {
         if let failure = failure.take() { return .failed(failure) }
         while let event = client?.next() {
             switch event {
@@ -58,7 +52,7 @@ final class FeedConnection {
         return nil
     }
 
-    private func end(_ text: String) -> Event {
+    private func end(_ text: String) -> FeedEvent {
         close()
         return .failed(text)
     }

@@ -1,21 +1,22 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetOverlay
 internal import FreshetWire
 internal import Synchronization
 
 /// A stage's cache: a store and perhaps a feed, on a thread of their own. No call waits for the disk.
-final class PacketCache {
+final class PacketCache: LocalCache {
     /// Bytes that may wait for the disk; more are dropped and counted.
     private static let queueLimit = 4 << 20
     /// With so many the thread is woken before its time.
     private static let wakeByteCount = 256 << 10
 
     /// Where the feed listens, and its certificate's fingerprint.
-    let feed: (address: SocketAddress, pin: String)?
+    private let feed: (address: SocketAddress, pin: String)?
     /// The key of the feed's tickets.
-    let key = SipKey(low: SystemRandom.next(), high: SystemRandom.next())
+    private let key = SipKey(low: SystemRandom.next(), high: SystemRandom.next())
     /// The thread's last report.
-    private(set) var status = CacheMailbox.Output()
+    private var status = CacheMailbox.Output()
     private let mailbox: CacheMailbox
     private let thread: LoopThread
     /// False for one that only keeps what its own reader has not reached.
@@ -32,11 +33,13 @@ final class PacketCache {
         var feed: (address: SocketAddress, pin: String)?
         if let address = options.address {
             do throws(ControlError) {
-                let certificate = try ControlCertificate.kept(in: ControlCertificate.stateDirectory)
-                let server = try ControlServer(
-                    listen: address, certificate: certificate, limits: FeedServer.limits)
-                serving = (FeedServer(server, key: key, bitRate: options.serveRate), server.descriptor)
-                feed = (address.with(port: UInt16(clamping: server.port)), server.pin)
+                let listener = try FeedListener(
+                    at: address, isDualStack: options.servesBothVersions,
+                    certificate: try .kept(in: ControlCertificate.stateDirectory))
+                serving = (
+                    FeedServer(listener, key: key, bitRate: options.serveRate), listener.server.descriptor
+                )
+                feed = (listener.address, listener.server.pin)
             } catch { throw .failure(error.message) }
         }
         let (mailbox, work): (CacheMailbox, CacheThread)
@@ -92,9 +95,32 @@ final class PacketCache {
         }
     }
 
-    /// Tells the thread which epoch still arrives, how far the stage's own reader is, and the era of new tickets.
-    func update(live: UInt32?, reader: (epoch: UInt32, number: Int64)?, era: UInt32) {
-        mailbox.input.withLock { ($0.live, $0.reader, $0.era) = (live, reader, era) }
+    var holdings: [Holding] { status.holdings }
+    var clientCount: Int { status.clientCount }
+
+    func update(_ state: CacheState, context: inout StageContext) {
+        mailbox.input.withLock { $0.state = state }
+        refresh(context: &context)
+    }
+
+    func advertise(seen: PeerAddress?, context: inout StageContext) -> (
+        address: PeerAddress, pin: String, key: SipKey
+    )? {
+        guard let (bound, pin) = feed else { return nil }
+        let seen = seen.map { SocketAddress($0) } ?? .loopback(bound.family, port: 0)
+        let isOwn = seen.isLoopback || NetworkInterface.isLocal(seen)
+        var host = bound
+        if bound.isAny {
+            // An IPv6 socket takes both versions, and peers have that of the tree.
+            let family = bound.family == .ipv6 ? seen.family : .ipv4
+            let fits = isOwn && !seen.isLoopback && seen.family == family
+            host = fits ? seen : NetworkInterface.outside(family) ?? .loopback(family, port: 0)
+        }
+        if !isOwn {
+            let consequence = "it serves only its own network, unless TCP port \(bound.port) is forwarded"
+            context.report(.notice("this host is behind a NAT: \(consequence)"))
+        }
+        return (host.with(port: bound.port).peerAddress, pin, key)
     }
 
     /// Asks for packets as a peer would. The answer covers all that was stored before.
@@ -113,7 +139,7 @@ final class PacketCache {
         return answers.filter { $0.serial == serial }.map(\.message)
     }
 
-    /// Takes the thread's report into ``status`` and the stage's counters.
+    /// Takes the thread's report into the stage's counters.
     func refresh(context: inout StageContext) {
         status = mailbox.output.withLock { output in
             defer { output.notices.removeAll() }

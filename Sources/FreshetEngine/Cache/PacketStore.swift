@@ -7,7 +7,7 @@ internal import Glibc
 /// RTP packets on disk, by epoch and sequence number: `FOLDER/EPOCH/CHUNK.chunk`. Its calls wait for the disk.
 ///
 /// Gaps fill in place, and the oldest file is evicted first. Every packet is checked when it is read.
-final class PacketStore {
+final class PacketStore: PacketArchive {
     /// How much a store keeps.
     struct Limits {
         /// Stream time, counted back from the newest packet through all epochs.
@@ -208,6 +208,15 @@ final class PacketStore {
             noteDamage()
         }
         return nil
+    }
+
+    func held(of epoch: UInt32) -> RangeSet<Int64> { self[epoch]?.held ?? RangeSet() }
+
+    func append(epoch: UInt32, number: Int64, to message: inout [UInt8]) -> Bool {
+        guard let packet = read(epoch: epoch, number: number) else { return false }
+        FeedRecord.appendHeader(number: number, byteCount: packet.count, to: &message)
+        message.append(contentsOf: packet)
+        return true
     }
 
     /// Where a decoder can start at least `back` milliseconds before the newest packet; else the oldest packet.

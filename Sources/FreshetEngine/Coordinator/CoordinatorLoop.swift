@@ -58,31 +58,6 @@ struct CoordinatorStart: Sendable {
     }
 }
 
-/// One stream's state machine and who is connected to it.
-final class CoordinatedStream {
-    let name: String
-    var coordinator: Coordinator
-    /// Who holds which of its packets.
-    var directory: HolderDirectory
-    /// Connections whose join was taken as a viewer's or relay's.
-    var viewers: Set<UInt32> = []
-    /// Connections of this stream.
-    var connections: Set<UInt32> = []
-    /// Since when nobody is in.
-    var emptySince: Instant?
-    /// The address that this coordinator advertises, where there are several.
-    var coordinatorAddress: String?
-
-    init(name: String, _ coordinator: consuming Coordinator) {
-        self.name = name
-        directory = HolderDirectory(awaitsNext: coordinator.configuration.awaitsNextStream)
-        self.coordinator = coordinator
-    }
-
-    /// True when nobody would miss it.
-    var isEmpty: Bool { coordinator.isDeserted && connections.isEmpty }
-}
-
 /// The coordinator's thread: takes what comes on connections to the stream's state machine, and sends what that says.
 final class CoordinatorLoop {
     private struct Connection {
@@ -116,7 +91,7 @@ final class CoordinatorLoop {
         self.start = start
         mirrorPorts = mirrors.map(\.port)
         server = start.server
-        access = AccessControl(start.options, start.certificate, now: MonotonicClock.now)
+        access = AccessControl(start.options, start.certificate)
         router = start.cluster.map { StreamRouter($0, server: start.server) }
         random = PRNG(seed: start.options.seed)
     }
@@ -132,7 +107,7 @@ final class CoordinatorLoop {
         var deadline = unjoinedHead < unjoined.count ? unjoined[unjoinedHead].deadline : nil
         for stream in streams.values {
             if let due = stream.coordinator.nextDeadline, due <= now { stream.coordinator.advance(to: now) }
-            drain(stream)
+            drain(stream, now)
             deadline = earliest(deadline, stream.coordinator.nextDeadline)
             if let since = stream.emptySince {
                 deadline = earliest(deadline, since + CoordinatorLoop.emptyLimit)
@@ -183,10 +158,7 @@ final class CoordinatorLoop {
         case .closed(let number):
             router?.forget(number)
             guard let gone = connections.removeValue(forKey: number), let stream = gone.stream else { return }
-            stream.connections.remove(number)
-            stream.viewers.remove(number)
-            stream.directory.remove(number)
-            stream.coordinator.disconnected(number, now: now)
+            stream.disconnected(number, now: now)
         case .httpGet(let number, let path, let query):
             let page = page(path, query, now)
             server.answer(number, status: page.status, json: page.body)
@@ -200,7 +172,7 @@ final class CoordinatorLoop {
                 return refuse(number, "an idle connection carries 'holds' and 'locate'")
             }
             router?.acknowledge(number)
-            return stream.directory.receive(message, from: number)
+            return stream.receive(message, from: number, now: now)
         }
         let message: ControlMessage
         do throws(JSONError) { message = try ControlMessage(parsing: text.span.bytes) } catch {
@@ -213,13 +185,13 @@ final class CoordinatorLoop {
             if case .join = message { return }
             if case .report = message { router?.acknowledge(number) }
             stream.coordinator.receive(message, from: number, observed: connection.address, now: now)
-            return drain(stream)
+            return drain(stream, now)
         }
         guard case .join(var join) = message else {
             return refuse(number, "the first message of a connection is 'join' or 'inspect'")
         }
         let found = streams[join.stream] ?? newStream(named: join.stream)
-        if let reason = access.refusal(of: &join, to: found, now: now) { return refuse(number, reason) }
+        if let reason = access.refusal(of: &join, to: found) { return refuse(number, reason) }
         guard let stream = found else {
             return refuse(number, "there is no stream '\(join.stream)' here")
         }
@@ -229,20 +201,9 @@ final class CoordinatorLoop {
             return
         }
         connections[number]?.stream = stream
-        stream.connections.insert(number)
-        if join.idle == .viewer || join.idle == nil && (join.role == .viewer || join.role == .relay) {
-            stream.viewers.insert(number)
-        }
-        // Who is on this host knows better than we by which address others reach it.
-        var observed = connection.address
-        if observed.isLoopback, !join.addresses.isEmpty { observed = PeerAddress(high: 0, low: 0, port: 0) }
-        if join.idle != nil {
-            let welcome = ControlMessage.welcome(DirectoryClient.welcome)
-            server.send((router?.stamped(welcome, of: stream.name, for: number) ?? welcome).text, to: number)
-            stream.directory.admit(number, from: connection.address)
-        } else {
-            if join.role == .source { stream.directory.noteSource(join) }
-            stream.coordinator.receive(.join(join), from: number, observed: observed, now: now)
+        if let welcome = stream.admit(join, on: number, observed: connection.address, now: now) {
+            let message = ControlMessage.welcome(welcome)
+            server.send((router?.stamped(message, of: stream.name, for: number) ?? message).text, to: number)
         }
         // A stream begins with the first who is let in: those who are refused leave nothing behind.
         if streams[stream.name] == nil, !stream.coordinator.isDeserted || join.idle != nil {
@@ -251,7 +212,7 @@ final class CoordinatorLoop {
             }
             streams[stream.name] = stream
         }
-        drain(stream)
+        drain(stream, now)
     }
 
     /// True when there is room for one more stream, if need be in place of another: the one that has been empty for
@@ -300,11 +261,8 @@ final class CoordinatorLoop {
         return stream
     }
 
-    private func drain(_ stream: CoordinatedStream) {
-        stream.directory.follow(
-            epoch: stream.coordinator.epoch, highest: stream.coordinator.highestSequence,
-            hasEnded: stream.coordinator.hasEnded)
-        for (number, message) in stream.directory.takeOutput() {
+    private func drain(_ stream: CoordinatedStream, _ now: Instant) {
+        for (number, message) in stream.takeDirectoryOutput(now: now) {
             server.send(DirectoryMessage.holders(message).text, to: number)
         }
         while router?.mayDirect != false, let output = stream.coordinator.nextMessage() {
@@ -347,9 +305,9 @@ final class CoordinatorLoop {
 
     private func publish() {
         var counts: [String: CoordinatorBoard.Counts] = [:]
-        for stream in streams.values where stream.coordinator.memberCount > 0 || !stream.viewers.isEmpty {
+        for stream in streams.values where stream.coordinator.memberCount > 0 || stream.viewerCount > 0 {
             counts[stream.name] = CoordinatorBoard.Counts(
-                members: stream.coordinator.memberCount, viewers: stream.viewers.count)
+                members: stream.coordinator.memberCount, viewers: stream.viewerCount)
         }
         start.board.counts.withLock { if $0 != counts { $0 = counts } }
     }

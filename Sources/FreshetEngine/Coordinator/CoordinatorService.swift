@@ -2,6 +2,7 @@ internal import FreshetCore
 public import FreshetNet
 internal import FreshetTrust
 internal import FreshetOverlay
+internal import FreshetWire
 internal import Synchronization
 
 /// A coordinator at work: ``FreshetOverlay``'s ``Coordinator`` state machines, one per stream, behind a TLS port, on a
@@ -110,7 +111,7 @@ public final class CoordinatorService: Sendable {
 
     /// Why `token` may not look at the stream `name`, or with an empty name at all streams; `nil` when it may.
     package func refusal(of token: String, lookingAt name: String) -> String? {
-        AccessControl(options, certificate, now: .zero).refusal(of: token, stream: name, role: .inspect)
+        AccessControl(options, certificate).refusal(of: token, stream: name, role: .inspect)
     }
 
     /// The streams, at most a second ago; empty unless the options say `isMonitored`.

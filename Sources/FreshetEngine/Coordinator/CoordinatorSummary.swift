@@ -19,7 +19,7 @@ package struct CoordinatorSummary: Sendable {
 
         init(_ stream: CoordinatedStream) {
             name = stream.name
-            (memberCount, viewerCount) = (stream.coordinator.memberCount, stream.viewers.count)
+            (memberCount, viewerCount) = (stream.coordinator.memberCount, stream.viewerCount)
             byteRate = stream.coordinator.hasEnded ? 0 : Int(stream.coordinator.streamKilobits) * 125
             for member in stream.coordinator.members {
                 guard let record = stream.coordinator.record(of: member) else { continue }

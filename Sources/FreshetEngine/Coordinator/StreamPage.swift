@@ -74,7 +74,7 @@ enum StreamPage {
         writer.member("rate", stream.coordinator.streamKilobits)
         writer.member("ended", stream.coordinator.hasEnded)
         writer.member("members", stream.coordinator.memberCount)
-        writer.member("viewers", stream.viewers.count)
+        writer.member("viewers", stream.viewerCount)
         let summary = CoordinatorSummary.Stream(stream)
         writer.member("starvedMembers", summary.starvedCount)
         writer.member("lost", summary.lostCount)

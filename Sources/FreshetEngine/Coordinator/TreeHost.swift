@@ -19,6 +19,7 @@ final class TreeHost {
     let linkAddress: SocketAddress
     private let arguments: StageArguments
     private var service: CoordinatorService?
+    private var closing: BackgroundJob<Void>?
     private let runHost = RunHost.current
 
     /// Reads the parameters; opens nothing.
@@ -98,6 +99,9 @@ final class TreeHost {
     /// Viewers that are in.
     var viewerCount: Int { service?.viewerCount(name: url.name) ?? .max }
 
-    /// Ends the coordinator.
-    func close() { service = nil }
+    /// Ends the coordinator, on another thread. True when that is done.
+    func close() -> Bool {
+        if let service = service.take() { closing = BackgroundJob(name: "freshet-stop") { service.stop() } }
+        return closing?.isDone ?? true
+    }
 }

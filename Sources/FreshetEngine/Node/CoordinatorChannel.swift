@@ -1,33 +1,40 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetOverlay
 
 /// The way to a coordinator by ``ControlClient``: one WebSocket over TLS, made again by itself.
 final class CoordinatorChannel: MemberChannel {
-    let url: ControlURL
+    private var url: ControlURL
     /// Of all clients, one after the other.
     private let thread: ControlThread
     /// Shared by the clients, so that the channel keeps its descriptor. A poller would not do: Linux nests only five.
     private let wakeup: Wakeup
+    private let isEager: Bool
     private var client: ControlClient
     private var random: PRNG
     /// Why there is no connection now; taken by ``takeNotice()``.
     private var notice: String?
     private var hasNotice = false
 
-    /// Connects to `url` from now on.
-    init(_ url: ControlURL, random: inout PRNG) throws(StageError) {
+    /// Connects to `url` from now on, on the thread `shared` or one of its own. One that `isEager` tries more often, so as
+    /// not to miss the start of a stream.
+    init(_ url: ControlURL, thread shared: ControlThread? = nil, isEager: Bool = false, random: inout PRNG)
+        throws(StageError)
+    {
         var seeds = PRNG(seed: random.next())
         let thread: ControlThread
         let client: ControlClient
         let wakeup: Wakeup
         do { wakeup = try Wakeup() } catch { throw .failure(error.message) }
         do throws(ControlError) {
-            thread = try ControlThread()
+            if let shared { thread = shared } else { thread = try ControlThread() }
             client = try ControlClient(
-                url, seed: seeds.next(), filter: CoordinatorFilter(), thread: thread, wakeup: wakeup)
+                url, seed: seeds.next(), filter: CoordinatorFilter(), thread: thread, wakeup: wakeup,
+                isEager: isEager)
         } catch { throw .failure("\(error)") }
         self.wakeup = wakeup
         self.url = url
+        self.isEager = isEager
         self.thread = thread
         self.client = client
         self.random = seeds
@@ -55,17 +62,21 @@ final class CoordinatorChannel: MemberChannel {
 
     override func send(_ text: [UInt8]) { _ = client.send(text) }
 
-    override func reopen() -> Bool {
-        // The coordinator in charge may be none of the URL's.
+    /// The URL with the coordinators that have been named since: the one in charge may be none of the first ones.
+    var currentURL: ControlURL {
         var url = url
-        if url.pin != nil, let last = client.address, last.scope == 0 {
-            url.otherPlaces.append(ControlPlace(host: last.host, port: last.port))
-        }
+        if url.pin != nil { url.otherPlaces += client.learnedPlaces }
+        return url
+    }
+
+    override func reopen() -> Bool {
+        url = currentURL
         guard
             let next = try? ControlClient(
-                url, seed: random.next(), filter: CoordinatorFilter(), thread: thread, wakeup: wakeup)
+                url, seed: random.next(), filter: CoordinatorFilter(), thread: thread, wakeup: wakeup,
+                isEager: isEager)
         else { return false }
-        client = next
+        (client, notice) = (next, nil)
         return true
     }
 

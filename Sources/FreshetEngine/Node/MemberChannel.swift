@@ -1,21 +1,13 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetOverlay
 
 /// The way from a member of a tree to its coordinator, as the member uses it.
 ///
 /// A base class, so that tests put a coordinator of their own behind it. Rare calls only: never one a packet.
-class MemberChannel {
+class MemberChannel: CoordinatorLink {
     /// What the channel tells.
-    enum Event: Equatable {
-        /// The way is open (again).
-        case connected
-        /// The coordinator said this.
-        case message([UInt8])
-        /// The way is gone; the channel tries again by itself.
-        case disconnected
-        /// There will be no way unless the channel is told to ``MemberChannel/reopen()``: why, in a sentence.
-        case refused(String)
-    }
+    typealias Event = LinkEvent
 
     /// What becomes readable when there is an event; -1 when the channel is asked at every turn.
     var descriptor: Int32 { -1 }

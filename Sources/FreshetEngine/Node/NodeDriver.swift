@@ -7,7 +7,7 @@ internal import FreshetWire
 ///
 /// A driver never blocks. It offers two descriptors and a deadline for a loop to wait on, so one loop can run any number of
 /// nodes. Reading comes first in each turn, so that a process that was stalled does not mistake that for a silent source.
-final class NodeDriver {
+final class NodeDriver: NodeRunner {
     /// Which paths a node has.
     struct Plan {
         /// Its unicast and group paths.
@@ -16,12 +16,10 @@ final class NodeDriver {
         var tree: (options: TreeOptions, channel: MemberChannel)?
         /// False for a node that gives no packets to the pipeline.
         var delivers = true
-        /// The stream ends after so long without a packet; zero: never.
-        var timeout = Nanoseconds.zero
         /// The node waits for the next stream when one ends.
         var stays = false
-        /// The node that this one replaces.
-        var predecessor: StreamNode.Predecessor?
+        /// The ``PacketInfo/epoch`` of its first source.
+        var firstEpoch: UInt32 = 0
         /// What the node does when its link is slower than the stream.
         var congestion = CongestionMonitor.Mode.on
         /// How often media is read; zero: whenever it comes.
@@ -42,8 +40,6 @@ final class NodeDriver {
     let sockets = NodeSockets()
     /// True while the pipeline takes too little. Its packets then wait in the node, which drops those beyond its limit.
     @exclusivity(unchecked) private(set) var isStalled = false
-    /// A datagram has come that is more than a NAT punch.
-    @exclusivity(unchecked) private(set) var hasReceived = false
     private let media: ObjectTable<NodeSocket>
     /// Tells which of several media sockets can be read.
     @exclusivity(unchecked) private var mediaPoller: Poller?
@@ -69,9 +65,8 @@ final class NodeDriver {
         var configuration = plan.direct?.configuration ?? StreamNode.Configuration()
         configuration.authentication = plan.tree?.options.authentication ?? configuration.authentication
         configuration.delivers = plan.delivers
-        configuration.timeout = plan.timeout
         configuration.stays = plan.stays
-        configuration.predecessor = plan.predecessor
+        configuration.firstEpoch = plan.firstEpoch
         configuration.congestion = plan.congestion
         configuration.isReadAtIntervals = plan.batch > .zero
         batch = plan.batch
@@ -94,7 +89,6 @@ final class NodeDriver {
             }
             controlPoller = try Poller()
         } catch { throw .failure(error.message) }
-        configuration.timeoutAdvice = sockets.silence.timeoutAdvice
         media = ObjectTable(sockets.all.filter(\.port.carriesMedia))
         node = StreamNode(configuration, output: sockets, context: &context)
         sockets.tellAddresses(to: &node)
@@ -144,10 +138,15 @@ final class NodeDriver {
         return batch > .zero ? earliest(deadline, readDeadline) : deadline
     }
 
+    var timeoutAdvice: String { sockets.silence.timeoutAdvice }
+
+    func withNode<Result>(_ body: (inout StreamNode) -> Result) -> Result { body(&node) }
+
     // MARK: A turn
 
     /// Does all there is to do now. Packets go to `output` as far as it has room.
-    func run(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
+    @discardableResult
+    func run(into output: inout PacketBatch, context: inout StageContext) throws(StageError) -> Bool {
         if context.isControlReadable {
             findReadableControl(context: &context)
             try readChannel(context: &context)
@@ -168,11 +167,8 @@ final class NodeDriver {
         if !sockets.multicast.unwatched.isEmpty { try watchMulticast() }
         sockets.report(context: &context)
         deliver(into: &output)
-        if node.hasEnded, !node.awaitsNextStream, !node.hasPacket || isStalled,
-            node.tree?.node.isSource != true
-        {
-            context.finishSource()
-        }
+        defer { node.hasNews = false }
+        return node.hasNews
     }
 
     /// The stream has ended, or the user asks to stop: a tree's member serves its children to the end or hands them over.
@@ -185,11 +181,9 @@ final class NodeDriver {
             return !node.hasPacket
         }
         try run(into: &output, context: &context)
-        if node.tree?.isComplete == false, node.tree?.isLeaving == false, node.tree?.node.isSource == false {
-            node.tree?.leave(context: &context)
+        guard node.tree?.withdraw(context: &context) == true, !node.hasPacket || isStalled else {
+            return false
         }
-        guard !node.hasPacket || isStalled else { return false }
-        guard node.tree?.isDone(now: context.now) == true || node.tree?.hasLeft == true else { return false }
         while let packet = node.nextPacket() { context.drop(packet, .queueFull) }
         sockets.channel?.close()
         return true
@@ -263,7 +257,6 @@ final class NodeDriver {
             let limit = bound == .pipeline ? room(in: output) : bound == .nodeQueue ? node.freeCount : .max
             guard limit > 0, let packet = socket.next(limit: limit, callsLeft: &callsLeft, context: &context)
             else { return }
-            if packet.byteCount > 1 { hasReceived = true }
             node.receive(packet, on: socket.port, from: socket.takeSender(), context: &context)
             deliver(into: &output)
         }
@@ -292,7 +285,9 @@ final class NodeDriver {
         if let current = addresses?.current { node.tree?.move(to: current, now: context.now) }
         guard let main else { return }
         context.report(.notice("this host's address is \(main.host) now"))
-        if sockets.reconnect() { node.receive(.disconnected, context: &context) }
+        if node.tree?.isLeaving == false, sockets.reconnect() {
+            node.receive(.disconnected, context: &context)
+        }
     }
 
     private func readControl(into output: inout PacketBatch, context: inout StageContext) {
@@ -307,31 +302,27 @@ final class NodeDriver {
     private func readChannel(context: inout StageContext) throws(StageError) {
         guard let channel = sockets.channel else { return }
         while let event = channel.next() {
-            switch event {
-            case .connected:
-                route?.read()
-                if let address = channel.address {
-                    if node.tree?.followCoordinator(to: address.peerAddress) == false,
-                        node.tree?.isAdmitted == false
-                    {
-                        throw .failure(
-                            "the coordinator answers at \(address.host), but the URL leads first to the other IP version; "
-                                + "put that address in the URL")
-                    }
-                    addresses?.connect(to: address)
-                    if let current = addresses?.current { node.tree?.move(to: current, now: context.now) }
-                }
-                node.receive(.connected(routers: route?.routers.map(\.host) ?? []), context: &context)
-            case .disconnected: node.receive(.disconnected, context: &context)
-            case .refused(let reason): node.receive(.refused(reason), context: &context)
-            case .message(let text):
-                do throws(JSONError) {
-                    node.receive(.message(try ControlMessage(parsing: text.span.bytes)), context: &context)
-                } catch { throw .failure("the coordinator sent a message that cannot be read: \(error)") }
-            }
+            if event == .connected { try follow(channel, context: &context) }
+            node.receive(
+                try CoordinatorEvent(event, routers: route?.routers.map(\.host) ?? []), context: &context)
         }
-        if let notice = channel.takeNotice(), node.tree?.node.finalSequence == nil {
+        if let notice = channel.takeNotice(), node.tree?.node.isEnding == false, node.tree?.isLeaving == false
+        {
             context.report(.notice(notice))
         }
+    }
+
+    /// The connection has opened, perhaps to another address than before.
+    private func follow(_ channel: MemberChannel, context: inout StageContext) throws(StageError) {
+        route?.read()
+        guard let address = channel.address else { return }
+        if node.tree?.followCoordinator(to: address.peerAddress) == false, node.tree?.wasEverAdmitted == false
+        {
+            throw .failure(
+                "the coordinator answers at \(address.host), but the URL leads first to the other IP version; "
+                    + "put that address in the URL")
+        }
+        addresses?.connect(to: address)
+        if let current = addresses?.current { node.tree?.move(to: current, now: context.now) }
     }
 }

@@ -130,7 +130,7 @@ struct ReceiveOptions {
         timeout = arguments.duration("timeout") ?? .zero
         if timeout == .zero { timeout = urls.compactMap(\.timeout).max() ?? .zero }
         stays = arguments.flag("stay")
-        congestion = CongestionParameters.mode(arguments, nil)
+        congestion = CongestionParameters.mode(arguments)
         detectsFormat = arguments.flag("detect")
         probation = arguments.integer("probation") ?? 0
         batch = arguments.duration("batch") ?? .zero

@@ -3,7 +3,7 @@ internal import FreshetNet
 
 /// `multicast-receive`: from a group, of any source or of one. It may be told the group as an address; a URL that
 /// names no group is listened on as a local address. See ``ReceiveStage``.
-struct MulticastReceivePlace: ReceivePlace {
+struct MulticastReceivePlace: DirectPlace {
     static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "multicast-receive", summary: "receives from a multicast group", takes: .none,
@@ -26,9 +26,5 @@ struct MulticastReceivePlace: ReceivePlace {
     }
 }
 
-typealias MulticastReceiveStage = ReceiveStage<MulticastReceivePlace>
-
 @section("freshet_stages") @used
-private let registration: StageRegistration = {
-    register(CircuitBreakerStage<ReceiveStage<MulticastReceivePlace>>.self, in: $0)
-}
+private let registration: StageRegistration = { register(ReceiveStage<MulticastReceivePlace>.self, in: $0) }

@@ -1,60 +1,92 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetOverlay
 
-/// What the receiving stages differ in: name, help, and how they are told where to listen.
+/// What the receiving stages differ in: name, help, and how they are told where the stream is.
 protocol ReceivePlace {
     static var descriptor: StageDescriptor { get }
+    static func source(_ arguments: StageArguments) throws(StageError) -> ReceiveSource
+    static func output(_ arguments: StageArguments) -> PortKinds
+}
+
+/// A place that the source sends to itself.
+protocol DirectPlace: ReceivePlace {
     static func urls(_ arguments: StageArguments) throws(StageError) -> [StreamURL]
 }
 
-/// Receives a stream: the body of `udp-receive` and `multicast-receive`.
-///
-/// Packets are read straight into the pool, many by one system call. The first source is kept and others are
-/// reported; the stream ends at the source's goodbye, or after `timeout`. A group is joined on the interface
-/// asked for, and again when that goes and comes back or nothing comes for 3 seconds.
-struct ReceiveStage<Place: ReceivePlace>: ReceivingStage, ~Copyable {
-    private let options: ReceiveOptions
-    private(set) var driver: NodeDriver?
-    var succession: Succession?
-
-    /// Reads the parameters; opens nothing.
-    init(arguments: StageArguments) throws(StageError) {
-        options = try ReceiveOptions(try Place.urls(arguments), arguments)
+extension DirectPlace {
+    static func source(_ arguments: StageArguments) throws(StageError) -> ReceiveSource {
+        .direct(try ReceiveOptions(try urls(arguments), arguments))
     }
+
+    /// RTP or bare transport stream, as the address says.
+    static func output(_ arguments: StageArguments) -> PortKinds {
+        guard !arguments.flag("detect"), let urls = try? urls(arguments) else { return descriptor.gives }
+        return urls[0].scheme == .udp ? .transportStream : .rtp
+    }
+}
+
+/// Runs a ``Receiver`` on real sockets: the body of `udp-receive`, `multicast-receive` and `tree-receive`.
+struct ReceiveStage<Place: ReceivePlace>: Stage, ~Copyable {
+    private let sources: [ReceiveSource]
+    private var configuration: ReceiverConfiguration
+    private let cacheOptions: CacheOptions?
+    private var receiver: Receiver?
+    private var sockets: ReceiverSockets?
 
     static var descriptor: StageDescriptor { Place.descriptor }
 
-    /// RTP or bare transport stream, as the address says.
     static func output(of input: PortKinds, arguments: StageArguments) -> PortKinds {
-        guard !arguments.flag("detect"), let urls = try? Place.urls(arguments) else {
-            return descriptor.gives
+        Place.output(arguments)
+    }
+
+    /// Reads the parameters; opens nothing.
+    init(arguments: StageArguments) throws(StageError) {
+        let source = try Place.source(arguments)
+        let fallback = try source.fallback(arguments, gives: Place.output(arguments))
+        var (configuration, cacheOptions): (_, CacheOptions?) = (ReceiverConfiguration(streams: []), nil)
+        if case .tree = source {
+            let options = try CacheOptions(arguments)
+            (configuration.cache, cacheOptions) = (options.member, options)
+            configuration.fetch = try FetchOptions.plan(arguments)
+            configuration.gives = arguments.flag("give")
         }
-        return urls[0].scheme == .udp ? .transportStream : .rtp
+        configuration.stays = arguments.flag("stay")
+        configuration.fetch.latency = arguments.latency("latency") ?? configuration.fetch.latency
+        sources = [source, fallback].compactMap { $0 }
+        self.configuration = configuration
+        self.cacheOptions = cacheOptions
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
-        var plan = NodeDriver.Plan(
-            direct: options, timeout: options.timeout, stays: options.stays, batch: options.batch)
-        (plan.predecessor, plan.congestion) = (succession?.predecessor, options.congestion)
-        driver = try NodeDriver(plan, context: &context)
+        for source in sources { configuration.streams.append(try source.stream()) }
+        let sockets = try ReceiverSockets(sources, cacheOptions: cacheOptions)
+        self.sockets = sockets
+        receiver = Receiver(configuration, host: sockets, now: context.now)
+        try receiver?.start(context: &context)
     }
 
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        try driver?.run(into: &output, context: &context)
+        takeReadiness(&context)
+        try receiver?.run(into: &output, context: &context)
     }
 
-    mutating func finish(
-        into output: inout PacketBatch, context: inout StageContext
-    ) throws(StageError) -> Bool {
-        try driver?.finish(into: &output, context: &context) ?? true
+    mutating func finish(into output: inout PacketBatch, context: inout StageContext) throws(StageError)
+        -> Bool
+    {
+        takeReadiness(&context)
+        return try receiver?.finish(into: &output, context: &context) ?? true
     }
 
-    /// When silence, the end or a request is due.
-    var nextDeadline: Instant? { driver?.nextDeadline }
-    /// The media sockets.
-    var pollDescriptor: Int32 { driver?.pollDescriptor ?? -1 }
-    /// RTCP, and changes of the network.
-    var controlDescriptor: Int32 { driver?.controlDescriptor ?? -1 }
+    private func takeReadiness(_ context: inout StageContext) {
+        if context.isControlReadable, sockets?.isReplaced == true { context.isReadable = true }
+    }
+
+    var nextDeadline: Instant? { receiver.peek { $0.nextDeadline } ?? nil }
+    /// The media of the first stream.
+    var pollDescriptor: Int32 { sockets?.driver?.pollDescriptor ?? -1 }
+    /// RTCP, the coordinator, changes of the network, and the fallback.
+    var controlDescriptor: Int32 { sockets?.controlDescriptor ?? -1 }
 }

@@ -32,6 +32,8 @@ struct SeedStage: Stage, ~Copyable {
     private var url: ControlURL
     private var service: CoordinatorService?
     private var member: CacheMember?
+    /// Kept with its thread until the stage goes.
+    private var channel: CoordinatorChannel?
 
     /// Reads the parameters; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
@@ -66,7 +68,10 @@ struct SeedStage: Stage, ~Copyable {
         }
         let cache = try PacketCache(options, stream: url.name, isReadOnly: true)
         if url.host.isEmpty { try coordinate(context: &context) }
-        member = try CacheMember(options, cache: cache, url: url, context: &context)
+        let channel = try CoordinatorChannel(url, random: &context.random)
+        member = CacheMember(
+            options.member, cache: cache, directory: DirectoryClient(channel, access: url.access, as: .cache))
+        self.channel = channel
     }
 
     private mutating func coordinate(context: inout StageContext) throws(StageError) {

@@ -58,6 +58,8 @@ struct TreeSendStage: Stage, ~Copyable {
     private let host: TreeHost
     private let groups: AnnouncedGroups
     private var driver: NodeDriver?
+    /// Of the connections to the coordinator. It ends with the stage, so that the loop never waits for it.
+    private var thread: ControlThread?
     private var destination: DestinationCheck
     private let cacheOptions: CacheOptions
     private var cache: CacheMember?
@@ -89,10 +91,15 @@ struct TreeSendStage: Stage, ~Copyable {
         do { poller = try Poller() } catch { throw .failure(error.message) }
         let store = cacheOptions.isStoring ? try PacketCache(cacheOptions, stream: host.url.name) : nil
         try host.open(context: &context)
+        do { thread = try ControlThread() } catch { throw .failure(error.message) }
         guard store != nil || cacheOptions.linger > .zero else { return }
         var url = host.sourceURL
         url.sourceToken = host.sourceToken
-        cache = try CacheMember(cacheOptions, cache: store, url: url, isSource: true, context: &context)
+        var configuration = cacheOptions.member
+        configuration.isSource = true
+        let channel = try CoordinatorChannel(url, thread: thread, random: &context.random)
+        cache = CacheMember(
+            configuration, cache: store, directory: DirectoryClient(channel, access: url.access, as: .cache))
     }
 
     mutating func process(
@@ -149,7 +156,7 @@ struct TreeSendStage: Stage, ~Copyable {
         // Its own coordinator is on this host: it has nothing to tell.
         if !host.isOwn { options.coordinator = host.address }
         if arguments.text("address").isEmpty, host.isOwn { options.address = host.linkAddress }
-        let channel = try CoordinatorChannel(host.sourceURL, random: &context.random)
+        let channel = try CoordinatorChannel(host.sourceURL, thread: thread, random: &context.random)
         let plan = NodeDriver.Plan(tree: (options, channel), delivers: false)
         let driver = try NodeDriver(plan, context: &context)
         driver.node.tree?.begin(with: first)
@@ -180,10 +187,11 @@ struct TreeSendStage: Stage, ~Copyable {
     }
 
     /// Ends the source's own coordinator, once the cache has lingered; true when that is done.
-    private func close(context: inout StageContext) -> Bool {
+    private mutating func close(context: inout StageContext) -> Bool {
         guard cache?.finish(context: &context) != false else { return false }
-        host.close()
-        return true
+        waitDeadline = context.now + .milliseconds(10)
+        context.isLingering = true
+        return host.close()
     }
 
     /// When the node, repair or a child wants something.

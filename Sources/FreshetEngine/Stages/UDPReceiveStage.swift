@@ -2,7 +2,7 @@ internal import FreshetCore
 internal import FreshetNet
 
 /// `udp-receive`: at a local address, or a group; see ``ReceiveStage``.
-struct UDPReceivePlace: ReceivePlace {
+struct UDPReceivePlace: DirectPlace {
     static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "udp-receive", summary: "receives at a local address, or a group", takes: .none,
@@ -24,6 +24,4 @@ struct UDPReceivePlace: ReceivePlace {
 typealias UDPReceiveStage = ReceiveStage<UDPReceivePlace>
 
 @section("freshet_stages") @used
-private let registration: StageRegistration = {
-    register(CircuitBreakerStage<ReceiveStage<UDPReceivePlace>>.self, in: $0)
-}
+private let registration: StageRegistration = { register(ReceiveStage<UDPReceivePlace>.self, in: $0) }

@@ -25,6 +25,7 @@ package struct HolderDirectory {
     private var source = HoldersMessage()
     /// The source has not sent before it joined, so the first number that it tells is the epoch's first.
     private var isSourceNew = false
+    private var origin: (value: StreamOrigin, epoch: UInt32)?
     private var output: [(connection: UInt32, message: HoldersMessage)] = []
 
     /// An empty directory. `awaitsNext`: another source may follow one that has ended.
@@ -61,6 +62,11 @@ package struct HolderDirectory {
         for connection in clients.keys.sorted() { output.append((connection, message)) }
     }
 
+    /// The source has said where and when its epoch began. It holds for the next messages.
+    package mutating func note(_ origin: StreamOrigin?, of epoch: UInt32) {
+        self.origin = origin.map { ($0, epoch) }
+    }
+
     /// Takes a client's message.
     package mutating func receive(_ message: DirectoryMessage, from connection: UInt32) {
         guard let client = clients[connection] else { return }
@@ -92,7 +98,11 @@ package struct HolderDirectory {
         let held = all.filter { $0.epoch == epoch }
         var message = source
         if epoch == source.epoch {
-            if let first = source.first { message.first = held.reduce(first) { min($0, $1.first) } }
+            if let origin, origin.epoch == epoch {
+                (message.first, message.ageMilliseconds) = (origin.value.first, origin.value.ageMilliseconds)
+            } else if let first = source.first {
+                message.first = held.reduce(first) { min($0, $1.first) }
+            }
             return message
         }
         (message.epoch, message.first, message.highest) = (epoch, nil, held.map(\.last).max())

@@ -45,7 +45,8 @@ struct HolderTable {
     /// Somebody else holds the epoch, or did.
     var hasHolders: Bool { entries.contains { $0.holder != nil } }
 
-    /// Takes the coordinator's list. A holder that is no longer on it stays if it has served or lied.
+    /// Takes the coordinator's list. A holder that is no longer on it stays if it has served or lied. An empty list
+    /// removes only those that have failed: a coordinator that has restarted knows no holders yet.
     /// One that has served, and has failed only now and then, is trusted again when its pause is over.
     mutating func update(_ holders: [Holder], now: Instant) {
         var fresh = entries.filter { $0.holder == nil }
@@ -57,7 +58,7 @@ struct HolderTable {
             }
             fresh.append(entry)
         }
-        for entry in entries where entry.hasServed || entry.isBanned {
+        for entry in entries where entry.hasServed || entry.isBanned || holders.isEmpty && entry.isWorking {
             guard let address = entry.holder?.address, fresh.count < HolderTable.entryLimit else { continue }
             if !holders.contains(where: { $0.address == address }) { fresh.append(entry) }
         }

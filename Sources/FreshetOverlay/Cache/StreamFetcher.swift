@@ -11,6 +11,8 @@ package struct StreamFetcher {
     package enum Start: Equatable {
         /// With the first live packets, one of which has this number.
         case live(Int64)
+        /// With this packet; those before it have been given out by another path.
+        case at(Int64)
         /// With the earliest packet that anybody holds.
         case earliest
         /// With the last keyframe that is at least this old.
@@ -84,7 +86,10 @@ package struct StreamFetcher {
     private var table: HolderTable
     private var progress = StreamProgress()
     private var open: OpenRequest?
-    private var seek: Nanoseconds?
+    /// How far back a keyframe is being looked for, and since when.
+    private var seek: (back: Nanoseconds, since: Instant)?
+    /// The keyframe that was found.
+    private var sought: Int64?
     /// Until then earlier live packets may still come.
     private var openingDeadline: Instant?
     /// The oldest and the newest packet that came from the tree or the member's own cache.
@@ -112,7 +117,10 @@ package struct StreamFetcher {
         window = AssemblyWindow(next: 0)
         switch start {
         case .earliest: break
-        case .back(let span): seek = span
+        case .back(let span): seek = (span, now)
+        case .at(let number):
+            window.skip(to: number)
+            (hasDelivered, newest) = (true, number - 1)
         case .live(let number):
             window.skip(to: number - StreamFetcher.requestGrain)
             openingDeadline = now + configuration.latency
@@ -129,6 +137,8 @@ package struct StreamFetcher {
     }
     /// Everything has been given out or skipped.
     package var isComplete: Bool { last.map { window.next > $0 } ?? false }
+    /// Every packet that has come has been given out, the tree's newest among them.
+    package var isCaughtUp: Bool { own != nil && window.next > newest }
     /// A request is open.
     package var isBusy: Bool { open != nil }
 
@@ -139,6 +149,10 @@ package struct StreamFetcher {
 
     /// Copies the packet that is ``ready`` into `packet`.
     package mutating func pop(into packet: inout Packet) {
+        if !hasDelivered, let sought, window.next > sought {
+            actions.append(
+                .notice("the first \(window.next - sought) packets are missing: no peer has served them"))
+        }
         window.pop(into: &packet)
         hasDelivered = true
     }
@@ -261,14 +275,14 @@ package struct StreamFetcher {
         guard isAlone, address != nil, let held = done.last else { return }
         if done.isLive {
             progress.note(held, at: now)
-        } else if held >= progress.highest ?? 0 {
+        } else if !done.isInterrupted, held >= progress.highest ?? 0 {
             self.end(at: held, now: now)
         }
     }
 
     private mutating func finishSeek(_ done: FeedDone, _ holder: Holder?, now: Instant) {
         // A position beyond the live edge would put every real packet behind the window.
-        guard let position = done.next, let back = seek,
+        guard let position = done.next, let back = seek?.back,
             position <= (progress.highest ?? position) + AssemblyWindow.capacity
         else {
             _ = table.noteFailure(of: holder?.address, now: now)
@@ -279,7 +293,7 @@ package struct StreamFetcher {
         {
             actions.append(.notice("peers hold only the last \(holding.milliseconds / 1000) s"))
         }
-        seek = nil
+        (seek, sought) = (nil, position)
         window.skip(to: position)
     }
 
@@ -309,7 +323,7 @@ package struct StreamFetcher {
 
     /// Asks for what is missing, and skips what has been waited for long enough. Call it after each input, and every
     /// 100 ms.
-    package mutating func advance(to now: Instant, counters: inout Counters) {
+    package mutating func advance(to now: Instant) {
         if let deadline = openingDeadline {
             guard now >= deadline else { return }
             openingDeadline = nil
@@ -321,13 +335,12 @@ package struct StreamFetcher {
         }
         if let request = open, now >= request.deadline { fail("does not answer", now: now) }
         progress.forget(before: now - configuration.patience - configuration.latency * 3)
-        if let back = seek {
-            locate(every: .milliseconds(500), now: now)
-            return open == nil ? askForKeyframe(back, now: now) : ()
-        }
-        locate(every: StreamFetcher.listInterval, now: now)
+        if let seek { return pursue(seek, now: now) }
+        // Holders of a young epoch are still being listed.
+        let isYoung = !table.hasHolders && now - began < StreamFetcher.listInterval
+        locate(every: isYoung ? .seconds(1) : StreamFetcher.listInterval, now: now)
         let due = min(isAbandoned ? newest : progress.highest(at: now - configuration.latency), last ?? .max)
-        if window.next <= due, !window.isReady { skipGap(due: due, now: now, counters: &counters) }
+        if window.next <= due, !window.isReady { skipGap(due: due, now: now) }
         guard open == nil, seek == nil else { return }
         let grain = StreamFetcher.requestGrain
         let end = min(window.end / grain * grain, (isFollowing ? last ?? window.end : due) + 1)
@@ -344,7 +357,18 @@ package struct StreamFetcher {
         actions.append(.locate(from: window.next))
     }
 
-    private mutating func askForKeyframe(_ back: Nanoseconds, now: Instant) {
+    /// Asks a holder for the keyframe. If none answers in time, the live packets are all there is.
+    private mutating func pursue(_ wanted: (back: Nanoseconds, since: Instant), now: Instant) {
+        locate(every: .milliseconds(500), now: now)
+        guard open == nil else { return }
+        if let rest = own?.lowerBound ?? last.map({ $0 + 1 }),
+            now - wanted.since >= StreamFetcher.listingTimeout + configuration.patience
+        {
+            if !hasDelivered { actions.append(.notice("the past is missing: no peer has served it")) }
+            seek = nil
+            return window.skip(to: rest)
+        }
+        let back = wanted.back
         let holder = table.chooseForSeek(back: back, now: now)
         let asksOwn = isUnserved(now: now) && table.candidates(now: now).contains { $0.holder == nil }
         guard holder != nil || asksOwn else { return }
@@ -389,7 +413,7 @@ package struct StreamFetcher {
     }
 
     /// The next packet is missing. Skips the gap if nobody can fill it and it has been waited for long enough.
-    private mutating func skipGap(due: Int64, now: Instant, counters: inout Counters) {
+    private mutating func skipGap(due: Int64, now: Instant) {
         let next = window.next
         let stored = table.entries.first { $0.holder == nil && $0.isWorking }.flatMap {
             RangeSet(next..<due + 1).subtracting($0.lacks).ranges.first?.lowerBound
@@ -403,9 +427,6 @@ package struct StreamFetcher {
                 !table.hasHolders
                 ? StreamFetcher.listingTimeout : .milliseconds(configuration.isLate ? 0 : 1500)
             guard isAbandoned || now >= began + grace else { return }
-            if let first, resumption > max(first, 1), own?.lowerBound != resumption || configuration.isLate {
-                actions.append(.notice("no peer holds the first \(resumption - first) packets of the stream"))
-            }
             return window.skip(to: resumption)
         }
         let target = min(resumption, due + 1)
@@ -420,11 +441,9 @@ package struct StreamFetcher {
         if hasDelivered {
             actions.append(.notice("\(target - next) packets are lost: no peer has served them"))
         }
-        // The reorder buffer counts a gap only when a packet follows it.
-        if hasDelivered, target > last ?? .max { counters.add(.lost, Int(target - next)) }
         let isBehindAll = table.entries.allSatisfy { $0.holder?.holding.first ?? .max > next }
         if configuration.returnsToLive, !isAbandoned, last == nil, table.hasHolders, isBehindAll {
-            seek = .zero
+            seek = (.zero, now)
         }
         window.skip(to: target)
     }

@@ -53,6 +53,8 @@ public struct Coordinator: ~Copyable {
     public internal(set) var epoch: UInt32 = 0
     /// The groups that carry the stream too, as its source has named them.
     package internal(set) var multicast = MulticastOffer()
+    /// Where and when the stream began, if its source has said so.
+    package internal(set) var beginning: RunBeginning?
     /// The stream's rate as the source told it, kilobits a second.
     public internal(set) var streamKilobits: UInt32 = 0
     /// How far the stream has come.
@@ -233,7 +235,9 @@ public struct Coordinator: ~Copyable {
         switch message {
         case .probe(let probe): send(.probeReply(probe), to: member)
         case .probeReply(let probe): noteProbe(member, serial: probe.serial)
-        case .report(let report): noteReport(member, report)
+        case .report(let report):
+            noteReport(member, report)
+            if report.delivery.kilobits == 0 { tellProgress(to: member) }
         case .starving(let starving): noteStarving(member, starving)
         case .moved(let moved): noteMoved(member, moved)
         case .outside(let outside): noteOutside(member, outside)
@@ -251,6 +255,11 @@ public struct Coordinator: ~Copyable {
         records[member].connection = nil
         records[member].goneSince = now
         refresh(member)
+        // Nobody comes back to a stream that is over.
+        if member != source, hasEnded || records[member].saidGoodbye != nil && records[member].childCount == 0
+        {
+            return evict(member)
+        }
         watch(member)
     }
 
@@ -319,6 +328,8 @@ public struct Coordinator: ~Copyable {
     /// The source's stream is the one of `epoch`. Its numbers have nothing to do with those of another one before.
     mutating func beginStream(_ epoch: UInt32) {
         if self.epoch != 0, epoch != self.epoch {
+            if hasEnded { dissolveTree() }
+            beginning = nil
             highestSequence = 0
             hasEnded = false
             mustTellBeginning = true
@@ -328,6 +339,7 @@ public struct Coordinator: ~Copyable {
 
     mutating func noteState(_ state: StreamStateMessage) {
         if state.epoch != 0 { beginStream(state.epoch) }
+        beginning = beginning ?? RunBeginning(state.origin, now: now)
         highestSequence = max(highestSequence, state.highestSequence)
         let isNews = state.hasEnded && !hasEnded
         hasEnded = hasEnded || state.hasEnded
@@ -344,6 +356,14 @@ public struct Coordinator: ~Copyable {
         }
     }
 
+    /// `member` gets nothing. If the source sends, the member learns so, and can tell its own outage from a pause.
+    private mutating func tellProgress(to member: Int) {
+        guard let source, member != source, !hasEnded, !records[member].isWaiting,
+            records[source].kilobits > 0, records[source].connection != nil
+        else { return }
+        send(.streamState(state(for: member)), to: member)
+    }
+
     /// True when the stream is over and `member` waits for the next one.
     func awaitsNext(_ member: Int) -> Bool { hasEnded && records[member].isWaiting }
 
@@ -355,6 +375,7 @@ public struct Coordinator: ~Copyable {
         var state = StreamStateMessage(
             epoch: epoch, hasEnded: hasEnded, highestSequence: highestSequence, era: era)
         state.multicast = multicast
+        state.origin = beginning?.origin(now: now)
         return state
     }
 }

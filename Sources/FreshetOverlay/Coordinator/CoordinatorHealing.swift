@@ -83,6 +83,16 @@ extension Coordinator {
         records[parent].complained = now
     }
 
+    /// `member` receives well. If its children's complaints keep it from being offered while others have no parent, it
+    /// is offered again.
+    mutating func offerIfNeeded(_ member: Int) {
+        guard !orphans.isEmpty, isConvicted(member), let complained = records[member].complained,
+            now - complained >= Coordinator.hungerSpan * 2,
+            !removals.contains(where: { $0.member == records[member].id })
+        else { return }
+        records[member].convictedUntil = nil
+    }
+
     /// A child misses `parent`: it is asked for a sign of life.
     private mutating func doubt(_ parent: Int) {
         guard parent != source, !records[parent].isRemoved else { return }
@@ -191,8 +201,11 @@ extension Coordinator {
         orphanDeadline = nil
         let pending = orphans
         orphans = []
+        // A member is listed again each time it says that it starves.
+        var tried: Set<[Int]> = []
         for orphan in pending.prefix(2_000) {
-            guard let member = indexOfMember[orphan.member], forest.parent(member, orphan.stripe) == nil
+            guard let member = indexOfMember[orphan.member], forest.parent(member, orphan.stripe) == nil,
+                tried.insert([member, orphan.stripe]).inserted
             else {
                 continue
             }
@@ -204,18 +217,45 @@ extension Coordinator {
 
     // MARK: Removal
 
-    /// Who says goodbye is out after so long at the latest, and so long at the earliest…
+    /// Who says goodbye is out after so long at the latest. One whose children have moved is out after so long at the
+    /// earliest, so that a successor can be found for them.
     private static let farewellLimit = Nanoseconds.seconds(1)
     private static let farewellSpan = Nanoseconds.milliseconds(300)
 
+    /// The members of a stream that has ended leave within this time.
+    private static let lingerLimit = Nanoseconds.seconds(10)
+
     /// `member` says goodbye: it goes on forwarding until its children are elsewhere.
     mutating func noteFarewell(_ member: Int) {
-        scheduleRemoval(member, after: Coordinator.farewellLimit)
         records[member].saidGoodbye = now
+        let hadChildren = records[member].childLost.map { now - $0 < Coordinator.farewellLimit } ?? false
+        if hasEnded || records[member].childCount == 0 && !hadChildren { return evict(member) }
+        scheduleRemoval(member, after: Coordinator.farewellLimit)
         hastenFarewell(of: member)
     }
 
-    /// …and as soon as no child is left that needs it.
+    /// Removes `member` now, also if its removal was scheduled for later.
+    mutating func evict(_ member: Int) {
+        let id = records[member].id
+        removals.removeAll { $0.member == id }
+        scheduleRemoval(member, after: .zero)
+    }
+
+    /// The next stream begins. Members of the one that has ended may still serve each other, but hold no slot in the new tree.
+    mutating func dissolveTree() {
+        orphans = []
+        for member in records.indices
+        where !records[member].isRemoved && !records[member].isWaiting && records[member].role != .source {
+            scheduleRemoval(member, after: Coordinator.lingerLimit)
+            records[member].saidGoodbye = now
+            for stripe in 0..<forest.stripeCount {
+                releaseBackups(member, stripe)
+                setParent(member, stripe, to: nil)
+            }
+        }
+    }
+
+    /// `member` is removed as soon as no child is left that needs it.
     private mutating func hastenFarewell(of member: Int) {
         guard let said = records[member].saidGoodbye, records[member].childCount == 0 else { return }
         let id = records[member].id
@@ -367,7 +407,7 @@ extension Coordinator {
         claims = [:]
         guard source != nil else { return }
         for member in records.indices where !records[member].isRemoved && member != source {
-            if records[member].isWaiting { continue }
+            if records[member].isWaiting || records[member].saidGoodbye != nil { continue }
             var changed = StripeSet()
             for stripe in 0..<forest.stripeCount {
                 if forest.parent(member, stripe) == nil, !place(member, stripe) { continue }

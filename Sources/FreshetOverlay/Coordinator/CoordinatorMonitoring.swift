@@ -52,6 +52,7 @@ extension Coordinator {
     private mutating func judge(_ member: Int, _ report: ReportMessage, worst: Int32) {
         guard worst < Int32(configuration.receiveThresholdPerMille) else {
             records[member].badReportCount = 0
+            offerIfNeeded(member)
             let since = records[member].goodSince ?? now
             records[member].goodSince = since
             if now - since >= configuration.maturityInterval { consider(member) }

@@ -16,6 +16,10 @@ extension Coordinator {
         }
         if let reason = refusal(of: join) { return refuse(connection, because: reason) }
         if isRival(join) { return hold(join, connection: connection, observed: observed) }
+        // Who comes back without parents has left the tree, whether or not its `leave` has arrived.
+        if join.places.isEmpty, join.role != .source, let old = indexOfMember[join.resuming], old != source {
+            evict(old)
+        }
         let former = record(of: join.resuming)?.address
         let index = admit(join, observed: observed)
         records[index].connection = connection
@@ -58,8 +62,9 @@ extension Coordinator {
     mutating func refuse(_ connection: UInt32, because reason: String) {
         tally.refusedCount += 1
         if hasEnded {
-            let state = StreamStateMessage(
+            var state = StreamStateMessage(
                 epoch: epoch, hasEnded: true, highestSequence: highestSequence, era: era)
+            state.origin = beginning?.origin(now: now)
             outgoing.append(CoordinatorOutput(connection: connection, message: .streamState(state)))
         }
         outgoing.append(
@@ -150,6 +155,7 @@ extension Coordinator {
         let state = state(for: index)
         message.epoch = state.epoch
         message.multicast = state.multicast
+        message.origin = state.origin
         message.features.insert(.hybrid)
         message.stripeCount = configuration.stripeCount
         message.hasParity = configuration.hasParity
@@ -164,6 +170,15 @@ extension Coordinator {
         send(.welcome(message), to: index)
     }
 
+    /// An identity for a connection that takes no slot in the tree: the one that `join` proves, or a new one.
+    mutating func credential(for join: JoinMessage) -> MemberCredential {
+        var id = isResuming(join) ? join.resuming : .none
+        while id == .none || id != join.resuming && indexOfMember[id] != nil {
+            id = MemberID(UInt32(random.below(1 << 32)))
+        }
+        return MemberCredential(member: id, key: ticketKey(of: id))
+    }
+
     func ticketKey(of member: MemberID) -> SipKey { key.derived(for: UInt64(member.number)) }
 
     // MARK: The source
@@ -172,6 +187,7 @@ extension Coordinator {
         let former = source
         source = index
         beginStream(join.epoch)
+        beginning = beginning ?? RunBeginning(join.origin, now: now)
         multicast = join.multicast
         records[index].home = nil
         records[index].isMature = true
@@ -179,7 +195,9 @@ extension Coordinator {
         refresh(index)
         if join.resuming != .none { settledAt = now + .seconds(3) }
         announceState()
-        if let former, former != index { scheduleRemoval(former, after: .zero) }
+        if let former, former != index { evict(former) }
+        // Members that are back from a former coordinator have no parent to wait for: their source is gone.
+        if former == nil, join.resuming == .none, memberCount > waiting.count + 1 { settle() }
         startIfDue()
     }
 

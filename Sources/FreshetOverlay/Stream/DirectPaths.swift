@@ -444,9 +444,9 @@ package struct DirectPaths: ~Copyable {
     /// When the stream ends after a BYE. A tree tells the end itself.
     private var goodbyeDeadline: Instant? { configuration.tree == nil ? ending.deadline : nil }
 
-    /// When ``judge(_:isDrained:context:)`` is due, or `timeout` if that comes first.
-    func judgingDeadline(_ intake: borrowing Intake, or timeout: Instant?) -> Instant? {
-        var deadline = timeout
+    /// When ``judge(_:isDrained:context:)`` is due.
+    func judgingDeadline(_ intake: borrowing Intake) -> Instant? {
+        var deadline: Instant?
         if !paths.isEmpty {
             let last = intake.lastArrival
             if !hasReportedSilence { deadline = earliest(deadline, last + DirectPaths.silenceNotice) }

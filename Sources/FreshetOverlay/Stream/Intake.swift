@@ -21,8 +21,10 @@ struct Intake: ~Copyable {
     private(set) var epochStart = Instant.zero
     /// When the last packet came; before the first, when the node was made.
     private(set) var lastArrival: Instant
-    /// The same of packets that were no duplicates.
-    private(set) var lastProgress: Instant
+    /// When the last packet came that was no duplicate.
+    private(set) var lastProgress: Instant?
+    /// The node has been away, so 16 bits cannot place the next packet.
+    private(set) var needsAlignment = false
     /// Packets of this epoch, duplicates included.
     private(set) var receivedCount = 0
     /// In this epoch no packet came twice or behind a later one.
@@ -39,11 +41,16 @@ struct Intake: ~Copyable {
     /// A number far ahead that waits for confirmation.
     private var suspect: Int64?
 
-    init(now: Instant, after predecessor: StreamNode.Predecessor? = nil) {
+    init(now: Instant, firstEpoch: UInt32 = 0) {
         lastArrival = now
-        lastProgress = predecessor?.lastProgress ?? now
-        epoch = predecessor?.nextEpoch ?? 0
+        epoch = firstEpoch
     }
+
+    /// The epoch of the next source.
+    var nextEpoch: UInt32 { epoch &+ (hasSource ? 1 : 0) }
+
+    /// The node has been away for any time.
+    mutating func interrupt() { (needsAlignment, suspect) = (true, nil) }
 
     /// False while the source sends raw transport stream.
     var isRTP: Bool { ssrc != SourceID.rawSSRC }
@@ -78,7 +85,7 @@ struct Intake: ~Copyable {
     /// Numbers the next packets as the source does, which has sent `known` lately.
     mutating func realign(near known: Int64) {
         sequence.reset(near: known)
-        sourceWraps = 0
+        (sourceWraps, needsAlignment) = (0, false)
     }
 
     /// The stream goes on with packet `number` after an outage. A heartbeat will tell whether that is right.
@@ -129,7 +136,7 @@ struct Intake: ~Copyable {
 
     /// A packet that is no duplicate came at `arrival`.
     @inline(__always)
-    mutating func noteProgress(_ arrival: Instant) { lastProgress = max(lastProgress, arrival) }
+    mutating func noteProgress(_ arrival: Instant) { lastProgress = max(lastProgress ?? arrival, arrival) }
 
     /// Fills in the info of an RTP packet of the source.
     @inline(__always)

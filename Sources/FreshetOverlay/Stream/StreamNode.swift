@@ -11,75 +11,28 @@ package import FreshetWire
 /// and at ``nextDeadline``, and takes the stream from ``nextPacket()``. The context brings the time, random numbers and
 /// packet buffers, and collects counters and reports. What the node sends goes to its ``NodeOutput``.
 package struct StreamNode: ~Copyable {
-    /// What a node is made of.
-    package struct Configuration {
-        /// Addresses that the source sends to. Several carry the same stream (SMPTE ST 2022-7).
-        package var paths: [DirectPath.Configuration] = []
-        /// The relay tree, if the node is a member of one.
-        package var tree: TreePath.Configuration?
-        /// False for raw transport stream, which has one direct path and no repair.
-        package var isRTP = true
-        /// A sender is admitted even if its RTP payload is no transport stream, as a simulated one's is not.
-        package var admitsAnyPayload = false
-        /// Set for a signed stream: no other packet is noted, forwarded or delivered.
-        package var authentication: Authenticator.Configuration?
-        /// With one direct path, RTP and raw transport stream are both accepted, whatever ``isRTP`` says.
-        package var detectsFormat = false
-        /// Packets that a sender without RTCP must send to become the source. They are held until then.
-        package var probation = 0
-        /// Whether the direct paths send NACKs.
-        package var repair = RepairMode.auto
-        /// How long a packet that a direct path lost is of use.
-        package var latency = Nanoseconds.milliseconds(200)
-        /// The latency adapts to how long retransmissions take, and each packet tells it to the stages downstream.
-        package var hasAutomaticLatency = false
-        /// FEC that comes by the direct paths is decoded.
-        package var decodesFEC = true
-        /// What the node does when its link is slower than the stream.
-        package var congestion = CongestionMonitor.Mode.on
-        /// The stream ends after so long without a packet; zero: never.
-        package var timeout = Nanoseconds.zero
-        /// The end of a stream is not the node's: it waits for the next, until the timeout if there is one.
-        package var stays = false
-        /// The node that received the stream before, for the same pipeline.
-        package var predecessor: Predecessor?
-        /// What to check when no stream has come by then.
-        package var timeoutAdvice = "does its source send to this address?"
-        /// False for a node that only forwards: ``StreamNode/nextPacket()`` gives nothing.
-        package var delivers = true
-        /// Packets that wait for ``StreamNode/nextPacket()`` at most; more are dropped and counted.
-        package var queueLimit = 1024
-        /// The sockets are read at intervals, so a pause between two reads is no pause of the stream.
-        package var isReadAtIntervals = false
-
-        /// A node without paths.
-        package init() {}
-    }
-
-    /// What a node continues of the one that it replaces: the count of epochs, and the timeout.
-    package struct Predecessor {
-        var nextEpoch: UInt32
-        var lastProgress: Instant
-    }
-
     /// The unicast and group paths.
     package var direct: DirectPaths
     /// The tree path.
     package var tree: TreePath?
-    /// No more packets will come: the stream is complete, or has timed out.
+    /// No more packets will come: the stream is complete, or has been given up.
     package private(set) var hasEnded = false
+    /// The coordinator has spoken, or the stream has ended, since the owner last cleared this.
+    package var hasNews = false
     /// The parameters, as given.
     package let configuration: Configuration
     /// Whether the path carries the stream.
     package private(set) var congestion: CongestionMonitor
     private var intake: Intake
-    private let authenticator: Authenticator?
+    private var authenticator: Authenticator?
+    private let output: any NodeOutput
     private var queue: PacketBatch
 
     /// A node that has received nothing.
     package init(_ configuration: Configuration, output: any NodeOutput, context: inout StageContext) {
         self.configuration = configuration
-        intake = Intake(now: context.now, after: configuration.predecessor)
+        self.output = output
+        intake = Intake(now: context.now, firstEpoch: configuration.firstEpoch)
         let latency = configuration.tree?.repair.latency ?? configuration.latency
         authenticator = configuration.authentication.map { Authenticator($0, latency: latency) }
         queue = PacketBatch(capacity: configuration.queueLimit)
@@ -87,7 +40,9 @@ package struct StreamNode: ~Copyable {
             configuration.congestion, latency: configuration.hasAutomaticLatency ? .seconds(1) : latency,
             isInGroup: configuration.tree == nil && configuration.paths.contains { $0.group != nil })
         direct = DirectPaths(configuration, output: output, context: &context)
-        if let path = configuration.tree { tree = TreePath(path, output: output, context: &context) }
+        guard var path = configuration.tree else { return }
+        path.awaitsStream = configuration.stays
+        tree = TreePath(path, output: output, context: &context)
     }
 
     // MARK: In
@@ -144,6 +99,7 @@ package struct StreamNode: ~Copyable {
 
     /// Something happened on the connection to the coordinator.
     package mutating func receive(_ event: CoordinatorEvent, context: inout StageContext) {
+        hasNews = true
         authenticator?.receive(event)
         tree?.receive(event, context: &context)
     }
@@ -291,8 +247,17 @@ package struct StreamNode: ~Copyable {
     @inline(__always)
     private mutating func followsTree(_ header: RTPHeader, context: inout StageContext) -> Bool {
         guard let ssrc = tree?.node.epoch, ssrc != 0, header.sourceSSRC == ssrc else { return false }
-        if intake.hasSource, intake.ssrc == ssrc { return true }
+        if intake.hasSource, intake.ssrc == ssrc, !intake.needsAlignment { return true }
+        return align(with: ssrc, context: &context)
+    }
+
+    @inline(never)
+    private mutating func align(with ssrc: UInt32, context: inout StageContext) -> Bool {
         guard let known = tree?.node.knownSequence else { return false }
+        if intake.hasSource, intake.ssrc == ssrc {
+            intake.realign(near: known)
+            return true
+        }
         if intake.hasSource { tree?.forgetStream() }
         let name = "SSRC \(String(ssrc, radix: 16))"
         intake.begin(ssrc, near: known, at: context.now, name: name, context: &context)
@@ -406,7 +371,6 @@ package struct StreamNode: ~Copyable {
     /// that the stream is silent nor that it has ended.
     package mutating func advance(isDrained: Bool = true, context: inout StageContext) throws(StageError) {
         direct.review(&intake, isDrained: isDrained, context: &context)
-        if isDrained, let due = timeoutDeadline, due <= context.now { endProbation(context: &context) }
         if direct.admission.candidates.hasReleased { takeReleased(context: &context) }
         direct.readEarlyControl(&intake, context: &context)
         takeRecoveredByDirectPaths(context: &context)
@@ -418,45 +382,21 @@ package struct StreamNode: ~Copyable {
         if hasEnded { return }
         let isOver = direct.judge(&intake, isDrained: isDrained, context: &context)
         let isLastSource = hasSignedEnd && !configuration.stays && !direct.admission.hasStandby(context.now)
-        if isOver || isLastSource || tree?.isComplete == true {
-            end(.endOfStream, context: &context)
-        } else if isDrained, let deadline = timeoutDeadline, deadline <= context.now {
-            let milliseconds = configuration.timeout.count / 1_000_000
-            guard intake.hasSource || intake.epoch > 0 else {
-                hasEnded = true
-                throw .failure(
-                    "no stream came within \(milliseconds) ms; \(configuration.timeoutAdvice)")
-            }
-            end(.notice("nothing has come for \(milliseconds) ms: this is the end"), context: &context)
-        }
-    }
-
-    private mutating func end(_ event: StageEvent, context: inout StageContext) {
-        hasEnded = true
-        direct.admission.candidates.dropHeld(counters: &context.counters)
-        if let last = tree?.node.finalSequence, let highest = intake.highest, tree?.node.epoch == intake.ssrc
-        {
-            context.counters.add(.lost, Int(min(1 << 40, max(0, last &- highest))))
-        } else {
-            direct.countLostTail(intake, counters: &context.counters)
-        }
-        if awaitsNextStream {
+        guard isOver || isLastSource || tree?.isComplete == true else { return }
+        end(context: &context)
+        if configuration.stays {
             if intake.hasSource { context.report(DirectPaths.awaitingNextStream) }
         } else if tree?.node.isSource != true {
-            context.report(event)
+            context.report(.endOfStream)
         }
     }
 
-    /// The tree's stream is complete, and a new node is to join for the next.
-    package var awaitsNextStream: Bool { configuration.stays && tree.peek { $0.isComplete } == true }
-
-    /// What the node that replaces this one continues.
-    package var asPredecessor: Predecessor {
-        Predecessor(nextEpoch: intake.epoch &+ (intake.hasSource ? 1 : 0), lastProgress: intake.lastProgress)
-    }
-
-    private var timeoutDeadline: Instant? {
-        configuration.timeout > .zero ? intake.lastProgress + configuration.timeout : nil
+    /// No more packets are waited for.
+    package mutating func end(context: inout StageContext) {
+        if hasEnded { return }
+        (hasEnded, hasNews) = (true, true)
+        direct.admission.candidates.dropHeld(counters: &context.counters)
+        if tree == nil { direct.countLostTail(intake, counters: &context.counters) }
     }
 
     /// When ``advance(isDrained:context:)`` is due if nothing comes.
@@ -464,7 +404,46 @@ package struct StreamNode: ~Copyable {
         let isReadAtIntervals = configuration.isReadAtIntervals
         let ofTree = tree.peek { $0.nextDeadline(isReadAtIntervals: isReadAtIntervals) } ?? nil
         let deadline = earliest(earliest(direct.repairDeadline, ofTree), authenticator?.ending.deadline)
-        return hasEnded ? deadline : earliest(deadline, direct.judgingDeadline(intake, or: timeoutDeadline))
+        return hasEnded ? deadline : earliest(deadline, direct.judgingDeadline(intake))
+    }
+
+    // MARK: Leaving and coming back
+
+    /// What its owner decides by.
+    package var status: NodeStatus {
+        NodeStatus(
+            lastProgress: intake.lastProgress, nextEpoch: intake.nextEpoch, hasEnded: hasEnded,
+            hasTripped: congestion.hasTripped, isCongested: congestion.isCongested,
+            tree: tree.peek { TreeStatus($0) })
+    }
+
+    /// Joins the tree again after leaving it, on the same socket and as the same member.
+    package mutating func rejoin(_ rejoin: Rejoin, context: inout StageContext) {
+        guard var next = configuration.tree, let former = tree?.node.configuration else { return }
+        let forwards = next.node.join.forwards && !rejoin.isLeaf
+        next.node = former
+        tree?.node.credential?.prove(in: &next.node.join)
+        (next.node.join.epoch, next.node.join.forwards) = (rejoin.epoch, forwards)
+        (next.awaitsStream, next.isProbe) = (rejoin.epoch == 0, rejoin.reason == .probe)
+        tree = TreePath(next, output: output, context: &context)
+        let isTrial = rejoin.reason == .pause && configuration.congestion != .off
+        congestion = CongestionMonitor(
+            isTrial ? .trial : configuration.congestion, latency: next.repair.latency)
+        if hasEnded || rejoin.epoch == 0 {
+            intake = Intake(now: context.now, firstEpoch: intake.nextEpoch)
+            authenticator = configuration.authentication.map {
+                Authenticator($0, latency: next.repair.latency)
+            }
+        } else {
+            intake.interrupt()
+        }
+        hasEnded = false
+        tree?.connect(context: &context)
+    }
+
+    /// A member that has come back as a leaf forwards again, if it did before.
+    package mutating func startForwarding(context: inout StageContext) {
+        if configuration.tree?.node.join.forwards == true { tree?.startForwarding(context: &context) }
     }
 
     // MARK: Runs

@@ -1,4 +1,4 @@
-internal import FreshetCore
+package import FreshetCore
 package import FreshetWire
 
 /// What happens on a member's connection to its coordinator.
@@ -10,45 +10,126 @@ package enum CoordinatorEvent {
     case disconnected
     /// The coordinator refuses the member, for this reason. No new connection is opened before ``NodeOutput/reconnect()``.
     case refused(String)
+
+    /// What `event` means to a member; `routers` are those of a connection that has opened.
+    package init(_ event: LinkEvent, routers: [String]) throws(StageError) {
+        switch event {
+        case .connected: self = .connected(routers: routers)
+        case .disconnected: self = .disconnected
+        case .refused(let reason): self = .refused(reason)
+        case .message(let text):
+            let span = text.span
+            do { self = .message(try ControlMessage(parsing: unsafe span.bytes)) } catch {
+                throw .failure("the coordinator sent a message that cannot be read: \(error)")
+            }
+        }
+    }
 }
 
 /// A member's standing with its coordinator. A member that was never admitted fails when it is refused. One that was goes
 /// on and reconnects with back-off, so that a coordinator that restarts with another token ends no stream.
 struct CoordinatorSession {
-    /// When the connection first opened.
+    /// When the connection opened on which the member was admitted.
     private(set) var connectedAt: Instant?
     /// Why the member cannot go on.
-    var failure: String?
+    private(set) var failure: String?
     /// When to reconnect after a refusal.
     private(set) var deadline: Instant?
-    private var backOff = BackOff(base: .seconds(1))
+    /// What the coordinator has said of the member's stream; at the source, what it is told.
+    private(set) var run = RunState()
+    /// See ``TreePath/Configuration/isProbe``.
+    let isProbe: Bool
+    private let awaitsStream: Bool
+    /// The member was admitted before it last left the tree.
+    private let isReturning: Bool
+    /// The coordinator has named a stream that was over before the member came.
+    private var isTooLate = false
+    private var backOff = BackOff(base: .milliseconds(500))
+
+    init(_ configuration: TreePath.Configuration) {
+        (isProbe, awaitsStream) = (configuration.isProbe, configuration.awaitsStream)
+        isReturning = configuration.node.join.resuming != .none
+    }
 
     /// Passes `event` on to `node`.
     mutating func receive(_ event: CoordinatorEvent, _ node: inout TreeNode, context: inout StageContext) {
         let now = context.now
         switch event {
         case .connected(let routers):
-            connectedAt = connectedAt ?? now
+            if node.member == .none { connectedAt = now }
+            isTooLate = false
             node.routers = routers
             node.connected(now: now)
+        case .message(.streamState(let state)) where state.hasEnded && awaitsStream && node.epoch == 0:
+            isTooLate = true
         case .message(let message):
-            if case .welcome = message { backOff.reset() }
             node.receive(message, now: now)
+            note(message, node, now: now)
         case .disconnected: node.disconnected(now: now)
         case .refused where node.isEnding: break
-        case .refused(let reason) where node.member == .none: failure = reason
+        case .refused(let reason) where isFatal(node): failure = failure ?? reason
         case .refused(let reason):
             node.disconnected(now: now)
             deadline = now + backOff.next(&context.random)
-            guard backOff.failureCount == 1 else { return }
-            context.report(
-                .notice("the stream goes on without the coordinator, which refuses this member: \(reason)"))
+            guard backOff.failureCount == 1, !isTooLate else { return }
+            let consequence = node.member == .none ? "trying again" : "the stream goes on without it"
+            context.report(.notice("the coordinator refuses this member: \(reason); \(consequence)"))
         }
+    }
+
+    /// The coordinator has sent `leave`. For a member that was admitted, the connection's own refusal decides.
+    mutating func noteRefusal(_ reason: String, _ node: borrowing TreeNode) {
+        guard !node.isEnding, isFatal(node) else { return }
+        failure = "the coordinator refuses: \(reason.isEmpty ? "no reason given" : reason)"
+    }
+
+    private func isFatal(_ node: borrowing TreeNode) -> Bool {
+        node.member == .none && !isReturning && !isTooLate
+    }
+
+    private mutating func note(_ message: ControlMessage, _ node: borrowing TreeNode, now: Instant) {
+        let told: (epoch: UInt32, highest: Int64, hasEnded: Bool, origin: StreamOrigin?)
+        switch message {
+        case .welcome(let welcome):
+            backOff.reset()
+            told = (welcome.epoch, welcome.highestSequence, false, welcome.origin)
+        case .streamState(let state):
+            told = (state.epoch, state.highestSequence, state.hasEnded, state.origin)
+        default: return
+        }
+        guard !node.isSource, told.epoch != 0, told.epoch == node.epoch else { return }
+        var news = RunState(epoch: told.epoch)
+        (news.newest, news.hasEnded) = (told.highest > 0 ? told.highest : nil, told.hasEnded)
+        news.beginning = RunBeginning(told.origin, now: now)
+        if run.epoch == news.epoch { run.merge(news) } else { run = news }
+    }
+
+    /// The source's run begins with packet `first`.
+    mutating func noteBeginning(_ first: Int64, now: Instant) {
+        run.beginning = RunBeginning(first: first, at: now)
+    }
+
+    /// Sends a message of `node`. A source adds where its run began.
+    func tell(_ message: ControlMessage, of node: borrowing TreeNode, by output: any NodeOutput) {
+        switch message {
+        case .join(var join) where node.isSource:
+            join.origin = run.beginning?.origin(now: node.now)
+            output.tell(.join(join))
+        case .streamState(var state):
+            state.origin = run.beginning?.origin(now: node.now)
+            output.tell(.streamState(state))
+        case .starving, .moved: if !isProbe || node.tally.moveCount > 0 { output.tell(message) }
+        default: output.tell(message)
+        }
+    }
+
+    /// Opens the connection.
+    mutating func connect(_ output: any NodeOutput, context: inout StageContext) {
+        deadline = output.reconnect() ? nil : context.now + backOff.next(&context.random)
     }
 
     /// Reconnects when that is due.
     mutating func advance(_ output: any NodeOutput, context: inout StageContext) {
-        guard let due = deadline, due <= context.now else { return }
-        deadline = output.reconnect() ? nil : context.now + backOff.next(&context.random)
+        if let due = deadline, due <= context.now { connect(output, context: &context) }
     }
 }

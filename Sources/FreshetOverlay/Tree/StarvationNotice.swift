@@ -51,7 +51,13 @@ struct StarvationNotice {
         if node.stripes.contains(where: { $0.parent >= 0 && now - $0.heard < silenceLimit }) {
             return .upstream
         }
-        let hasAsked = node.stripes.contains { $0.parent >= 0 || $0.candidate >= 0 || $0.isStarving }
-        return hasAsked ? .unreachable : .noParent
+        return node.hasBeenOfferedParent ? .unreachable : .noParent
+    }
+}
+
+extension TreeNode {
+    /// The member has a parent, asks one, or has asked one in vain.
+    var hasBeenOfferedParent: Bool {
+        stripes.contains { $0.parent >= 0 || $0.candidate >= 0 || $0.isStarving }
     }
 }

@@ -13,6 +13,10 @@ package struct TreePath: ~Copyable {
         package var repair = HopRepair.Configuration()
         /// What the member does with the groups that the source names.
         package var multicast = MulticastUse.off
+        /// A coordinator that refuses because its stream is over is asked again, for the next.
+        var awaitsStream = false
+        /// The member does not know whether UDP reaches it, so it blames no parent before its first packet.
+        var isProbe = false
 
         /// The defaults.
         package init() {}
@@ -39,17 +43,21 @@ package struct TreePath: ~Copyable {
     package private(set) var isLeaving = false
     /// The children have been handed over.
     package private(set) var hasLeft = false
+    /// Nobody needed the member at its last turn. Its owner may keep it longer.
+    private var wasDone = false
     private(set) var forwarder = TreeForwarder()
     private(set) var parity: ParityStripe?
     /// The groups; `nil` while the stream has none, or the member uses none.
     private(set) var multicast: MulticastPaths?
     private let multicastUse: MulticastUse
     private var offer = MulticastOffer()
-    private var session = CoordinatorSession()
+    private(set) var session: CoordinatorSession
     private var meter: TreeMeter
     private var starvation = StarvationNotice()
     /// The stream's last number, and when it became known.
     private var last: (sequence: Int64, at: Instant)?
+    /// When a neighbour or a NAT reflector was last heard.
+    private(set) var lastDatagramAt: Instant?
     /// At the source: the epoch of the packets that it is given.
     private var inputEpoch: UInt32 = 0
     private var buffer = DatagramBuffer()
@@ -61,6 +69,7 @@ package struct TreePath: ~Copyable {
         latency = configuration.repair.latency
         multicastUse = configuration.multicast
         meter = TreeMeter(now: context.now)
+        session = CoordinatorSession(configuration)
         let isSource = configuration.node.join.role == .source
         node = TreeNode(
             configuration: configuration.node, random: context.random.split(by: 17), now: context.now)
@@ -68,8 +77,11 @@ package struct TreePath: ~Copyable {
         node.delivery.latencyMilliseconds = UInt32(clamping: latency.count / 1_000_000)
     }
 
-    /// The coordinator has admitted this member at some time.
+    /// The coordinator has admitted this member since it last joined.
     package var isAdmitted: Bool { node.member != .none }
+
+    /// Or before it last left.
+    package var wasEverAdmitted: Bool { isAdmitted || node.configuration.join.resuming != .none }
 
     // MARK: Media
 
@@ -155,6 +167,7 @@ package struct TreePath: ~Copyable {
     /// The source's first packet will be `first`. Members must know its number before it comes.
     package mutating func begin(with first: PacketInfo) {
         inputEpoch = first.epoch
+        session.noteBeginning(first.extendedSequence, now: node.now)
         node.begin(at: first.extendedSequence)
     }
 
@@ -179,6 +192,7 @@ package struct TreePath: ~Copyable {
             return context.report(.notice("\(reason): put depacketize ! packetize before tree-send"))
         }
         forgetStream()
+        session.noteBeginning(first.extendedSequence, now: context.now)
         node.begin(first.ssrc, at: first.extendedSequence)
     }
 
@@ -201,9 +215,10 @@ package struct TreePath: ~Copyable {
     /// A link message or RTCP came from `sender`.
     mutating func read(_ packet: borrowing Packet, from sender: PeerAddress, context: inout StageContext) {
         let now = context.now
+        lastDatagramAt = now
         switch node.read(packet.bytes, from: sender, now: now) {
         case .consumed: break
-        case .rejected: if last == nil { context.counters.add(.malformed) }
+        case .rejected: if last == nil, !isLeaving { context.counters.add(.malformed) }
         case .neighbour(let link):
             repair.read(packet.bytes, from: link, node: node, arrival: packet.info.arrival, now: now)
         }
@@ -214,8 +229,8 @@ package struct TreePath: ~Copyable {
     mutating func distrust(_ address: PeerAddress, now: Instant) -> Bool { node.distrust(address, now: now) }
 
     mutating func receive(_ event: CoordinatorEvent, context: inout StageContext) {
-        // The coordinator hangs up on a member that leaves, which must not join again.
-        if case .connected = event, isLeaving { return }
+        // The coordinator hangs up on a member that leaves or has seen the end, which must not join again.
+        if case .connected = event, isLeaving || last != nil && !node.isSource { return }
         let former = (node.stripeCount, node.hasParityStripe)
         session.receive(event, &node, context: &context)
         if case .message(let message) = event { noteGroups(in: message, context: &context) }
@@ -243,7 +258,9 @@ package struct TreePath: ~Copyable {
         case .streamState(let state) where state.epoch != 0: named = state.multicast
         default: return
         }
-        guard multicastUse != .off, named != offer || multicast?.epoch != node.epoch else { return }
+        guard multicastUse != .off, !isLeaving, !node.isEnding,
+            named != offer || multicast?.epoch != node.epoch
+        else { return }
         if multicastUse == .bridge, named.island == nil, multicast == nil {
             context.report(.notice("this viewer cannot be a bridge: the source was started without --island"))
         }
@@ -281,10 +298,7 @@ package struct TreePath: ~Copyable {
                 send(buffer.write { message.write(into: &$0, ssrc: ssrc) }, to: peer)
             }
         case .left: hasLeft = true
-        case .refused(let reason):
-            // For a member that was admitted, the connection's own refusal decides.
-            if node.isEnding || isAdmitted { return }
-            session.failure = "the coordinator refuses: \(reason.isEmpty ? "no reason given" : reason)"
+        case .refused(let reason): session.noteRefusal(reason, node)
         }
     }
 
@@ -292,7 +306,7 @@ package struct TreePath: ~Copyable {
 
     /// Does and sends what is due; fails when the coordinator has refused a member that it never admitted.
     mutating func advance(context: inout StageContext) throws(StageError) {
-        session.advance(output, context: &context)
+        if !isLeaving { session.advance(output, context: &context) }
         run(context: &context)
         if let failure = session.failure { throw .failure(failure) }
     }
@@ -327,6 +341,10 @@ package struct TreePath: ~Copyable {
 
     private mutating func run(context: inout StageContext) {
         let now = context.now
+        if hasLeft {
+            node.repeatFarewells(now: now)
+            return transmit()
+        }
         // A child hears of a change before the packets that follow from it, here and below.
         transmit()
         output.flush(now: now)
@@ -338,7 +356,7 @@ package struct TreePath: ~Copyable {
         handleEvents(context: &context)
         if !node.isSource, let connectedAt = session.connectedAt {
             meter.timeStart(forwarder, connectedAt: connectedAt, context: &context)
-            if last == nil, isAdmitted, !isLeaving, !node.isEnding {
+            if last == nil, isAdmitted, !isLeaving, !node.isEnding, !session.isProbe {
                 let lastPacket = forwarder.lastPacketAt == .zero ? nil : forwarder.lastPacketAt
                 starvation.watch(node, connectedAt: connectedAt, lastPacket: lastPacket, context: &context)
             }
@@ -349,6 +367,7 @@ package struct TreePath: ~Copyable {
             isComplete = hasAll || node.isSource || now >= last.at + latency + TreePath.endGrace
             if isComplete { node.releaseParents(now: now) }
         }
+        wasDone = isDone(now: now)
         if isComplete || hasLeft { multicast?.close(&node, now: now) }
         transmit()
     }
@@ -359,7 +378,7 @@ package struct TreePath: ~Copyable {
         while let transmit = buffer.write({ node.nextTransmit(into: &$0) }) {
             send(transmit.byteCount, to: transmit.address)
         }
-        while let message = node.nextMessage() { output.tell(message) }
+        while let message = node.nextMessage() { session.tell(message, of: node, by: output) }
     }
 
     private func send(_ byteCount: Int, to address: PeerAddress) {
@@ -392,10 +411,12 @@ package struct TreePath: ~Copyable {
     }
 
     func nextDeadline(isReadAtIntervals: Bool) -> Instant? {
+        if hasLeft { return node.farewells.due }
         var deadline = isReadAtIntervals ? repair.nextDeadlineInFlow : repair.nextDeadline
         deadline = earliest(earliest(deadline, node.nextDeadline), forwarder.replay.deadline)
         if let last, !isComplete { deadline = earliest(deadline, last.at + latency + TreePath.endGrace) }
-        return earliest(earliest(deadline, session.deadline), earliest(departure, multicast?.nextDeadline))
+        if !isLeaving { deadline = earliest(deadline, earliest(session.deadline, wasDone ? nil : departure)) }
+        return earliest(deadline, multicast?.nextDeadline)
     }
 
     // MARK: The end
@@ -407,6 +428,27 @@ package struct TreePath: ~Copyable {
         node.leave(now: context.now)
         node.advance(to: context.now)
         run(context: &context)
+    }
+
+    /// Takes the next step out of the tree: serves the children to the end of a complete stream, or else hands them over.
+    /// True when that is done.
+    package mutating func withdraw(context: inout StageContext) -> Bool {
+        if node.isSource { return isDone(now: context.now) }
+        let hasFinished = last == nil || context.isStopping && !isComplete || isDone(now: context.now)
+        if !isLeaving, hasFinished { leave(context: &context) }
+        return hasLeft
+    }
+
+    /// The member has been admitted on another connection, and joins as that one.
+    mutating func prove(_ credential: MemberCredential) { credential.prove(in: &node.configuration.join) }
+
+    /// Opens the connection to the coordinator, for a member that comes back.
+    mutating func connect(context: inout StageContext) { session.connect(output, context: &context) }
+
+    /// The member forwards from now on. Its coordinator learns that with the next join; its parents stay.
+    mutating func startForwarding(context: inout StageContext) {
+        node.configuration.join.forwards = true
+        if output.reconnect() { receive(.disconnected, context: &context) }
     }
 
     /// When nobody needs the member any more, unless a child sends a NACK before; `nil` until the stream is complete.

@@ -72,10 +72,10 @@ struct Viewer: ~Copyable {
         if cargo.channel == .tree {
             port = .tree
         } else if node.tree != nil || cargo.channel == .island || cargo.channel == .islandControl {
-            guard let joined = Viewer.port(of: cargo.channel), output.openPorts.contains(joined),
+            guard let joined = output.port(of: cargo.channel),
                 PeerNumber.path(SimulatedAddress.peer(of: sender)) == PeerNumber.path(source)
             else { return }
-            port = .multicast(joined)
+            port = joined
         } else {
             guard let index = paths.firstIndex(of: PeerNumber.path(SimulatedAddress.peer(of: sender))) else {
                 return
@@ -94,15 +94,6 @@ struct Viewer: ~Copyable {
             noteHeartbeat(cargo.packet.bytes, now: line.now)
         }
         run(&line)
-    }
-
-    private static func port(of channel: Channel) -> MulticastPort? {
-        switch channel {
-        case .media: .group
-        case .island: .island
-        case .islandControl: .islandControl
-        case .control, .tree: nil
-        }
     }
 
     /// Something happened on the connection to the coordinator.

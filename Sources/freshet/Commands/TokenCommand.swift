@@ -2,6 +2,7 @@ import FreshetCore
 import FreshetEngine
 import FreshetNet
 import FreshetTrust
+import FreshetWire
 
 /// `freshet token`: makes an access token for one stream and role that expires.
 enum TokenCommand {

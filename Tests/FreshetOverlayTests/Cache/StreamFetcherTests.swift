@@ -23,6 +23,7 @@ private final class FetchBench {
     var hasEnded = false
     /// Neither the coordinator nor a holder can be reached.
     var isCutOff = false
+    var listsHolders = true
     var given = RangeSet<Int64>()
     var notices: [String] = []
     var counters = Counters()
@@ -62,7 +63,7 @@ private final class FetchBench {
                 fetcher.pop(into: &packet)
                 given.insert(contentsOf: info.extendedSequence..<info.extendedSequence + 1)
             }
-            fetcher.advance(to: now, counters: &counters)
+            fetcher.advance(to: now)
             while let action = fetcher.nextAction() {
                 switch action {
                 case .locate: if !isCutOff { list() }
@@ -80,7 +81,7 @@ private final class FetchBench {
         let ticket = Ticket(
             epoch: 2, parent: .none, child: .none, stripes: [], backupStripes: [], era: 0, serial: 0,
             key: SipKey(low: 0, high: 0))
-        message.holders = peers.enumerated().map { index, peer in
+        message.holders = (listsHolders ? peers : []).enumerated().map { index, peer in
             var holding = Holding(epoch: 2, first: peer.held.ranges[0].lowerBound, last: highest)
             (holding.isLive, holding.milliseconds) = (!hasEnded, (highest - holding.first) * 10)
             return Holder(
@@ -217,6 +218,28 @@ struct StreamFetcherTests {
         bench.end()
         let start = bench.given.ranges.first?.lowerBound ?? 0
         #expect(abs(start - (first + 1000)) < 50 && bench.given == RangeSet(start..<bench.highest + 1))
+    }
+
+    @Test("A past that no holder serves is given up with a notice, and the live packets go out")
+    func unserved() {
+        let bench = FetchBench(.back(.seconds(10))) { ($0.isLate, $0.patience) = (true, .seconds(3)) }
+        bench.highest += 2000
+        bench.peers = [.init(held: FetchBench.all(), manner: .silent)]
+        bench.run(150)
+        #expect(bench.given == RangeSet(first + 2000..<bench.highest + 1))
+        #expect(bench.notices.contains("the past is missing: no peer has served it"))
+    }
+
+    @Test("Holders that a restarted coordinator does not know yet still heal")
+    func restartedCoordinator() {
+        let bench = FetchBench(.live(first))
+        bench.peers = [.init(held: FetchBench.all())]
+        bench.run(10)
+        bench.listsHolders = false
+        bench.run(60)
+        bench.run(5, isHeard: false)
+        bench.run(30)
+        #expect(bench.given == bench.whole)
     }
 
     @Test("A holder cannot move a seek beyond the live edge")

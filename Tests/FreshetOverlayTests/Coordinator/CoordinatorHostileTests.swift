@@ -62,6 +62,28 @@ import Testing
         #expect(bench.coordinator.tally.convictionCount == 1)
     }
 
+    @Test
+    func `a parent that was complained of is offered again if it receives well and others have no parent`() {
+        let bench = CoordinatorBench()
+        _ = bench.join(.source, children: 1)
+        let parent = bench.join(children: 8)
+        let children = [bench.join(children: 0), bench.join(children: 0)]
+        for child in children {
+            bench.say(.starving(StarvingMessage(stripes: StripeSet(0), parent: bench.member(parent))), child)
+        }
+        #expect(bench.coordinator.tally.convictionCount == 1 && bench.parent(children[1]) == nil)
+        for _ in 0..<30 {
+            for connection in [parent] + children {
+                for case .probe(let probe) in bench.take(connection) {
+                    bench.say(.probeReply(probe), connection)
+                }
+            }
+            bench.report(parent)
+            bench.pass(.milliseconds(100))
+        }
+        #expect(bench.parent(children[1]) == bench.member(parent))
+    }
+
     /// Nobody names an address of somebody else's host as its own.
     @Test func theAddressOfAMemberIsOnTheHostThatIsSeen() {
         let bench = CoordinatorBench()

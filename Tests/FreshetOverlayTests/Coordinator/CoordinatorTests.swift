@@ -442,7 +442,7 @@ final class CoordinatorBench {
     @Test func aSourceThatBeginsAnewTakesThePlaceOfTheOneBefore() {
         let bench = CoordinatorBench()
         let first = bench.join(.source)
-        let viewer = bench.join()
+        let former = bench.join()
         bench.say(
             .streamState(StreamStateMessage(epoch: 0xABC0, hasEnded: true, highestSequence: 900, era: 1)),
             first)
@@ -453,6 +453,9 @@ final class CoordinatorBench {
         #expect(bench.hasEnded)
         let second = bench.join(.source) { $0.epoch = 0xABC2 }
         #expect(!bench.hasEnded && bench.highestSequence == 0)
+        #expect(bench.parent(former) == nil, "a member of the stream that has ended holds no slot")
+        bench.coordinator.disconnected(former, now: bench.now)
+        let viewer = bench.join()
         #expect(bench.parent(viewer) == bench.member(second))
         #expect(bench.memberCount == 2, "the former source is gone")
         _ = bench.take(viewer)

@@ -33,13 +33,16 @@ import Testing
         #expect(bench.delivered.count == 1)
     }
 
-    @Test func `a stream too short for probation is delivered at the timeout`() throws {
-        let bench = DirectBench { $0.timeout = .seconds(1) }
+    @Test func `a stream too short for probation is delivered at the end`() throws {
+        let bench = DirectBench()
         let source = bench.add(ssrc: 2)
         try bench.run(3)
         source.isOn = false
         try bench.run(110)
-        #expect(bench.delivered.count == 3 && bench.hasEnded)
+        #expect(bench.delivered.isEmpty)
+        bench.host.node.endProbation(context: &bench.host.context)
+        try bench.run(1)
+        #expect(bench.delivered.count == 3)
     }
 
     @Test func `a slow sender passes probation after six packets`() throws {

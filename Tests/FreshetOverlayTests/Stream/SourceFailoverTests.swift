@@ -54,11 +54,8 @@ import Testing
         #expect(bench.hasEnded && bench.sources == [2])
     }
 
-    @Test func `a node that stays takes stream after stream, until its timeout`() throws {
-        let bench = DirectBench {
-            $0.stays = true
-            $0.timeout = .seconds(2)
-        }
+    @Test func `a node that stays takes stream after stream`() throws {
+        let bench = DirectBench { $0.stays = true }
         for ssrc: UInt32 in [2, 2, 4] {
             let source = bench.add(ssrc: ssrc)
             try bench.run(20)
@@ -69,16 +66,15 @@ import Testing
             #expect(!bench.hasEnded)
         }
         #expect(bench.sources == [2, 2, 4] && bench.delivered.count == 60 && bench.count(.lost) == 0)
-        try bench.run(150)
-        #expect(bench.hasEnded)
     }
 
-    @Test func `duplicates do not put the timeout off`() throws {
-        let bench = DirectBench(pathCount: 2) { $0.timeout = .seconds(1) }
+    @Test func `duplicates are no progress`() throws {
+        let bench = DirectBench(pathCount: 2)
         let source = bench.add(ssrc: 2)
         try bench.run(20)
         source.encode = { _ in rtp(19) }
+        let last = bench.host.context.now
         try bench.run(101)
-        #expect(bench.hasEnded)
+        #expect(bench.host.node.status.lastProgress == last)
     }
 }

@@ -86,7 +86,7 @@ import Testing
         #expect(!hasEnded && both.count(.foreign) == 2 && both.count(.sourceChanges) == 1)
     }
 
-    @Test func `a tree viewer counts the packets that it missed before the end`() throws {
+    @Test func `a tree viewer that misses the end of its stream ends, and knows the last packet`() throws {
         let source = bench.add(.source)
         try send(1..<50, from: source, to: [])
         let viewer = bench.add(.viewer)
@@ -99,8 +99,10 @@ import Testing
             viewer.context.now = viewer.context.now + .seconds(2)
             try viewer.node.advance(context: &viewer.context)
         }
-        let hasEnded = viewer.node.hasEnded
-        #expect(hasEnded && viewer.count(.lost) == 100_000)
+        let status = viewer.node.status
+        #expect(status.hasEnded && status.tree?.highest == 149 && status.tree?.run.newest == 100_149)
+        // Its owner may keep it, as for an answer of the directory.
+        #expect(viewer.node.nextDeadline ?? .distantFuture > viewer.context.now)
     }
 
     @Test func `a gap that another path has filled is not requested in the group`() throws {

@@ -1,6 +1,4 @@
 internal import FreshetCore
-internal import FreshetNet
-internal import FreshetOverlay
 internal import FreshetWire
 
 /// Gives a stream in order, from the tree and from caches: runs a ``StreamFetcher`` for one epoch after the other, and
@@ -14,15 +12,18 @@ final class FeedReceiver {
     private static let busyInterval = Nanoseconds.milliseconds(10)
     private static let idleInterval = Nanoseconds.milliseconds(50)
 
-    /// The member is in the tree.
-    var hasTree: Bool
+    /// The member takes the live stream from its tree. Otherwise that is fetched too.
+    var isTreeActive: Bool
     /// All has been given.
     private(set) var isFinished = false
     /// When ``run(into:context:)`` is due.
     private(set) var deadline = Instant.zero
-    private let options: FetchOptions
+    /// When the last packet came, or was ready to be given.
+    private(set) var lastProgress: Instant?
+    private let options: FetchPlan
+    private let stays: Bool
     private let member: CacheMember
-    private let connection: FeedConnection
+    private let connection: any FeedLink
     /// Verifies what is fetched of a signed stream.
     private let authenticator: Authenticator?
     private var fetcher: StreamFetcher?
@@ -32,52 +33,65 @@ final class FeedReceiver {
     private var waiting: [(epoch: UInt32, stored: Int64?, last: Int64?)] = []
     /// The epochs that have had their turn, the last few.
     private var begun: [UInt32] = []
-    /// Counts them, for ``PacketInfo/epoch``.
-    private var epochCount: UInt32 = 0
     /// The member was there before the stream began.
     private var wasEarly = false
-    /// The tree has brought a packet; it has been left because it brought none.
-    private var hasLive = false, hasTakenOver = false
+    /// The tree has brought a packet.
+    private var hasLive = false
     /// No further epoch will come.
     private var isLastEpoch = false
     /// When the member came to the live stream.
-    private var joinedAt: Instant
+    private let joinedAt: Instant
     private var lastLive: Instant
-    private var lastProgress: Instant
     private var advanceDeadline = Instant.zero
     private var locateDeadline = Instant.zero
     private var hasToldUnserved = false
     private var pacer = ReplayPacer()
 
-    init(_ options: FetchOptions, url: ControlURL, member: CacheMember, hasTree: Bool, now: Instant)
-        throws(StageError)
-    {
-        authenticator = try Authenticator.Configuration(url).map { Authenticator($0, latency: .zero) }
-        self.options = options
-        self.member = member
-        self.hasTree = hasTree
-        connection = try FeedConnection()
-        (joinedAt, lastLive, lastProgress) = (now, now, now)
+    /// A receiver that `stays` goes on with the next epoch after one that has ended.
+    init(
+        _ options: FetchPlan, stays: Bool, authentication: Authenticator.Configuration?, member: CacheMember,
+        link: any FeedLink, now: Instant
+    ) {
+        authenticator = authentication.map { Authenticator($0, latency: .zero) }
+        (self.options, self.stays, self.member, connection) = (options, stays, member, link)
+        isTreeActive = options.transport != .tcp
+        (joinedAt, lastLive) = (now, now)
+    }
+
+    /// Closes the connection to the holder.
+    func close() {
+        connection.close()
+        member.state.reader = nil
     }
 
     // MARK: The tree
 
     /// The stream was over before the tree brought a packet, and no other is waited for.
-    var isTreeUseless: Bool { options.from != nil && !options.stays && !hasLive && fetcher?.last != nil }
+    var isPastOnly: Bool { options.from != nil && !stays && !hasLive && fetcher?.last != nil }
 
-    /// The tree has brought nothing since `joinedAt`, and is left.
-    func takeOver(since joinedAt: Instant, wasEarly: Bool) {
-        (hasTree, hasTakenOver) = (false, true)
-        self.joinedAt = joinedAt
-        if wasEarly { self.wasEarly = true }
-        locateDeadline = .zero
+    /// The latest epoch has not ended.
+    var isLive: Bool { waiting.last.map { $0.last == nil } ?? (fetcher != nil && fetcher?.last == nil) }
+
+    /// All that has come has been given, so the tree's packets may go out directly from now on.
+    var isCaughtUp: Bool { waiting.isEmpty && fetcher?.isCaughtUp != false }
+
+    /// True while packets of `epoch` may still be given.
+    func isAwaiting(_ epoch: UInt32) -> Bool {
+        fetcher?.epoch == epoch || waiting.contains { $0.epoch == epoch }
+    }
+
+    /// The tree does not deliver `epoch`. Unless it has begun here, it begins at `start`.
+    func follow(_ epoch: UInt32, from start: StreamFetcher.Start, now: Instant) {
+        isTreeActive = false
+        guard fetcher == nil, !begun.contains(epoch) else { return note(epoch, live: nil, now: now) }
+        begin(epoch, begun.isEmpty ? options.from ?? start : start, isLate: start != .earliest, now: now)
     }
 
     /// A packet came from the tree.
     func takeLive(_ packet: borrowing Packet, now: Instant) {
         let (epoch, number) = (packet.info.ssrc, packet.info.extendedSequence)
         (lastLive, lastProgress, hasLive) = (now, now, true)
-        if fetcher?.epoch != epoch { note(epoch, live: number, isLate: true, now: now) }
+        if fetcher?.epoch != epoch { note(epoch, live: number, now: now) }
         var mustStore = !begun.contains(epoch)
         if fetcher?.epoch == epoch {
             mustStore = fetcher?.takeLive(packet.bytes, packet.info, now: now) ?? false
@@ -85,7 +99,7 @@ final class FeedReceiver {
             waiting[index].stored = max(waiting[index].stored ?? number, number)
         }
         member.store(packet)
-        if mustStore, !member.options.isStoring {
+        if mustStore, !member.configuration.isStoring {
             member.cache?.store(packet.bytes, epoch: epoch, number: number)
         }
     }
@@ -96,16 +110,9 @@ final class FeedReceiver {
         if let index = waiting.firstIndex(where: { $0.epoch == epoch }) { waiting[index].last = last }
     }
 
-    /// The tree will bring no more.
-    func endTree(now: Instant) {
-        guard hasTree else { return }
-        hasTree = false
-        // Without a live packet, the directory is still to tell what there is.
-        guard hasLive || options.from == nil else { return }
-        // A tree that has timed out does not end a stream that comes by a feed.
-        if fetcher?.isFollowing == true, fetcher?.last == nil, now - lastProgress < .seconds(2) { return }
-        isLastEpoch = true
-        if waiting.isEmpty { fetcher?.end(at: nil, now: now) }
+    /// The tree has been left. Without a live packet, only the past is left to fetch.
+    func endTree() {
+        if fetcher == nil, !stays, options.from == nil, options.transport != .tcp { isLastEpoch = true }
     }
 
     /// The user asks to end: what has come is given, and nothing more is fetched.
@@ -118,29 +125,28 @@ final class FeedReceiver {
     // MARK: Epochs
 
     /// `epoch` exists. If it is new, the one before has ended.
-    private func note(_ epoch: UInt32, live number: Int64?, isLate: Bool, now: Instant) {
+    private func note(_ epoch: UInt32, live number: Int64?, now: Instant) {
         guard !begun.contains(epoch), !waiting.contains(where: { $0.epoch == epoch }), !isLastEpoch else {
             return
         }
         guard fetcher == nil else {
+            // A source that restarts goes on with its programme. One that comes after the end sends another.
+            guard stays || !waiting.isEmpty || fetcher?.last == nil else { return }
             if waiting.isEmpty { fetcher?.end(at: nil, now: now) }
             return waiting.append((epoch, nil, nil))
         }
-        guard isLate, !wasEarly, begun.isEmpty else {
-            return begin(epoch, .earliest, isLate: false, now: now)
-        }
+        guard !wasEarly, begun.isEmpty else { return begin(epoch, .earliest, isLate: false, now: now) }
         begin(
             epoch, options.from ?? number.map { .live($0) } ?? .back(now - joinedAt), isLate: true, now: now)
     }
 
     private func begin(_ epoch: UInt32, _ start: StreamFetcher.Start, isLate: Bool, now: Instant) {
         var configuration = StreamFetcher.Configuration()
-        (configuration.latency, configuration.patience) = (options.latency, options.patience)
+        (configuration.latency, configuration.patience) = (options.latency, options.gapTimeout)
         configuration.hasStore = member.cache != nil
-        configuration.isLate = isLate && (options.from != nil || !hasTree)
+        configuration.isLate = isLate && (options.from != nil || !isTreeActive)
         configuration.returnsToLive = !options.mergesTree
         fetcher = StreamFetcher(epoch: epoch, start: start, configuration, now: now)
-        epochCount = begun.isEmpty ? 0 : epochCount + 1
         begun = begun.suffix(15) + [epoch]
         (lastLive, pacer, advanceDeadline) = (max(lastLive, now), ReplayPacer(), .zero)
         // The answer has the epoch's first number and its end.
@@ -151,12 +157,12 @@ final class FeedReceiver {
         let now = context.now
         if let fetcher {
             guard fetcher.isComplete else { return }
-            if !fetcher.hasDelivered, !context.isStopping, !options.stays, waiting.isEmpty,
+            if !fetcher.hasDelivered, !context.isStopping, !stays, waiting.isEmpty,
                 options.from != nil
             {
                 throw .failure("the stream is over, and no peer has served any of it")
             }
-            if waiting.isEmpty, !options.stays { isLastEpoch = true }
+            if waiting.isEmpty, !stays { isLastEpoch = true }
             connection.close()
             self.fetcher = nil
         }
@@ -171,42 +177,34 @@ final class FeedReceiver {
 
     /// Takes a message of the directory.
     func take(_ message: HoldersMessage, now: Instant) throws(StageError) {
-        let isFirst = begun.isEmpty
-        if isFirst, message.epoch == 0 || message.hasEnded && options.from == nil && !hasTakenOver {
+        let (isFirst, hasTree) = (begun.isEmpty, options.transport != .tcp)
+        if isFirst, message.epoch == 0 || message.hasEnded && options.from == nil {
             wasEarly = true
-            if message.hasEnded, !message.awaitsNext, !hasTree, !options.stays {
+            if message.hasEnded, !message.awaitsNext, !hasTree, !stays {
                 throw .failure("the stream is over; --from start plays what peers hold of it")
             }
             return
         }
+        // A coordinator that has restarted knows of no stream, however long that has run.
+        if let age = message.ageMilliseconds, now - .milliseconds(age) < joinedAt { wasEarly = false }
         if message.epoch != 0, !message.hasEnded || isFirst,
             options.from != nil || !hasTree || wasEarly || !isFirst
         {
             if message.hasEnded, options.from != nil { wasEarly = false }
-            note(message.epoch, live: nil, isLate: true, now: now)
+            note(message.epoch, live: nil, now: now)
         }
         guard fetcher?.epoch == message.epoch else { return }
         fetcher?.take(message, now: now)
         advanceDeadline = .zero
     }
 
-    private func readDirectory(context: inout StageContext) throws(StageError) {
-        let directory = member.directory
-        while let message = directory.next(context: &context) { try take(message, now: context.now) }
-        if let failure = directory.failure.take() {
-            guard hasTree, options.from == nil else { throw .failure(failure) }
-            context.report(.notice("lost packets cannot be healed: \(failure)"))
-        }
-        if !hasTree, !isLastEpoch, fetcher?.last == nil, let notice = directory.notice {
-            context.report(.notice(notice))
-        }
-        // A seed that comes later is not announced.
-        if fetcher == nil, options.from != nil || !hasTree, directory.isConnected,
-            context.now >= locateDeadline
-        {
-            locateDeadline = context.now + .seconds(1)
-            directory.send(.locate(epoch: 0, from: 0))
-        }
+    /// A seed that comes later is not announced.
+    private func lookForEpoch(now: Instant) {
+        guard fetcher == nil, options.from != nil || !isTreeActive, member.directory.isConnected,
+            now >= locateDeadline
+        else { return }
+        locateDeadline = now + .seconds(1)
+        member.directory.send(.locate(epoch: 0, from: 0))
     }
 
     // MARK: The holders
@@ -230,8 +228,9 @@ final class FeedReceiver {
         guard fetcher?.isBusy == true else { return }
         let now = context.now
         let span = message.span
+        let bytes = unsafe span.bytes
         guard message.first == 0 else {
-            guard let done = try? FeedDone(parsing: span.bytes) else {
+            guard let done = try? FeedDone(parsing: bytes) else {
                 fetcher?.fail("sends messages that cannot be read", isLiar: true, now: now)
                 return
             }
@@ -241,8 +240,8 @@ final class FeedReceiver {
         }
         var offset = 0
         while offset < message.count {
-            guard let record = FeedRecord(parsing: span.bytes, at: offset),
-                take(span.bytes.extracting(record.packet), number: record.number, context: &context)
+            guard let record = FeedRecord(parsing: bytes, at: offset),
+                take(bytes.extracting(record.packet), number: record.number, context: &context)
             else {
                 context.counters.add(.malformed)
                 fetcher?.fail("sends packets that are not the stream's", isLiar: true, now: now)
@@ -269,9 +268,9 @@ final class FeedReceiver {
         info.headerByteCount = UInt16(truncatingIfNeeded: header.headerByteCount)
         fetcher?.takeFetched(packet, info, now: context.now, counters: &context.counters)
         lastProgress = context.now
-        guard !asksOwn, member.options.isStoring else { return true }
+        guard !asksOwn, member.configuration.isStoring else { return true }
         member.cache?.store(packet, epoch: header.ssrc, number: number)
-        if fetcher?.isFollowing == true, fetcher?.last == nil { member.live = header.ssrc }
+        if fetcher?.isFollowing == true, fetcher?.last == nil { member.state.live = header.ssrc }
         return true
     }
 
@@ -294,7 +293,7 @@ final class FeedReceiver {
     func run(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
         let now = context.now
         if now >= deadline {
-            try readDirectory(context: &context)
+            lookForEpoch(now: now)
             readAnswers(context: &context)
             act(context: &context)
         }
@@ -303,38 +302,30 @@ final class FeedReceiver {
         if now >= advanceDeadline {
             advanceDeadline = now + FeedReceiver.idleInterval
             let isSilent = now - lastLive >= max(FeedReceiver.silenceTimeout, options.latency)
-            fetcher?.isFollowing = !hasTree || isSilent
-            fetcher?.advance(to: now, counters: &context.counters)
+            fetcher?.isFollowing = !isTreeActive || isSilent
+            fetcher?.advance(to: now)
             act(context: &context)
         }
         try finishEpoch(context: &context)
-        member.reader = fetcher == nil ? nil : (fetcher?.epoch ?? 0, fetcher?.next ?? 0)
+        member.state.reader = fetcher == nil ? nil : (fetcher?.epoch ?? 0, fetcher?.next ?? 0)
         member.run(context: &context)
         let next = now + (fetcher?.isBusy == true ? FeedReceiver.busyInterval : FeedReceiver.idleInterval)
         deadline = min(deadline > now ? deadline : next, next, due ?? next)
     }
 
-    /// Ends the run after the timeout, and says when nobody serves.
+    /// Says when nobody serves.
     private func judge(context: inout StageContext) throws(StageError) {
         let now = context.now
         if fetcher?.ready != nil { lastProgress = now }
-        if options.timeout > .zero, !hasTree, !isLastEpoch, now - lastProgress >= options.timeout {
-            let milliseconds = options.timeout.count / 1_000_000
-            guard epochCount > 0 || fetcher?.hasDelivered == true || fetcher == nil && !begun.isEmpty else {
-                throw .failure("no stream came within \(milliseconds) ms; does a peer serve it with --serve?")
-            }
-            context.report(.notice("nothing has come for \(milliseconds) ms: this is the end"))
-            stop(now: now)
-        }
         guard !hasToldUnserved, fetcher?.hasDelivered == false, fetcher?.isUnserved(now: now) == true,
             member.directory.isConnected
         else { return }
         hasToldUnserved = true
         let text = "no peer serves this stream; start its source or a relay with --cache DIR --serve :7410"
-        let needsPast = options.from != nil && !wasEarly && epochCount == 0
-        let isStored = member.cache?.status.holdings.contains { $0.epoch == fetcher?.epoch } == true
-        if needsPast, member.options.folder.isEmpty || !isStored { throw .failure(text) }
-        if needsPast || !hasTree { context.report(.notice(text)) }
+        let needsPast = options.from != nil && !wasEarly && begun.count == 1
+        let isStored = member.cache?.holdings.contains { $0.epoch == fetcher?.epoch } == true
+        if needsPast, !member.configuration.hasFolder || !isStored { throw .failure(text) }
+        if needsPast || !isTreeActive { context.report(.notice(text)) }
     }
 
     /// Gives the packets that are due, and returns when more will be.
@@ -348,9 +339,9 @@ final class FeedReceiver {
                 return hasGiven ? now : now + FeedReceiver.busyInterval
             }
             fetcher?.pop(into: &packet)
-            (packet.info.arrival, packet.info.epoch) = (due, epochCount)
+            packet.info.arrival = due
             if options.isPaced { packet.info.flags.remove(.isRetransmission) }
-            if !hasTree, !options.isPaced {
+            if !isTreeActive, !options.isPaced {
                 let latency = max(options.latency, FeedReceiver.feedLatency)
                 packet.info.latencyMilliseconds = UInt16(clamping: latency.count / 1_000_000)
             }

@@ -1,11 +1,10 @@
-internal import FreshetCore
-internal import FreshetNet
+package import FreshetCore
 internal import FreshetWire
 
 /// Serves a store to the clients that have a ticket, in turns and within one rate limit for all of them.
 ///
 /// The store is read only as fast as a client's socket drains, so a slow client costs no memory.
-final class FeedServer {
+package final class FeedServer {
     private struct Client {
         /// The epoch that its ticket was good for. A ticket does not expire on an open connection.
         var epoch: UInt32?
@@ -30,10 +29,10 @@ final class FeedServer {
     private static let eraLimit: UInt32 = 2
 
     /// Packets sent.
-    private(set) var servedCount = 0
+    package private(set) var servedCount = 0
     /// Something waits for the rate limit or for a socket.
-    private(set) var isBacklogged = false
-    private let server: ControlServer
+    package private(set) var isBacklogged = false
+    private let port: any FeedPort
     private let key: SipKey
     /// In bytes a second; `nil` for the default.
     private let givenRate: Int?
@@ -43,44 +42,32 @@ final class FeedServer {
     private var tokens = 0
     private var filledAt = Instant.zero
 
-    /// The limits of a feed's ``ControlServer``.
-    static var limits: ControlServerLimits {
-        var limits = ControlServerLimits()
-        limits.isFeed = true
-        limits.connectionCount = 64
-        limits.connectionsPerAddress = 32
-        limits.messageByteCount = 4096
-        limits.waitingMessageCount = 4
-        return limits
-    }
-
-    init(_ server: ControlServer, key: SipKey, bitRate: Int?) {
-        self.server = server
+    /// A feed at `port` that takes tickets under `key`, and sends at most `bitRate`; `nil` for the default.
+    package init(_ port: any FeedPort, key: SipKey, bitRate: Int?) {
+        self.port = port
         self.key = key
         givenRate = bitRate.map { max(1, $0 / 8) }
     }
 
     /// Clients that have shown a ticket.
-    var clientCount: Int { clients.values.count { $0.epoch != nil } }
+    package var clientCount: Int { clients.values.count { $0.epoch != nil } }
 
     /// Takes requests and sends what the limits allow. `streamRate` is in bytes a second.
-    func run(_ store: PacketStore, live: UInt32?, era: UInt32, streamRate: Int, now: Instant) {
+    package func run(_ store: any PacketArchive, _ state: CacheState, streamRate: Int, now: Instant) {
         let rate = givenRate ?? max(FeedServer.leastRate, FeedServer.streamCount * streamRate)
-        while let event = server.next() {
+        while let event = port.next() {
             switch event {
-            case .opened(let number, _):
+            case .opened(let number):
                 clients[number] = Client(deadline: now + FeedServer.ticketTimeout)
                 turns.append(number)
             case .closed(let number): forget(number)
             case .message(let number, let text):
                 // A tenth stays free, so that a follower that has fallen behind can catch up.
                 let followerLimit = max(1, rate / 10 * 9 / max(1, streamRate))
-                take(text, from: number, era: era, followerLimit: followerLimit, now: now)
-            case .httpGet(let number, _, _):
-                server.answer(number, status: 404, json: StreamPage.error("this port serves a cache's feed"))
+                take(text, from: number, era: state.era, followerLimit: followerLimit, now: now)
             }
         }
-        for (number, client) in clients where client.deadline <= now {
+        for number in turns where clients[number]?.deadline ?? now <= now {
             close(number, "it has been idle too long")
         }
         let microseconds = Int(min(now - filledAt, .milliseconds(100)).count / 1000)
@@ -91,7 +78,7 @@ final class FeedServer {
         while idleCount < turns.count, tokens > 0 {
             turns.append(turns.removeFirst())
             idleCount =
-                send(to: turns[turns.count - 1], from: store, live: live, now: now) ? 0 : idleCount + 1
+                send(to: turns[turns.count - 1], from: store, state, now: now) ? 0 : idleCount + 1
         }
         if tokens <= 0, !turns.isEmpty { isBacklogged = true }
     }
@@ -99,7 +86,10 @@ final class FeedServer {
     private func take(_ text: [UInt8], from number: UInt32, era: UInt32, followerLimit: Int, now: Instant) {
         guard var client = clients[number] else { return }
         let request: FeedRequest
-        do { request = try FeedRequest(parsing: text.span.bytes) } catch { return close(number, "\(error)") }
+        let span = text.span
+        do { request = try FeedRequest(parsing: unsafe span.bytes) } catch {
+            return close(number, "\(error)")
+        }
         guard client.answer == nil else { return close(number, "a request is open already") }
         if client.epoch != request.epoch {
             guard let ticket = request.ticket, ticket.isGenuine(key: key), ticket.epoch == request.epoch,
@@ -117,14 +107,16 @@ final class FeedServer {
     }
 
     /// Sends one message; false when there is none or no room.
-    private func send(to number: UInt32, from store: PacketStore, live: UInt32?, now: Instant) -> Bool {
+    private func send(to number: UInt32, from store: any PacketArchive, _ state: CacheState, now: Instant)
+        -> Bool
+    {
         guard var answer = clients[number]?.answer else { return false }
-        guard server.queuedByteCount(of: number) < FeedServer.queueLimit else {
+        guard port.queuedByteCount(of: number) < FeedServer.queueLimit else {
             isBacklogged = true
             return false
         }
-        guard let message = answer.next(from: store, live: live, now: now) else { return false }
-        server.send(message, to: number)
+        guard let message = answer.next(from: store, state, now: now) else { return false }
+        port.send(message, to: number)
         tokens -= message.count + (answer.request.backMilliseconds == nil ? 0 : FeedServer.seekCost)
         servedCount += answer.packetCount
         clients[number]?.answer = answer.isFinished ? nil : answer
@@ -133,7 +125,7 @@ final class FeedServer {
     }
 
     private func close(_ number: UInt32, _ reason: String) {
-        server.close(number, reason: reason, isRefusal: true)
+        port.refuse(number, because: reason)
         forget(number)
     }
 

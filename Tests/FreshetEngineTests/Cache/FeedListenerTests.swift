@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetNet
+import FreshetOverlay
 import FreshetWire
 import TestSupport
 import Testing
@@ -20,10 +21,10 @@ private final class FeedBench {
         scratch = try Scratch()
         store = try PacketStore(at: scratch.file("cache"))
         store.add(Array(100..<300) + [400])
-        control = try ControlServer(
-            listen: .loopback(.ipv4, port: 0), certificate: .kept(in: scratch.file("state")),
-            limits: FeedServer.limits)
-        server = FeedServer(control, key: key, bitRate: bitRate)
+        let listener = try FeedListener(
+            at: .any(.ipv4, port: 0), isDualStack: true, certificate: .kept(in: scratch.file("state")))
+        control = listener.server
+        server = FeedServer(listener, key: key, bitRate: bitRate)
         connection = try FeedConnection()
     }
 
@@ -34,16 +35,20 @@ private final class FeedBench {
     }
 
     /// Asks for packets 0 to 349. Time passes only while the server waits for its rate limit.
-    func fetch(_ ticket: Ticket?) throws -> (numbers: [Int64], done: FeedDone?, failure: String?) {
+    func fetch(_ ticket: Ticket?, by family: SocketAddress.Family = .ipv4) throws -> (
+        numbers: [Int64], done: FeedDone?, failure: String?
+    ) {
         var request = FeedRequest(epoch: 2)
         (request.ticket, request.ranges) = (ticket, RangeSet(0..<350))
         let holder = Holder(
-            address: PeerAddress(v4: 0x7F00_0001, port: UInt16(control.port)), pin: control.pin,
+            address: SocketAddress.loopback(family, port: UInt16(control.port)).peerAddress, pin: control.pin,
             ticket: self.ticket(), holding: Holding(epoch: 2, first: 0, last: 0), isSource: false)
         connection.send(request, to: holder)
         var (numbers, done, failure): ([Int64], FeedDone?, String?) = ([], nil, nil)
         try wait {
-            server.run(store, live: nil, era: 10, streamRate: 0, now: now)
+            var state = CacheState()
+            state.era = 10
+            server.run(store, state, streamRate: 0, now: now)
             if server.isBacklogged { now = now + .milliseconds(100) }
             while let event = connection.next() {
                 guard case .message(let message) = event else {
@@ -63,7 +68,13 @@ private final class FeedBench {
     }
 }
 
-struct FeedServerTests {
+struct FeedListenerTests {
+    @Test("A feed without a host takes IPv4 and IPv6", arguments: [SocketAddress.Family.ipv4, .ipv6])
+    func dualStack(family: SocketAddress.Family) throws {
+        let bench = try FeedBench()
+        #expect(try bench.fetch(bench.ticket(), by: family).numbers == Array(100..<300))
+    }
+
     @Test("Nothing is served without a ticket, or with one of another holder, epoch or time")
     func tickets() throws {
         let bench = try FeedBench()

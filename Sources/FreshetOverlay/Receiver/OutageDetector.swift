@@ -1,0 +1,49 @@
+package import FreshetCore
+
+/// Notices that a tree may be keeping a running stream from its member. A parent answers also while the source pauses, so
+/// silence alone is no outage. Whether the stream has gone on is for the directory of caches to say.
+package struct OutageDetector {
+    /// What the member sees.
+    package enum Cause: String {
+        /// Neither media nor an answer from a parent.
+        case noUDP = "no UDP arrives"
+        /// Datagrams, but no media.
+        case noMedia = "the tree delivers nothing"
+    }
+
+    /// How long no datagram may come; and the same once the end has been announced.
+    private static let datagramTimeout = Nanoseconds.seconds(2)
+    private static let endTimeout = Nanoseconds.milliseconds(500)
+    /// How long no media may come while other datagrams do.
+    private static let mediaTimeout = Nanoseconds.seconds(8)
+
+    /// How far the stream had come when the silence began; `nil` if the member has not been told.
+    private(set) var position: Int64?
+    /// When the silence began.
+    private(set) var since = Instant.zero
+    private var epoch: UInt32 = 0
+    private var highest: Int64?
+
+    /// A detector for a member that joins.
+    package init() {}
+
+    /// Follows `tree`; `nil` while there is no sign of an outage.
+    package mutating func review(_ tree: TreeStatus, now: Instant) -> Cause? {
+        if tree.run.epoch != epoch || tree.highest != highest {
+            (epoch, highest, since, position) = (tree.run.epoch, tree.highest, now, nil)
+        }
+        guard epoch != 0 else { return nil }
+        let quiet = now - max(since, tree.lastDatagramAt ?? since)
+        if tree.run.hasEnded {
+            position = highest
+            // One that the coordinator has turned away for being too late has no outage.
+            guard tree.credential != nil else { return nil }
+            return highest ?? -1 < tree.run.newest ?? -1 && quiet >= OutageDetector.endTimeout ? .noUDP : nil
+        }
+        if position == nil, let known = tree.announced { position = max(known, highest ?? known) }
+        if tree.hasParentOffer, quiet >= OutageDetector.datagramTimeout { return .noUDP }
+        let hasGoneOn = tree.announced ?? -1 > position ?? .max
+        return now - since >= OutageDetector.mediaTimeout && (hasGoneOn || !tree.hasParentOffer)
+            ? .noMedia : nil
+    }
+}

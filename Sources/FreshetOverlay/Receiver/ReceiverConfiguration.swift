@@ -1,0 +1,44 @@
+package import FreshetCore
+package import FreshetWire
+
+/// What a ``Receiver`` does.
+package struct ReceiverConfiguration {
+    /// One stream that the receiver may take.
+    package struct Stream {
+        /// The name and token that a tree's directory is shown; `nil` for a stream without a tree.
+        package var access: JoinMessage?
+        /// Verifies what is fetched of a signed stream.
+        package var authentication: Authenticator.Configuration?
+        /// The receiver ends after so long without a packet; zero: never.
+        package var timeout = Nanoseconds.zero
+
+        /// A stream without a tree or a timeout.
+        package init() {}
+
+        /// It comes by a tree, which can be left and joined again.
+        var isTree: Bool { access != nil }
+    }
+
+    /// The stream, and perhaps its fallback.
+    package var streams: [Stream]
+    /// At the end of a stream it waits for the next.
+    package var stays = false
+    /// False for a relay that gives no packets out.
+    package var gives = true
+    /// What it fetches.
+    package var fetch = FetchPlan()
+    /// What it stores and serves.
+    package var cache = CacheMember.Configuration()
+
+    /// A receiver that only takes `streams`.
+    package init(streams: [Stream]) { self.streams = streams }
+
+    /// Its packets go somewhere: to the output or to its cache.
+    var takesPackets: Bool { gives || cache.isStoring }
+
+    /// It follows a holder while the tree delivers nothing.
+    var followsOnOutage: Bool { fetch.transport == .auto && takesPackets }
+
+    /// It takes part in the peer cache all the time. Others connect to the directory only while they need it.
+    var isCacheMember: Bool { cache.isStoring || fetch.mergesTree || fetch.transport == .tcp }
+}

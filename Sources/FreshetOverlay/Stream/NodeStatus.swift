@@ -1,0 +1,71 @@
+package import FreshetCore
+internal import FreshetWire
+
+/// How a ``StreamNode`` stands.
+package struct NodeStatus {
+    /// When the last new packet arrived.
+    package var lastProgress: Instant?
+    /// The ``PacketInfo/epoch`` of its next source.
+    package var nextEpoch: UInt32 = 0
+    /// No more packets will come.
+    package var hasEnded = false
+    /// Its circuit breaker has tripped.
+    package var hasTripped = false
+    /// Its path carries less than the stream.
+    package var isCongested = false
+    /// `nil` for a node without a tree.
+    package var tree: TreeStatus?
+}
+
+/// How one membership in a tree stands, from joining to leaving.
+package struct TreeStatus {
+    /// `nil` until the coordinator has welcomed the member.
+    package var credential: MemberCredential?
+    /// The stream, as the coordinator and the source's BYE tell it.
+    package var run = RunState()
+    /// The newest packet that has come.
+    package var highest: Int64?
+    /// The newest packet that a parent or the coordinator has named.
+    package var announced: Int64?
+    /// When the last datagram other than media came.
+    package var lastDatagramAt: Instant?
+    /// The coordinator has named a parent.
+    package var hasParentOffer = false
+
+    /// A member that has heard nothing.
+    package init() {}
+
+    init(_ path: borrowing TreePath) {
+        run = path.session.run.epoch == path.node.epoch ? path.session.run : RunState(epoch: path.node.epoch)
+        if let last = path.node.finalSequence {
+            (run.newest, run.hasEnded) = (max(last, run.newest ?? last), true)
+        }
+        (credential, lastDatagramAt) = (path.node.credential, path.lastDatagramAt)
+        (highest, announced) = (path.node.highestSequence, path.node.knownSequence)
+        hasParentOffer = path.node.hasBeenOfferedParent
+    }
+}
+
+/// How a member joins its tree again.
+package struct Rejoin: Equatable {
+    /// Why it has been away.
+    package enum Reason {
+        /// Its link was too slow.
+        case pause
+        /// It follows a cache, and tries whether UDP works again.
+        case probe
+        /// Its stream has ended.
+        case nextStream
+    }
+
+    /// Why it has been away.
+    package let reason: Reason
+    /// The run that it is in; 0 for none.
+    package let epoch: UInt32
+
+    /// A return for `reason`, to the run `epoch`.
+    package init(_ reason: Reason, epoch: UInt32) { (self.reason, self.epoch) = (reason, epoch) }
+
+    /// It takes no children until it has shown that the stream reaches it.
+    var isLeaf: Bool { reason != .nextStream }
+}

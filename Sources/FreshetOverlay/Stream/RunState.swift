@@ -1,0 +1,59 @@
+package import FreshetCore
+internal import FreshetWire
+
+/// Where a run of a source began, and when by this host's clock.
+package struct RunBeginning: Equatable, Sendable {
+    /// The number of the first packet.
+    package let first: Int64
+    /// When it was sent.
+    package let at: Instant
+
+    /// The beginning with these values.
+    package init(first: Int64, at: Instant) { (self.first, self.at) = (first, at) }
+
+    /// The beginning that a message with `origin` tells at `now`.
+    init?(_ origin: StreamOrigin?, now: Instant) {
+        guard let origin else { return nil }
+        self.init(first: origin.first, at: now - .milliseconds(origin.ageMilliseconds))
+    }
+
+    /// What a message at `now` tells of it.
+    func origin(now: Instant) -> StreamOrigin? {
+        StreamOrigin(first: first, ageMilliseconds: max(0, (now - at).count / 1_000_000))
+    }
+}
+
+/// What a member has been told of one run of a source.
+package struct RunState: Equatable, Sendable {
+    /// The run's SSRC; 0 for none.
+    package var epoch: UInt32
+    /// Where and when it began, if its source has said so.
+    package var beginning: RunBeginning?
+    /// The earliest packet that is known to exist.
+    package var oldest: Int64?
+    /// The newest packet that is known to exist.
+    package var newest: Int64?
+    /// ``newest`` is the last packet.
+    package var hasEnded = false
+
+    /// Nothing is known of the run `epoch`.
+    package init(epoch: UInt32 = 0) { self.epoch = epoch }
+
+    /// What the directory of caches says at `now`.
+    init(_ message: HoldersMessage, now: Instant) {
+        let holdings = (message.holders ?? []).map(\.holding)
+        (epoch, hasEnded) = (message.epoch, message.hasEnded)
+        (oldest, newest) = (message.first ?? holdings.map(\.first).min(), message.highest)
+        guard let first = message.first, let age = message.ageMilliseconds else { return }
+        beginning = RunBeginning(StreamOrigin(first: first, ageMilliseconds: age), now: now)
+    }
+
+    /// Adds `other`, which is of the same run.
+    mutating func merge(_ other: RunState) {
+        // A message that was delayed makes the beginning seem later.
+        if let told = other.beginning, told.at < beginning?.at ?? .distantFuture { beginning = told }
+        if let told = other.oldest { oldest = min(oldest ?? told, told) }
+        if let told = other.newest { newest = max(newest ?? told, told) }
+        hasEnded = hasEnded || other.hasEnded
+    }
+}

@@ -1,0 +1,12 @@
+import FreshetOverlay
+import Testing
+
+@Suite struct CacheInterfacesTests {
+    @Test func `an epoch that another replaces is interrupted, and one that ends is not`() {
+        var state = CacheState()
+        for epoch in [2, nil, 4, 4] as [UInt32?] { state.live = epoch }
+        #expect(state.interrupted == nil)
+        state.live = 6
+        #expect(state.interrupted == 4)
+    }
+}
