@@ -136,6 +136,7 @@ struct CacheTests {
 
         let ended = try await rewound.end(within: 60)
         let (sent, played) = (try Data(contentsOf: URL(fileURLWithPath: input)), scratch.bytes("rewound.ts"))
+        expectOnlyLoss(sent, played)
         #expect(ended.status == 0 && sent.suffix(played.count) == played, "\(ended)")
         #expect(played.count > sent.count / 8 && played.count < sent.count)
         try await source.process.stop()
@@ -175,7 +176,7 @@ struct CacheTests {
         #expect(!ended.errors.contains("no source yet"), "\(ended)")
         let expected =
             sent.prefix(100 * payload) + sent.prefix((slots.count - 1) * payload).dropFirst(101 * payload)
-        #expect(FileManager.default.contents(atPath: cache + ".ts") == expected)
+        neverExcused { #expect(FileManager.default.contents(atPath: cache + ".ts") == expected) }
         #expect(try await seed.stop().errors.contains("has damaged packets"))
     }
 

@@ -50,13 +50,15 @@ struct TreeCongestionTests {
         try await wait(for: "the pause", within: 40) { viewers[2].errors.contains("pausing for 10 s") }
         try await viewers[0].stop()
         let first = try Data(contentsOf: URL(fileURLWithPath: input))
+        expectOnlyLoss(first + first, scratch.bytes("0.ts").prefix(first.count))
         #expect(scratch.bytes("0.ts").starts(with: first))
         let sibling = try Statistics(scratch.file("0"))
         #expect(sibling["lost"] == 0 && sibling["congestedSeconds"] <= 0)
-        // Nobody tells a paused viewer of the end: it finds out when it tries again.
+        // A paused viewer hears of the end from the coordinator's directory.
         try await source.process.stop()
         let paused = try await viewers[2].end(within: 40)
         #expect(paused.status == 0 && paused.errors.contains("ended during the pause"), "\(paused)")
+        #expect(paused.errors.contains("packets of the stream are missing"), "\(paused)")
     }
 
     @Test("A viewer without UDP says so; top shows it as starved in 80 columns, scrolls, and quits on q")
