@@ -194,7 +194,8 @@ struct SimulationTests {
 
     @Test("Every built-in scenario can be read, and says what it is")
     func builtIn() throws {
-        for (name, text) in BuiltInScenarios.all where !name.hasPrefix("tree-") && name != "gossip" {
+        for (name, text) in BuiltInScenarios.all
+        where !name.hasPrefix("tree-") && !["gossip", "fault-sweep"].contains(name) {
             let scenario = try Scenario(text, name: name, file: name)
             #expect(!scenario.summary.isEmpty)
         }

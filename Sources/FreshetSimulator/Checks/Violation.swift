@@ -38,6 +38,12 @@ public enum Invariant: String, Sendable {
     case whole
     /// Viewers use multicast and the tree as the limits say, and change between them in time.
     case paths
+    /// Packets delivered and packets counted as lost add up to those sent.
+    case count
+    /// A member that comes back is admitted, as the same member.
+    case identity
+    /// A viewer ends when its stream does, and not before.
+    case ending
 }
 
 /// An invariant that was broken: where and when.

@@ -35,8 +35,8 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
     let repairsInGroup: Bool
     private let inPlace = InPlace()
 
-    /// The world of `scenario`; all chance comes from `seed`.
-    init(_ scenario: Scenario, seed: UInt64) {
+    /// The world of `scenario`; all chance comes from `seed`. The hosts of a fault sweep share `sweep`.
+    init(_ scenario: Scenario, seed: UInt64, sweep: SweepState? = nil) {
         let chance = PRNG(seed: seed)
         var layout = chance.split(by: 1)
         self.scenario = scenario
@@ -56,7 +56,7 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
             hostCount: net.stations.count, carriedByteCount: scenario.stream.carriedByteCount,
             checkers: checkers)
         hold = Hold(pools: [line.outbox.mediaPool, line.outbox.controlPool])
-        blueprint = HostBlueprint(scenario, net, random: chance.split(by: 4))
+        blueprint = HostBlueprint(scenario, net, sweep: sweep, random: chance.split(by: 4))
         nodes = .allocate(capacity: max(net.stations.count, 1))
         isThere = .allocate(capacity: max(net.stations.count, 1))
         isThere.initialize(repeating: false, count: max(net.stations.count, 1))
@@ -199,6 +199,9 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
     /// Puts what a node gave on its way.
     mutating func drain(_ index: Int32) {
         while let outgoing = line.outbox.datagrams.popFirst() { send(outgoing, from: index) }
+        while let (host, time) = line.outbox.wakeUps.popLast() {
+            schedule(host, net.stations[Int(host)].clock.reading(at: time))
+        }
         if line.outbox.messages.isEmpty { return }
         for message in line.outbox.messages { post(.message(message), from: index) }
         line.outbox.messages.removeAll()

@@ -6,6 +6,8 @@ import FreshetWire
 /// What hosts of a scenario need to know to begin.
 struct HostBlueprint {
     let scenario: Scenario
+    /// What the hosts of a fault sweep share.
+    let sweep: SweepState?
     /// The source of the stream, as a node.
     let source: Int32
     /// Each station's index among the scenario's hosts, and its segment on each path.
@@ -23,8 +25,9 @@ struct HostBlueprint {
     private let random: PRNG
 
     /// Of `scenario`, laid out as `net`.
-    init(_ scenario: Scenario, _ net: Topology, random: PRNG) {
+    init(_ scenario: Scenario, _ net: Topology, sweep: SweepState? = nil, random: PRNG) {
         var random = random
+        self.sweep = sweep
         self.scenario = scenario
         source = net.source
         stations = net.stations.map { station in

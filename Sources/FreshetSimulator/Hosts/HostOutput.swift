@@ -8,6 +8,8 @@ final class Outbox {
     var datagrams = FixedRing<Outgoing>(capacity: 4096)
     /// Messages for the coordinator.
     var messages: [ControlMessage] = []
+    /// Other hosts that are to be called, and when by the world's clock.
+    var wakeUps: [(host: Int32, at: Instant)] = []
     /// Where media packets come from: small slots, as most of a payload is not carried.
     let mediaPool: PacketPool
     /// Where other datagrams come from.
@@ -45,11 +47,27 @@ final class HostOutput: NodeOutput {
     /// By stripe.
     private var children: [[PeerAddress]] = []
     /// The open sockets of the groups beside the tree.
-    private(set) var openPorts: Set<MulticastPort> = []
+    private var openPorts: Set<MulticastPort> = []
+    /// The host's own connection to the coordinator; `nil` where the world keeps that.
+    private let link: (any CoordinatorLink)?
 
-    init(_ outbox: Outbox, flaw: HostPlan.Flaw) {
+    init(_ outbox: Outbox, flaw: HostPlan.Flaw, link: (any CoordinatorLink)? = nil) {
         self.outbox = outbox
+        self.link = link
         controlCopies = flaw == .storm ? 40 : 1
+    }
+
+    /// The socket of a tree's member that takes datagrams of `channel`; `nil` if none is open.
+    func port(of channel: Channel) -> NodePort? {
+        let joined: MulticastPort
+        switch channel {
+        case .tree: return .tree
+        case .control: return nil
+        case .media: joined = .group
+        case .island: joined = .island
+        case .islandControl: joined = .islandControl
+        }
+        return openPorts.contains(joined) ? .multicast(joined) : nil
     }
 
     /// Sends `packet` as it is.
@@ -80,7 +98,9 @@ final class HostOutput: NodeOutput {
         }
     }
 
-    func tell(_ message: ControlMessage) { outbox.messages.append(message) }
+    func tell(_ message: ControlMessage) {
+        if let link { link.send(message.text) } else { outbox.messages.append(message) }
+    }
 
     func open(_ port: MulticastPort, group: PeerAddress, source: PeerAddress?) -> String? {
         openPorts.insert(port)
@@ -96,5 +116,5 @@ final class HostOutput: NodeOutput {
     func flush(now: Instant) {}
     func takeDropped(_ body: (PeerAddress, Int) -> Void) {}
     func rejoin(path: Int) {}
-    func reconnect() -> Bool { true }
+    func reconnect() -> Bool { link?.reopen() ?? true }
 }

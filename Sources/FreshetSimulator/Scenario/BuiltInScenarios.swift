@@ -32,6 +32,7 @@ public enum BuiltInScenarios {
             ("tree-flash", text(PackageResources.tree_flash_json5)),
             ("tree-scale", text(PackageResources.tree_scale_json5)),
             ("gossip", text(PackageResources.gossip_json5)),
+            ("fault-sweep", text(PackageResources.fault_sweep_json5)),
         ]
     }
 

@@ -1,0 +1,176 @@
+import FreshetCore
+import FreshetOverlay
+import FreshetWire
+
+/// What the hosts of one fault sweep share.
+final class SweepState {
+    let plan: SweepPlan
+    let tcp: SimulatedTCP
+    let checker: SweepChecker
+
+    init(_ plan: SweepPlan) {
+        self.plan = plan
+        tcp = SimulatedTCP(plan)
+        checker = SweepChecker(plan, clock: tcp)
+    }
+}
+
+/// Where a process of a fault sweep runs.
+struct SweepPlace {
+    let sweep: SweepState
+    let host: Int32
+    let outbox: Outbox
+    private let blueprint: HostBlueprint
+
+    init(_ sweep: SweepState, host: Int32, outbox: Outbox, blueprint: HostBlueprint) {
+        (self.sweep, self.host, self.outbox, self.blueprint) = (sweep, host, outbox, blueprint)
+    }
+
+    /// The address of the socket for `channel` on `host`; by default this one.
+    func address(_ channel: Channel, of other: Int32? = nil) -> PeerAddress {
+        blueprint.address(of: other ?? host, path: 0, channel)
+    }
+
+    /// A member of the tree on this host that takes `childCount` children.
+    func member(childCount: Int) -> TreePath.Configuration {
+        var tree = TreePath.Configuration()
+        (tree.node.join.stream, tree.node.join.addresses) = (CoordinatorPlan.stream, [address(.tree)])
+        (tree.node.join.childLimit, tree.node.join.forwards) = (UInt32(childCount), childCount > 0)
+        // The defaults reserve memory for a thousand children, and for a much faster stream.
+        (tree.repair.latency, tree.repair.childLimit, tree.repair.packetLimit) = (
+            sweep.plan.latency, 64, 1024
+        )
+        return tree
+    }
+}
+
+/// A program on a host of a fault sweep. Instants are those of the host's clock.
+protocol SweepProcess: AnyObject {
+    /// Its node in the tree, to which datagrams go.
+    var runner: SimulatedRunner? { get }
+    /// When ``run(now:)`` is due.
+    var nextDeadline: Instant? { get }
+    /// Does all there is to do; false when the program has exited.
+    func run(now: Instant) -> Bool
+    /// Its user asks it to end.
+    func stop()
+}
+
+/// Starts, stops, kills and freezes the process on one host, as the plan says. One that exits is started again.
+struct SweepHost: Host, ~Copyable {
+    /// After so long a viewer that has exited is started again.
+    private static let restartDelay = Nanoseconds.seconds(1)
+
+    private let place: SweepPlace
+    private var process: (any SweepProcess)?
+    private var random: PRNG
+    /// When the process is started, by the world's clock.
+    private var startDeadline: Instant?
+    private var fault: SweepPlan.Fault.Kind?
+    private var changeDeadline: Instant?
+    /// When the last run ends, or viewers that stay are stopped.
+    private var stopDeadline: Instant?
+    private var inspectionDeadline: Instant?
+    /// The host's clock less the world's.
+    private let offset: Nanoseconds
+
+    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ line: inout HostLine) {
+        guard let sweep = blueprint.sweep else { preconditionFailure("a sweep's host needs a sweep") }
+        let plan = sweep.plan
+        place = SweepPlace(sweep, host: host, outbox: line.outbox, blueprint: blueprint)
+        random = blueprint.random(host: host, life: life)
+        offset = line.now - line.checkers.now
+        changeDeadline = plan.nextChange(of: host, after: .zero)
+        switch host {
+        case SweepPlan.source: (startDeadline, stopDeadline) = (plan.sourceStartsAt, plan.end)
+        case SweepPlan.coordinator: startDeadline = plan.hasOwnCoordinator ? nil : .zero
+        case SweepPlan.player: inspectionDeadline = .zero
+        default:
+            let viewer = plan.viewers[Int(host - SweepPlan.firstViewer)]
+            (startDeadline, stopDeadline) = (viewer.joinsAt, viewer.stays ? plan.end + .seconds(10) : nil)
+        }
+    }
+
+    mutating func receive(_ cargo: borrowing Cargo, from sender: PeerAddress, _ line: inout HostLine) {
+        if place.host == SweepPlan.player, cargo.channel == .island {
+            place.sweep.tcp.now = line.checkers.now
+            place.sweep.checker.noteIsland(cargo.packet.bytes)
+        }
+        guard let runner = process?.runner else { return }
+        let packet = line.outbox.packet(of: cargo.packet.bytes)
+        packet.info.arrival = line.now
+        runner.enqueue(packet, on: cargo.channel, from: sender)
+        advance(&line)
+    }
+
+    mutating func advance(_ line: inout HostLine) {
+        let (sweep, now) = (place.sweep, line.checkers.now)
+        sweep.tcp.now = now
+        sweep.tcp.deliver(at: place.host)
+        if let due = changeDeadline, due <= now { change(now: now) }
+        if let due = startDeadline, due <= now, process == nil, fault != .kill, fault != .stop {
+            start(now: line.now)
+        }
+        if let due = stopDeadline, due <= now {
+            stopDeadline = nil
+            process?.stop()
+        }
+        if fault != .freeze, process?.run(now: line.now) == false { exit(now: now) }
+        if let due = inspectionDeadline, due <= now {
+            inspectionDeadline = now + .milliseconds(500)
+            sweep.checker.inspect()
+        }
+        line.outbox.wakeUps += sweep.tcp.wakeUps
+        sweep.tcp.wakeUps.removeAll(keepingCapacity: true)
+        if let found = sweep.checker.violation {
+            line.checkers.fail(found.invariant, found.host, found.detail)
+        }
+    }
+
+    private mutating func change(now: Instant) {
+        let plan = place.sweep.plan
+        (fault, changeDeadline) = (
+            plan.fault(of: place.host, at: now), plan.nextChange(of: place.host, after: now)
+        )
+        if fault == .stop { process?.stop() }
+        if fault == .kill, process != nil { exit(now: now) }
+    }
+
+    private mutating func start(now: Instant) {
+        let seed = PRNG(seed: random.next())
+        startDeadline = nil
+        switch place.host {
+        case SweepPlan.source: process = SweepSource(place, random: seed, now: now)
+        case SweepPlan.coordinator: process = SweepCoordinator(place, random: seed, now: now)
+        default: process = SweepViewer(place, random: seed, now: now)
+        }
+    }
+
+    private mutating func exit(now: Instant) {
+        process = nil
+        place.sweep.tcp.closeAll(of: place.host)
+        let delay = place.host >= SweepPlan.firstViewer ? SweepHost.restartDelay : .milliseconds(10)
+        if now + delay < place.sweep.plan.end { startDeadline = now + delay }
+    }
+
+    mutating func standing(at now: Instant) -> HostStanding {
+        let mayStart = process == nil && fault != .kill && fault != .stop
+        var due = earliest(
+            earliest(mayStart ? startDeadline : nil, stopDeadline),
+            earliest(changeDeadline, inspectionDeadline))
+        due = earliest(due, place.sweep.tcp.nextArrival(at: place.host)).map { $0 + offset }
+        return HostStanding(
+            deadline: earliest(due, fault == .freeze ? nil : process?.nextDeadline), isQuiet: false)
+    }
+
+    mutating func finish(_ line: inout HostLine) {
+        guard place.host >= SweepPlan.firstViewer, process != nil else { return }
+        line.checkers.fail(.ending, place.host, "it still runs 20 s after the end of the stream")
+    }
+
+    // A sweep's hosts have their own connections, and never sleep.
+    mutating func receive(_ event: CoordinatorEvent, _ line: inout HostLine) {}
+    mutating func catchUp(_ slept: Slept, _ line: inout HostLine) {}
+    mutating func glance() -> Bool { false }
+    mutating func glance(at request: HeardRequest) -> Bool { false }
+}

@@ -1,0 +1,213 @@
+import FreshetCore
+import FreshetOverlay
+import FreshetStages
+
+/// The features and faults that one seed has drawn. Host 0 is the source, host 1 a separate coordinator, host 2 a plain
+/// player on the LAN without multicast, and the rest are viewers.
+struct SweepPlan {
+    /// The options of one viewer.
+    struct Viewer {
+        var joinsAt: Instant
+        /// Its LAN gets no multicast from the source.
+        var isOnIsland: Bool
+        var childCount: Int
+        var stays: Bool
+        var isBridge: Bool
+        var serves: Bool
+        var fetch = FetchPlan()
+    }
+
+    /// Something that goes wrong for a while.
+    struct Fault {
+        enum Kind: String, CaseIterable {
+            /// A host's link carries nothing; no UDP; half the stream's rate.
+            case cut, blockUDP = "block-udp", slow
+            /// A holder's TCP port is filtered.
+            case blockFeed = "block-feed"
+            /// A process is suspended; killed; stopped by its user. The last two start again afterwards.
+            case freeze, kill, stop
+            /// The source has nothing to send.
+            case pause
+            /// The source's group does not reach the viewers.
+            case cutMulticast = "cut-multicast"
+        }
+
+        let kind: Kind
+        let host: Int32
+        let span: Range<Instant>
+    }
+
+    static let (source, coordinator, player, firstViewer): (Int32, Int32, Int32, Int32) = (0, 1, 2, 3)
+    /// The time between two packets.
+    static let interval = Nanoseconds.milliseconds(10)
+    /// How long a viewer's token lasts.
+    static let tokenLifetime = Nanoseconds.seconds(5)
+    /// From the last fault to the end of the stream: a pause of 40 s may have just begun.
+    private static let recovery = Nanoseconds.seconds(55)
+
+    let stripeCount: Int
+    let latency: Nanoseconds
+    /// Loss on each viewer's link, in parts per million.
+    let loss: Int
+    let hasGroup, hasIsland, isSigned, hasTokens, sourceServes: Bool
+    /// The coordinator runs in the source's process.
+    let hasOwnCoordinator: Bool
+    let sourceStartsAt: Instant
+    private(set) var viewers: [Viewer] = []
+    private(set) var faults: [Fault] = []
+    /// When the last run of the source ends.
+    private(set) var end = Instant.zero
+
+    init(_ scenario: SweepScenario, random: inout PRNG) {
+        stripeCount = [1, 1, 2, 3][Int(random.below(4))]
+        latency = .milliseconds([300, 800, 1500][Int(random.below(3))])
+        loss = [0, 0, 2000, 10_000][Int(random.below(4))]
+        (hasGroup, hasIsland) = (random.chance(1, in: 3), random.chance(1, in: 3))
+        (isSigned, hasTokens) = (random.chance(1, in: 2), random.chance(1, in: 2))
+        (sourceServes, hasOwnCoordinator) = (random.chance(2, in: 3), random.chance(1, in: 3))
+        sourceStartsAt = .zero + random.span(upTo: .seconds(4))
+        let count = max(1, scenario.viewerCount - Int(random.below(UInt64(scenario.viewerCount / 2 + 1))))
+        for index in 0..<count { viewers.append(viewer(index, within: scenario.duration, &random)) }
+        // Few kinds in each run make rare pairs of them common.
+        let kinds = Fault.Kind.allCases.filter { _ in random.chance(1, in: 2) }
+        for _
+            in 0..<(kinds.isEmpty
+            ? 0 : min(scenario.faultCount, 1 + Int(random.below(UInt64(scenario.faultCount + 1)))))
+        {
+            add(kinds[Int(random.below(UInt64(kinds.count)))], within: scenario.duration, &random)
+        }
+        let last = (faults.map(\.span.upperBound) + viewers.map(\.joinsAt)).reduce(sourceStartsAt, max)
+        end = last + (faults.contains { $0.kind == .slow } ? SweepPlan.recovery : SweepPlan.recovery / 2)
+    }
+
+    private func viewer(_ index: Int, within span: Nanoseconds, _ random: inout PRNG) -> Viewer {
+        let isOnIsland = random.chance(1, in: 2)
+        // Every other viewer is in the tree and forwards, so that there are enough slots.
+        let isFree = index % 2 == 1
+        var viewer = Viewer(
+            joinsAt: .zero + random.span(upTo: random.chance(1, in: 2) ? .seconds(2) : span),
+            isOnIsland: isOnIsland,
+            childCount: isFree && random.chance(1, in: 3) ? 0 : 2 + Int(random.below(3)),
+            stays: random.chance(1, in: 2),
+            isBridge: hasIsland && isOnIsland && random.chance(1, in: 2), serves: random.chance(1, in: 4))
+        viewer.fetch.latency = latency
+        viewer.fetch.transport = random.chance(1, in: 5) ? .udp : .auto
+        guard sourceServes else { return viewer }
+        if isFree, random.chance(1, in: 5) { viewer.fetch.transport = .tcp }
+        if random.chance(1, in: 4) { viewer.fetch.healTimeout = .seconds(20) }
+        if random.chance(1, in: 5) {
+            viewer.fetch.from = random.chance(1, in: 2) ? .earliest : .back(.seconds(5))
+        }
+        return viewer
+    }
+
+    private mutating func add(_ kind: Fault.Kind, within window: Nanoseconds, _ random: inout PRNG) {
+        let start = sourceStartsAt + .seconds(1) + random.span(upTo: window)
+        var lasting = random.span(upTo: .seconds(random.chance(1, in: 2) ? 3 : 15)) + .milliseconds(100)
+        var host = SweepPlan.firstViewer + Int32(random.below(UInt64(viewers.count)))
+        let server = hasOwnCoordinator || random.chance(1, in: 2) ? SweepPlan.source : SweepPlan.coordinator
+        switch kind {
+        case .cut, .freeze: if random.chance(1, in: 3) { host = server }
+        case .kill, .stop: if random.chance(2, in: 3) { host = server }
+        case .blockUDP: if random.chance(1, in: 8) { host = SweepPlan.source }
+        case .blockFeed, .pause, .cutMulticast: host = SweepPlan.source
+        case .slow: lasting = .seconds(8) + random.span(upTo: .seconds(17))
+        }
+        let span = start..<start + lasting
+        // A link or a process has one fault at a time.
+        guard !faults.contains(where: { $0.host == host && $0.span.overlaps(span) }) else { return }
+        faults.append(Fault(kind: kind, host: host, span: span))
+    }
+
+    /// The host of the coordinator.
+    var coordinatorHost: Int32 { hasOwnCoordinator ? SweepPlan.source : SweepPlan.coordinator }
+
+    /// The fault that `host` has at `now`.
+    func fault(of host: Int32, at now: Instant) -> Fault.Kind? {
+        faults.first { $0.host == host && $0.span.contains(now) }?.kind
+    }
+
+    /// When a fault of `host` next begins or ends.
+    func nextChange(of host: Int32, after now: Instant) -> Instant? {
+        faults.lazy.filter { $0.host == host }.flatMap { [$0.span.lowerBound, $0.span.upperBound] }.filter {
+            $0 > now
+        }.min()
+    }
+
+    /// What `host` is called.
+    static func name(of host: Int32) -> String {
+        host >= firstViewer
+            ? "viewer-\(host - firstViewer + 1)" : ["source", "coordinator", "player"][Int(host)]
+    }
+
+    /// The network, with the faults that its links have.
+    func network(named name: String) -> Scenario {
+        var scenario = Scenario(name: name)
+        // Viewers end, and holders stay for their peers.
+        scenario.duration = end - .zero + .seconds(20)
+        (scenario.latency, scenario.collapses, scenario.repair.mode) = (latency, false, .off)
+        scenario.stream.carriedByteCount = SweepPacket.byteCountLimit
+        scenario.segments = ["origin", "campus", "island"].map { name in
+            var segment = SegmentPlan(name: name)
+            (segment.up.delay, segment.down.delay) = (.milliseconds(4), .milliseconds(4))
+            segment.hasMulticast = name != "island"
+            return segment
+        }
+        let places = ["origin", "origin", "island"] + viewers.map { $0.isOnIsland ? "island" : "campus" }
+        scenario.hosts = places.enumerated().map { index, place in
+            var host = HostPlan(name: SweepPlan.name(of: Int32(index)))
+            (host.role, host.segments) = (index == 0 ? .source : .receiver, [place])
+            (host.up.delay, host.down.delay, host.down.rate) = (
+                .milliseconds(1), .milliseconds(1), 100_000_000
+            )
+            if index >= SweepPlan.firstViewer { (host.up.loss, host.down.loss) = (loss, loss) }
+            return host
+        }
+        scenario.faults = faults.compactMap { fault in
+            let actions: [Fault.Kind: FaultPlan.Action] = [
+                .cut: .cut, .blockUDP: .cut, .slow: .slow, .cutMulticast: .cutMulticast,
+            ]
+            guard let action = actions[fault.kind] else { return nil }
+            var plan = FaultPlan(action)
+            (plan.at, plan.lasting) = (
+                fault.span.lowerBound - .zero, fault.span.upperBound - fault.span.lowerBound
+            )
+            plan.targets = [action == .cutMulticast ? "campus" : SweepPlan.name(of: fault.host)]
+            if action == .slow { (plan.direction, plan.rate) = (.down, 170_000) }
+            return plan
+        }
+        return scenario
+    }
+
+    /// The plan for a person, a line for the stream, each viewer and each fault.
+    var lines: [String] {
+        func words(_ options: (Bool, String)...) -> String { options.filter(\.0).map { " " + $0.1 }.joined() }
+        let stream =
+            "source at \(Violation.seconds(sourceStartsAt)): \(stripeCount) stripes, latency \(latency.count / 1_000_000) ms, "
+            + "loss \(loss) ppm;"
+            + words(
+                (hasGroup, "group"), (hasIsland, "island"), (isSigned, "sign"), (hasTokens, "tokens"),
+                (sourceServes, "serve"),
+                (hasOwnCoordinator, "own-coordinator"))
+        let members = viewers.enumerated().map { index, viewer in
+            "viewer-\(index + 1) at \(Violation.seconds(viewer.joinsAt)): \(viewer.childCount) children, transport "
+                + viewer.fetch.transport.rawValue + ";"
+                + words(
+                    (viewer.isOnIsland, "on-island"), (viewer.isBridge, "bridge"), (viewer.stays, "stay"),
+                    (viewer.serves, "serve"),
+                    (viewer.fetch.healTimeout != nil, "heal"), (viewer.fetch.from == .earliest, "from-start"),
+                    (viewer.fetch.from != nil && viewer.fetch.from != .earliest, "from-past"))
+        }
+        let events = faults.sorted { $0.span.lowerBound < $1.span.lowerBound }.map {
+            "\($0.kind.rawValue) \(SweepPlan.name(of: $0.host)): \(Violation.seconds($0.span.lowerBound)) to "
+                + Violation.seconds($0.span.upperBound)
+        }
+        return [stream] + members + events
+    }
+}
+
+extension PRNG {
+    fileprivate mutating func span(upTo limit: Nanoseconds) -> Nanoseconds {
+        .microseconds(Int64(below(UInt64(max(1, limit.count / 1000)))))
+    }
+}

@@ -1,0 +1,42 @@
+package import FreshetCore
+
+/// What one seed of a fault sweep came to.
+package struct SweepResult: Sendable {
+    /// The figures.
+    package let report: RunReport
+    /// Virtual time that passed.
+    package let span: Nanoseconds
+    /// The invariant that broke, if one did.
+    package let violation: Violation?
+    /// Fingerprint of all datagrams.
+    package let digest: Digest
+    /// The features and faults that were drawn, and what each process said.
+    package let story: [String]
+
+    /// Runs `scenario` to its end, or to the first invariant that breaks.
+    package init(running scenario: SweepScenario, seed: UInt64) {
+        var random = PRNG(seed: seed).split(by: 6)
+        let sweep = SweepState(SweepPlan(scenario, random: &random))
+        var world = World<SweepHost>(sweep.plan.network(named: scenario.name), seed: seed, sweep: sweep)
+        world.run()
+        let checker = sweep.checker
+        func count(_ words: String) -> Int {
+            checker.records.reduce(0) { $0 + $1.notices.count { $0.contains(words) } }
+        }
+        let figures: [(name: String, words: String, count: Int)] = [
+            ("viewers", "viewers", sweep.plan.viewers.count), ("faults", "faults", sweep.plan.faults.count),
+            ("runs", "runs of the source", checker.runs.count),
+            ("delivered", "packets delivered", checker.records.reduce(0) { $0 + $1.outputCount }),
+            ("lost", "packets counted as lost", checker.lostCount),
+            ("pauses", "pauses", count("pausing for")),
+            ("toCache", "changes to a cache", count("following a peer's cache")),
+            ("toTree", "returns to the tree", count("the tree delivers again")),
+        ]
+        (span, violation, digest) = (world.now - .zero, world.line.checkers.violation, world.digest)
+        report = RunReport(
+            scenario: scenario.name, seed: seed, figures: figures.map { ($0.name, $0.words, "\($0.count)") },
+            wordWidth: 38,
+            span: span, digest: digest, violation: violation)
+        story = sweep.plan.lines + checker.log
+    }
+}

@@ -1,0 +1,138 @@
+import FreshetCore
+import FreshetOverlay
+import FreshetWire
+
+/// One run of the source: the shipping node and cache member, fed at a constant rate, and perhaps its own coordinator.
+final class SweepSource: SweepProcess {
+    /// How long the stream waits for the coordinator to admit its source, as in `tree-send`.
+    private static let admissionTimeout = Nanoseconds.seconds(3)
+    /// How long it stays for peers that fetch after the end.
+    private static let lingerLimit = Nanoseconds.seconds(6)
+
+    private(set) var runner: SimulatedRunner?
+    private let place: SweepPlace
+    private let run: Int
+    private let ssrc: UInt32
+    private let coordinator: SweepCoordinator?
+    private var cache: (member: CacheMember, store: MemoryCache)?
+    private var context: StageContext
+    private var batch = PacketBatch(capacity: 2)
+    private var next: Int64
+    /// When the next packet is due; `nil` after the last.
+    private var sendDeadline: Instant?
+    private var admissionDeadline: Instant?
+    private var lingerDeadline: Instant?
+    private var isStopping = false
+
+    init(_ place: SweepPlace, random: PRNG, now: Instant) {
+        let (sweep, plan) = (place.sweep, place.sweep.plan)
+        var context = StageContext(pool: place.outbox.mediaPool, random: random, now: now)
+        self.place = place
+        ssrc = UInt32(truncatingIfNeeded: context.random.next()) & ~1 | 2
+        // Often just before the 16-bit numbers wrap.
+        next =
+            context.random.chance(1, in: 2)
+            ? 65_535 - Int64(context.random.below(3000)) : Int64(context.random.below(65_536))
+        run = sweep.checker.beginRun(first: next)
+        coordinator =
+            plan.hasOwnCoordinator
+            ? SweepCoordinator(place, random: context.random.split(by: 1), now: now) : nil
+        (sendDeadline, admissionDeadline) = (now, now + SweepSource.admissionTimeout)
+        var tree = place.member(childCount: 3)
+        (tree.node.join.role, tree.node.join.epoch, tree.node.join.sourceToken) = (
+            .source, ssrc, SweepTokens.source
+        )
+        tree.node.join.multicast = MulticastOffer(
+            group: plan.hasGroup ? SimulatedAddress.group(path: 0, .media) : nil,
+            source: plan.hasGroup ? place.address(.media) : nil,
+            island: plan.hasIsland ? SimulatedAddress.island(path: 0) : nil)
+        var configuration = StreamNode.Configuration()
+        (configuration.tree, configuration.delivers) = (tree, false)
+        let link = SimulatedCoordinatorLink(sweep, from: place.host, isEager: false, random: &context.random)
+        let runner = SimulatedRunner(configuration, link: link, outbox: place.outbox, context: &context)
+        var first = PacketInfo()
+        first.extendedSequence = next
+        runner.node.tree?.begin(with: first)
+        self.runner = runner
+        if plan.sourceServes { cache = SweepSource.openCache(place, random: &context.random) }
+        self.context = context
+        sweep.checker.source = self
+    }
+
+    private static func openCache(_ place: SweepPlace, random: inout PRNG) -> (CacheMember, MemoryCache) {
+        var (configuration, access) = (CacheMember.Configuration(), JoinMessage())
+        (configuration.isStoring, configuration.serves, configuration.isSource) = (true, true, true)
+        (access.stream, access.sourceToken) = (CoordinatorPlan.stream, SweepTokens.source)
+        let store = MemoryCache(
+            place.sweep.tcp, host: place.host, address: place.address(.tree), serves: true, random: &random)
+        let link = SimulatedCoordinatorLink(place.sweep, from: place.host, isEager: false, random: &random)
+        return (
+            CacheMember(
+                configuration, cache: store, directory: DirectoryClient(link, access: access, as: .cache)),
+            store
+        )
+    }
+
+    var nextDeadline: Instant? {
+        earliest(
+            earliest(admissionDeadline ?? sendDeadline, runner?.nextDeadline),
+            earliest(cache?.member.deadline, coordinator?.nextDeadline))
+    }
+
+    func stop() { isStopping = true }
+
+    func run(now: Instant) -> Bool {
+        context.now = now
+        _ = coordinator?.run(now: now)
+        defer { place.sweep.checker.log(&context.events, of: place.host) }
+        do throws(StageError) {
+            _ = try runner?.run(into: &batch, context: &context)
+            send(now: now)
+            cache?.member.member = runner?.node.tree?.node.member ?? .none
+            cache?.member.serve(context: &context)
+            cache?.store.serve(now: now)
+            guard sendDeadline == nil else { return true }
+            if try runner?.finish(into: &batch, context: &context) == false { return true }
+            runner = nil
+            // Viewers that are started again and again would keep it for ever.
+            lingerDeadline = lingerDeadline ?? now + SweepSource.lingerLimit
+            context.isStopping = now >= lingerDeadline ?? now
+            return cache?.member.finish(context: &context) == false
+        } catch {
+            place.sweep.checker.fail(.ending, place.host, error.message)
+            return false
+        }
+    }
+
+    private func send(now: Instant) {
+        if let due = admissionDeadline {
+            guard due <= now || runner?.node.tree?.isAdmitted == true else { return }
+            (admissionDeadline, sendDeadline) = (nil, now)
+        }
+        guard let due = sendDeadline, due <= now else { return }
+        // What the encoder made during a freeze is not made up for.
+        sendDeadline = max(due + SweepPlan.interval, now - SweepPlan.interval)
+        if isStopping {
+            let signed = place.sweep.plan.isSigned
+            for _ in 0..<(signed ? SignatureExtension.endPacketCount : 1) { originate(isEnd: signed) }
+            runner?.node.tree?.end()
+            place.sweep.checker.endRun(run)
+            sendDeadline = nil
+        } else if place.sweep.plan.fault(of: place.host, at: place.sweep.tcp.now) != .pause {
+            originate(isEnd: false)
+        }
+    }
+
+    private func originate(isEnd: Bool) {
+        guard var packet = context.allocate() else { return }
+        let plan = place.sweep.plan
+        SweepPacket.write(
+            next, run: run, ssrc: ssrc, at: context.now, signed: plan.isSigned, isEnd: isEnd, into: &packet)
+        packet.info.arrival = context.now
+        place.sweep.checker.noteSent(next, run: run)
+        next += 1
+        if plan.hasGroup { place.outbox.send(packet.share(), .media, to: .group(path: 0)) }
+        runner?.node.originate(packet, context: &context)
+        cache?.member.store(packet)
+    }
+}

@@ -1,0 +1,145 @@
+import FreshetCore
+import FreshetOverlay
+import FreshetStages
+import FreshetWire
+
+/// What the ``Receiver`` of a simulated viewer opens.
+private final class SweepReceiverHost: ReceiverHost {
+    private(set) var runner: SimulatedRunner?
+    private(set) var cache: MemoryCache?
+    private let place: SweepPlace
+    private let options: SweepPlan.Viewer
+    private let stream: ReceiverConfiguration.Stream
+    private let record: ViewerRecord
+    private var random: PRNG
+
+    init(
+        _ place: SweepPlace, _ options: SweepPlan.Viewer, _ stream: ReceiverConfiguration.Stream,
+        _ record: ViewerRecord, random: PRNG
+    ) {
+        (self.place, self.options, self.stream, self.record, self.random) = (
+            place, options, stream, record, random
+        )
+    }
+
+    private func link(isTree: Bool) -> SimulatedCoordinatorLink {
+        let link = SimulatedCoordinatorLink(
+            place.sweep, from: place.host, isEager: options.stays, random: &random)
+        link.observer = { [record, unowned checker = place.sweep.checker] text in
+            guard case .welcome(let welcome)? = try? ControlMessage(parsing: text.span.bytes) else { return }
+            checker.noteWelcome(record, as: isTree ? welcome.member : nil)
+        }
+        return link
+    }
+
+    func openNode(stream index: Int, firstEpoch: UInt32, context: inout StageContext) -> (any NodeRunner)? {
+        var tree = place.member(childCount: options.childCount)
+        tree.node.join.token = stream.access?.token ?? ""
+        tree.multicast = options.isBridge ? .bridge : .receive
+        var configuration = StreamNode.Configuration()
+        (configuration.tree, configuration.authentication) = (tree, stream.authentication)
+        (configuration.stays, configuration.firstEpoch) = (options.stays, firstEpoch)
+        runner = SimulatedRunner(
+            configuration, link: link(isTree: true), outbox: place.outbox, context: &context)
+        return runner
+    }
+
+    func openDirectory(stream: Int, context: inout StageContext) -> any CoordinatorLink {
+        link(isTree: false)
+    }
+
+    func openFeedLink() -> any FeedLink { SimulatedFeedLink(place.sweep.tcp, host: place.host) }
+
+    func openCache() -> any LocalCache {
+        let cache = MemoryCache(
+            place.sweep.tcp, host: place.host, address: place.address(.tree), serves: options.serves,
+            random: &random)
+        self.cache = cache
+        return cache
+    }
+}
+
+/// A recorder: the shipping ``Receiver`` and reorder buffer, run as a pipeline runs them.
+final class SweepViewer: SweepProcess {
+    let record: ViewerRecord
+    private let place: SweepPlace
+    private let host: SweepReceiverHost
+    private var receiver: Receiver
+    private var reorder: ReorderStage
+    private var context: StageContext
+    private var reorderContext: StageContext
+    private var received = PacketBatch(capacity: 256)
+    private var ordered = PacketBatch(capacity: 256)
+
+    init(_ place: SweepPlace, random: PRNG, now: Instant) {
+        let (sweep, plan) = (place.sweep, place.sweep.plan)
+        let options = plan.viewers[Int(place.host - SweepPlan.firstViewer)]
+        var (stream, access) = (ReceiverConfiguration.Stream(), JoinMessage())
+        (access.stream, access.token) = (
+            CoordinatorPlan.stream, "\((sweep.tcp.now + SweepPlan.tokenLifetime).nanoseconds)"
+        )
+        stream.access = access
+        if plan.isSigned {
+            stream.authentication = Authenticator.Configuration(SweepVerifier(), maximumAge: .zero)
+        }
+        var configuration = ReceiverConfiguration(streams: [stream])
+        (configuration.stays, configuration.fetch) = (options.stays, options.fetch)
+        (configuration.cache.isStoring, configuration.cache.serves) = (options.serves, options.serves)
+        self.place = place
+        record = ViewerRecord(host: place.host, options: options, startedAt: sweep.tcp.now)
+        host = SweepReceiverHost(place, options, stream, record, random: random.split(by: 1))
+        receiver = Receiver(configuration, host: host, now: now)
+        reorder = ReorderStage(latency: plan.latency, capacity: 2048)
+        context = StageContext(pool: place.outbox.mediaPool, random: random, now: now)
+        reorderContext = StageContext(pool: place.outbox.mediaPool, random: random, now: now)
+        sweep.checker.add(self)
+        do { try receiver.start(context: &context) } catch {
+            sweep.checker.fail(.ending, place.host, error.message)
+        }
+    }
+
+    var runner: SimulatedRunner? { host.runner }
+
+    /// How it gets its stream.
+    var phase: ReceiverState.Phase { receiver.state.phase }
+
+    var nextDeadline: Instant? { earliest(receiver.nextDeadline, reorder.nextDeadline) }
+
+    func stop() {
+        (context.isStopping, reorderContext.isStopping) = (true, true)
+        record.wasStopped = true
+    }
+
+    func run(now: Instant) -> Bool {
+        (context.now, reorderContext.now) = (now, now)
+        var (isDone, failure): (Bool, String?) = (false, nil)
+        do throws(StageError) {
+            repeat {
+                if !context.isStopping, !context.isSourceFinished {
+                    try receiver.run(into: &received, context: &context)
+                }
+                if context.isStopping || context.isSourceFinished {
+                    isDone = try receiver.finish(into: &received, context: &context)
+                }
+                try play(isLast: false)
+            } while context.isReadable && !isDone
+            host.cache?.serve(now: now)
+        } catch { (isDone, failure) = (true, error.message) }
+        place.sweep.checker.log(&context.events, of: place.host, to: record)
+        guard isDone else { return true }
+        try? play(isLast: true)
+        place.sweep.checker.noteExit(
+            record, lostCount: context.counters[.lost] + reorderContext.counters[.lost], failure: failure)
+        return false
+    }
+
+    private func play(isLast: Bool) throws(StageError) {
+        var isBusy = true
+        while isBusy {
+            try reorder.process(&received, into: &ordered, context: &reorderContext)
+            isBusy = !received.isEmpty || ordered.isFull
+            if !isBusy, isLast { isBusy = try !reorder.finish(into: &ordered, context: &reorderContext) }
+            while let packet = ordered.popFirst() { place.sweep.checker.noteOutput(packet, of: record) }
+        }
+    }
+}
