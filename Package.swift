@@ -75,6 +75,7 @@ let package = Package(
                 .embedInCode("Scenarios/slow-link.json5"),
                 .embedInCode("Scenarios/slow-uplink.json5"),
                 .embedInCode("Scenarios/gossip.json5"),
+                .embedInCode("Scenarios/fault-sweep.json5"),
                 .embedInCode("Scenarios/hybrid.json5"),
                 .embedInCode("Scenarios/hybrid-all.json5"),
                 .embedInCode("Scenarios/hybrid-none.json5"),
