@@ -193,6 +193,15 @@ import Testing
         }
         let asks = sent(&node).contains { if case .activate = $0.message { $0.to == 2 } else { false } }
         #expect(asks != isHeld)
+        // The parent has no slot left, and multicast still delivers.
+        for step in 7...14 {
+            let now = at(400 * Int64(step))
+            node.setParked(StripeSet(0), now: now)
+            hear(.pong(token: token, stamp: 0, NetworkCoordinate()), from: 2, &node, at: now)
+            if isHeld { hear(.path(token: token, path([8, 2], epoch: 1)), from: 2, &node, at: now) }
+            pass(&node, until: now)
+        }
+        #expect((node.tally.silenceCount == 0) == isHeld)
     }
 
     // MARK: Loops

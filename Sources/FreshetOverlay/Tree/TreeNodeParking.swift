@@ -28,7 +28,7 @@ extension TreeNode {
             links[link]?.up?.phase == .open
         else { return }
         calm(stripe)
-        (stripes[stripe].parkedLink, stripes[stripe].pongsWithoutPath) = (link, 0)
+        stripes[stripe].parkedLink = link
         stripes[stripe].hasParkedParentSent = true
         links[link]?.up?.wanted.remove(StripeSet(stripe))
         links[link]?.up?.accepted.remove(StripeSet(stripe))
@@ -72,17 +72,16 @@ extension TreeNode {
     /// The parent on `link` has said something. That is all the sign of life that a parked one gives.
     ///
     /// Each PONG comes with a PATH for every stripe that the child has a slot for. If five do not, the parent has given
-    /// the slot away, and is asked for it again.
+    /// the slot away. It is asked for it again, and counts as silent until it sends that PATH.
     mutating func noteParkedParent(_ link: Int, _ message: LinkMessage) {
         for stripe in 0..<stripeCount where stripes[stripe].parkedLink == link {
+            if case .pong = message {
+                stripes[stripe].pongsWithoutPath += 1
+                if stripes[stripe].pongsWithoutPath == 6 { activate(StripeSet(stripe)) }
+            }
+            guard stripes[stripe].pongsWithoutPath < 6 else { continue }
             stripes[stripe].heard = now
             if stripes[stripe].reason == .silence { stay(stripe) }
-            if case .path(_, let path) = message, path.stripe == stripe {
-                stripes[stripe].pongsWithoutPath = 0
-            }
-            guard case .pong = message else { continue }
-            stripes[stripe].pongsWithoutPath += 1
-            if stripes[stripe].pongsWithoutPath > 5 { activate(StripeSet(stripe)) }
         }
     }
 

@@ -179,6 +179,7 @@ extension TreeNode {
             stripes[stripe].candidatePath = path
             return
         }
+        stripes[stripe].pongsWithoutPath = 0
         if let last = stripes[stripe].parentPathEpoch, Int32(bitPattern: path.epoch &- last) < 0 { return }
         stripes[stripe].parentPathEpoch = path.epoch
         setPath(stripe, path.ancestors)
