@@ -37,6 +37,8 @@ final class FeedReceiver {
     private var wasEarly = false
     /// The tree has brought a packet.
     private var hasLive = false
+    /// A packet of some epoch has been given.
+    private var hasDelivered = false
     /// No further epoch will come.
     private var isLastEpoch = false
     /// When the member came to the live stream.
@@ -157,9 +159,8 @@ final class FeedReceiver {
         let now = context.now
         if let fetcher {
             guard fetcher.isComplete else { return }
-            if !fetcher.hasDelivered, !context.isStopping, !stays, waiting.isEmpty,
-                options.from != nil
-            {
+            hasDelivered = hasDelivered || fetcher.hasDelivered
+            if !hasDelivered, !context.isStopping, !stays, waiting.isEmpty, options.from != nil {
                 throw .failure("the stream is over, and no peer has served any of it")
             }
             if waiting.isEmpty, !stays { isLastEpoch = true }
