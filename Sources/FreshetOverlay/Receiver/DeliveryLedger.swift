@@ -156,8 +156,14 @@ struct DeliveryLedger {
         guard run.lowest > first else { return true }
         if owed != nil { context.counters.add(.lost, Int(run.lowest - first)) }
         let cause = owed == nil ? ": no peer has served them" : ""
-        context.report(.notice("the first \(run.lowest - first) packets of the stream are missing\(cause)"))
+        context.report(.notice(DeliveryLedger.missing(Int(run.lowest - first), "first") + cause))
         return true
+    }
+
+    private static func missing(_ count: Int, _ side: String) -> String {
+        count == 1
+            ? "the \(side) packet of the stream is missing"
+            : "the \(side) \(count) packets of the stream are missing"
     }
 
     /// Closes the runs that have ended, up to the first that `isAwaited`.
@@ -196,11 +202,10 @@ struct DeliveryLedger {
         if let next, let newest = state.newest, newest >= next {
             let count = Int(min(newest - next + 1, 1 << 40))
             context.counters.add(.lost, count)
+            let rest = DeliveryLedger.missing(count, "last")
+            let text = state.hasEnded ? rest : "at least \(rest)"
             context.report(
-                .notice(
-                    run.headDeadline == nil
-                        ? "none of the stream's \(count) packets has arrived"
-                        : "the last \(count) packets\(state.hasEnded ? " of the stream" : "") are missing"))
+                .notice(run.headDeadline == nil ? "none of the stream's \(count) packets has arrived" : text))
         }
         if isReplaced, !state.hasEnded {
             context.report(.notice("the source has restarted; the end of its last stream may be missing"))

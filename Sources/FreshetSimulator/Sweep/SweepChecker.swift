@@ -149,7 +149,8 @@ final class SweepChecker {
         }
         if record.options.fetch.from == .earliest, let part = record.parts.first,
             part.lowest > runs[part.run].first,
-            !record.hasSaid("the first \(part.lowest - runs[part.run].first) packets"), !record.wasStopped
+            !record.hasSaid("the first \(part.lowest - runs[part.run].first) packets"),
+            part.lowest - runs[part.run].first > 1 || !record.hasSaid("the first packet"), !record.wasStopped
         {
             fail(
                 .count, record.host,

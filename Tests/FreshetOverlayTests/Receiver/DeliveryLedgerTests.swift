@@ -108,7 +108,8 @@ struct DeliveryLedgerTests {
         bench.announce(2, newest: 1300)
         bench.give(2, 1000...1100)
         bench.pass(silence)
-        _ = bench.close(isStopped: true)
+        let told = ["at least the last 200 packets of the stream are missing"]
+        #expect(bench.close(isStopped: true) == (silence > 0 ? told : []))
         #expect(bench.lostCount == (silence > 0 ? 200 : 0))
     }
 
