@@ -47,10 +47,11 @@ final class CoordinatorChannel: MemberChannel {
     override func next() -> Event? {
         switch client.next() {
         case nil: return nil
-        case .connected:
+        case .connected: return .connected
+        case .message(let text):
+            // Not on connecting: in a takeover the others redirect to the dead one, again and again.
             hasNotice = false
-            return .connected
-        case .message(let text): return .message(text)
+            return .message(text)
         case .disconnected(let reason):
             // Told once, not at every try.
             if !hasNotice { notice = reason }

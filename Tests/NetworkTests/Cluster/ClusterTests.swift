@@ -44,6 +44,11 @@ struct ClusterTests {
         _ = try await killed.process.stop(SIGKILL)
         newcomers.append(try await cluster.expectNewcomerPlays("news"))
 
+        for recorder in news.recorders {
+            let errors = recorder.process.errors
+            #expect(errors.components(separatedBy: "cannot be reached").count <= 4, "\(errors)")
+        }
+
         let stopped = try director(of: "news", in: cluster)
         let end = try await stopped.process.stop(SIGTERM)
         #expect(end.status == 0 && end.errors.contains("stream 'news' is handed over to"), "\(end)")
