@@ -241,7 +241,7 @@ extension Coordinator {
         scheduleRemoval(member, after: .zero)
     }
 
-    /// The next stream begins. Members of the one that has ended may still serve each other, but hold no slot in the new tree.
+    /// The next stream begins. Members of the last one may still serve each other, but hold no slot in the new tree.
     mutating func dissolveTree() {
         orphans = []
         for member in records.indices

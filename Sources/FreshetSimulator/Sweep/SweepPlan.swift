@@ -183,8 +183,8 @@ struct SweepPlan {
     var lines: [String] {
         func words(_ options: (Bool, String)...) -> String { options.filter(\.0).map { " " + $0.1 }.joined() }
         let stream =
-            "source at \(Violation.seconds(sourceStartsAt)): \(stripeCount) stripes, latency \(latency.count / 1_000_000) ms, "
-            + "loss \(loss) ppm;"
+            "source at \(Violation.seconds(sourceStartsAt)): \(stripeCount) stripes, "
+            + "latency \(latency.count / 1_000_000) ms, loss \(loss) ppm;"
             + words(
                 (hasGroup, "group"), (hasIsland, "island"), (isSigned, "sign"), (hasTokens, "tokens"),
                 (sourceServes, "serve"),

@@ -87,7 +87,7 @@ private final class StreamBench {
 
 struct CoordinatedStreamTests {
     @Test(
-        "A member with an expired token comes back as itself: to the tree, the directory, the next run and another coordinator"
+        "With an expired token a member comes back: to the tree, the directory, the next run and another coordinator"
     )
     func expired() throws {
         let bench = StreamBench()

@@ -70,7 +70,7 @@ struct RejoinTests {
     }
 
     @Test(
-        "A viewer goes to TCP when UDP is blocked in mid-stream and returns when it works, in an IPv6 tree; it misses nothing"
+        "A viewer of an IPv6 tree goes to TCP while UDP is blocked in mid-stream, returns, and misses nothing"
     )
     func blocked() async throws {
         let (network, input) = (try await wire(), try await TestMedia.generated("cbr-0.8.ts"))
