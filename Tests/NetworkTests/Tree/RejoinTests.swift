@@ -14,8 +14,8 @@ struct RejoinTests {
         try await HostNetwork(
             """
             hosts source viewer
-            wire source a 10.9.0.1/24 viewer b 10.9.0.2/24
-            device source a fd00:9::1/64; device viewer b fd00:9::2/64
+            wire source v0 10.9.0.1/24 viewer v1 10.9.0.2/24
+            device source v0 fd00:9::1/64; device viewer v1 fd00:9::2/64
             """)
     }
 
@@ -27,9 +27,9 @@ struct RejoinTests {
         try await wait(for: "'\(words)' in: \(process.errors)", within: 60) { process.errors.contains(words) }
     }
 
-    private func grow(_ name: String) async throws {
+    private func grow(_ name: String, by count: Int = 50_000) async throws {
         let former = scratch.bytes(name).count
-        try await wait(for: "more of \(name)", within: 60) { scratch.bytes(name).count > former + 50_000 }
+        try await wait(for: "more of \(name)", within: 60) { scratch.bytes(name).count > former + count }
     }
 
     private func bytes(_ path: String) throws -> Data { try Data(contentsOf: URL(fileURLWithPath: path)) }
@@ -42,7 +42,7 @@ struct RejoinTests {
         let source = try start(
             network, "source", "send", input, "--name", "show", "--listen", "10.9.0.1:7400",
             "--require-token", "--loop",
-            "--wait-viewers", "1", "--stats", scratch.file("source"))
+            "--wait-viewers", "1", "--cache", scratch.file("cache"), "--stats", scratch.file("source"))
         let url = try await source.joinURLs()[0]
         let made = try await start(network, "source", "token", "--stream", "show", "--expires", "10s").end()
         let token = made.output.trimmingCharacters(in: .newlines)
@@ -51,14 +51,11 @@ struct RejoinTests {
             "--stats",
             scratch.file("viewer"))
         try await grow("v.ts")
-        try await network.change("on source tc qdisc add dev a root tbf rate 450kbit burst 4k latency 100ms")
+        try await network.change("on source tc qdisc add dev v0 root tbf rate 450kbit burst 4k latency 100ms")
         try await hear("pausing for 10 s", from: viewer)
-        try await network.change("on source tc qdisc del dev a root")
-        try await wait(for: "the pause", within: 60) {
-            (try? Statistics(scratch.file("viewer")))?["queued"] == 0
-        }
-        try await grow("v.ts")
-        try await grow("v.ts")
+        try await network.change("on source tc qdisc del dev v0 root")
+        // More than was under way when the pause began.
+        try await grow("v.ts", by: 300_000)
         try await source.stop()
         let ended = try await viewer.end(within: 30)
         let (sent, received) = (
@@ -66,7 +63,7 @@ struct RejoinTests {
         )
         let recorded = received["received"] - received["duplicates"] - received["late"]
         #expect(ended.status == 0 && received["lost"] > 500, "\(ended)")
-        neverExcused { #expect(recorded + received["lost"] == sent["packetsOut"], "\(ended)") }
+        neverExcused { #expect(recorded + received["lost"] == sent["cached"], "\(ended)") }
     }
 
     @Test(
