@@ -84,10 +84,10 @@ extension Coordinator {
     }
 
     /// `member` receives well. If its children's complaints keep it from being offered while others have no parent, it
-    /// is offered again.
+    /// is offered again. Not at once: a relay with a slow uplink receives well too, and must first lose its children.
     mutating func offerIfNeeded(_ member: Int) {
         guard !orphans.isEmpty, isConvicted(member), let complained = records[member].complained,
-            now - complained >= Coordinator.hungerSpan * 2,
+            now - complained >= configuration.complaintInterval,
             !removals.contains(where: { $0.member == records[member].id })
         else { return }
         records[member].convictedUntil = nil

@@ -72,7 +72,7 @@ import Testing
             bench.say(.starving(StarvingMessage(stripes: StripeSet(0), parent: bench.member(parent))), child)
         }
         #expect(bench.coordinator.tally.convictionCount == 1 && bench.parent(children[1]) == nil)
-        for _ in 0..<30 {
+        for _ in 0..<120 {
             for connection in [parent] + children {
                 for case .probe(let probe) in bench.take(connection) {
                     bench.say(.probeReply(probe), connection)
