@@ -119,7 +119,10 @@ let package = Package(
             swiftSettings: house),
         .testTarget(
             name: "FreshetServiceTests",
-            dependencies: ["FreshetCore", "FreshetNet", "FreshetEngine", "FreshetService", "TestSupport"],
+            dependencies: [
+                "FreshetCore", "FreshetNet", "FreshetEngine", "FreshetService", "FreshetPipelines",
+                "TestSupport",
+            ],
             swiftSettings: house),
         .target(
             name: "FreshetWeb",

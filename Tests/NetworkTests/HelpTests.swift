@@ -24,6 +24,14 @@ struct HelpTests {
             .map { String($0.dropFirst(2).prefix { $0 != " " }) }
     }
 
+    @Test func `help lists every released option`() async throws {
+        let lines = try Repository.text("Tests/Snapshots/options.txt").split(separator: "\n").dropFirst()
+        #expect(lines.count == 5)
+        for words in lines.map({ $0.split(separator: " ").map(String.init) }) {
+            #expect(Set(words.dropFirst()).subtracting(try await options(of: words[0])) == [], "\(words[0])")
+        }
+    }
+
     @Test("Help fits the terminal", arguments: [64, 80, 110])
     func width(columns: Int) async throws {
         var widest = 0
