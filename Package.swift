@@ -105,7 +105,7 @@ let package = Package(
             name: "FreshetEngine",
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay",
-                "FreshetNet", "FreshetMedia", "FreshetTrust", "FreshetWeb",
+                "FreshetNet", "FreshetMedia", "FreshetTrust", "FreshetWeb", "FreshetPipelines",
                 "CLinux",
             ],
             swiftSettings: house),
@@ -113,7 +113,7 @@ let package = Package(
             name: "FreshetService",
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetNet", "FreshetMedia", "FreshetEngine",
-                "FreshetPipelines", "FreshetWeb", "CLinux",
+                "FreshetWeb", "CLinux",
             ],
             resources: [.embedInCode("HTTP/openapi.json")],
             swiftSettings: house),
@@ -141,6 +141,11 @@ let package = Package(
                 .embedInCode("record.json5"),
                 .embedInCode("relay.json5"),
                 .embedInCode("seed.json5"),
+                .embedInCode("parts/sources.json5"),
+                .embedInCode("parts/processing.json5"),
+                .embedInCode("parts/cache.json5"),
+                .embedInCode("parts/outputs.json5"),
+                .embedInCode("parts/channel.json5"),
             ],
             swiftSettings: house),
         .executableTarget(

@@ -11,6 +11,17 @@ public enum EmbeddedPipelines {
         ]
     }
 
+    /// The files of `parts`, which pipelines include: each name without ".json5", and its text.
+    package static var parts: [(name: String, text: String)] {
+        [
+            ("sources", text(PackageResources.sources_json5)),
+            ("processing", text(PackageResources.processing_json5)),
+            ("cache", text(PackageResources.cache_json5)),
+            ("outputs", text(PackageResources.outputs_json5)),
+            ("channel", text(PackageResources.channel_json5)),
+        ]
+    }
+
     /// The text of the pipeline called `name`; `nil` when there is none.
     public static func text(of name: String) -> String? { all.first { $0.name == name }?.text }
 

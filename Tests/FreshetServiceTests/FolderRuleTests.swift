@@ -71,7 +71,7 @@ import Testing
     /// Fails when a command gains an option with a new kind of value: list it in `FolderRule`, or here.
     @Test func `every option of the commands can be set`() {
         let place = SourceLocation(file: FolderRule.bodyName, line: 1, column: 1)
-        let refused = BuiltInCommand.settingNames.filter {
+        let refused = ChannelForm.settingNames.filter {
             (try? rule.option(Setting(name: $0, text: "a", location: place))) == nil
         }
         #expect(refused == [])

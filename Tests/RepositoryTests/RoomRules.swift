@@ -19,11 +19,11 @@ enum RoomRules {
         "FreshetWeb": [],
         "FreshetEngine": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
-            "FreshetNet", "FreshetMedia", "FreshetWeb", "CLinux",
+            "FreshetNet", "FreshetMedia", "FreshetPipelines", "FreshetWeb", "CLinux",
         ],
         "FreshetService": [
             "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetNet", "FreshetMedia",
-            "FreshetEngine", "FreshetPipelines", "FreshetWeb", "CLinux",
+            "FreshetEngine", "FreshetWeb", "CLinux",
         ],
         "freshet": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",

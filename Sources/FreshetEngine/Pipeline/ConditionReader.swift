@@ -1,23 +1,35 @@
 internal import FreshetCore
+internal import FreshetNet
 
 /// Reads the conditions of a pipeline file, and checks them against its parameters.
 ///
 /// ```json5
 /// { name: "given", sdp: "absent" }             // every member must hold
 /// { pace: "pcr", fec: ["auto", "on"] }         // a value, or one of several; { is: "given" } for that very word
-/// { to: { scheme: ["rtp", "udp"] } }           // also { form: "url" | "address" | "multicast" } and { not: TEST }
+/// { to: { scheme: ["@rtp", "udp"] } }          // also { form: "url" | "address" | "multicast" } and { not: TEST }
 /// { anyOf: [CONDITION, …] }  { not: CONDITION }
 /// "name"  ["name", CONDITION]                  // short for { name: "given" }; all of an array
 /// ```
 struct ConditionReader {
     private let parameters: [String: StageParameter]
+    private var scope = PartScope()
 
     init(parameters: [StageParameter]) {
         self.parameters = Dictionary(parameters.map { ($0.name, $0) }) { first, _ in first }
     }
 
-    /// The parameter called `name`.
+    /// A reader for the conditions of a part.
+    func scoped(_ scope: PartScope) -> ConditionReader {
+        var reader = self
+        reader.scope = scope
+        return reader
+    }
+
+    /// The parameter that `name` stands for.
     func parameter(_ name: String, at location: SourceLocation) throws(PipelineError) -> StageParameter {
+        guard case .parameter(let name) = scope[name] else {
+            throw .usage("\(name) must be a parameter here, not a constant", at: location)
+        }
         if let parameter = parameters[name] { return parameter }
         let hint = Spelling.nearest(to: name, among: parameters.keys.sorted()).map { "; did you mean \($0)?" }
         throw .usage("the pipeline has no parameter '\(name)'\(hint ?? "")", at: location)
@@ -26,9 +38,9 @@ struct ConditionReader {
     /// The condition that `value` is.
     func condition(_ value: JSON5Value) throws(PipelineError) -> PipelineCondition {
         switch value.content {
-        case .string(let name): return .given(try parameter(name, at: value.location).name)
-        case .array(let items): return .all(try items.map(condition))
-        case .object(let members): return .all(try members.map(condition(of:)))
+        case .string(let name): return try given(name, at: value.location)
+        case .array(let items): return PipelineCondition.all(try items.map(condition)).simplified
+        case .object(let members): return PipelineCondition.all(try members.map(condition(of:))).simplified
         default:
             throw .usage(
                 "a condition is an object such as { name: \"given\" }, not \(value.kindName)",
@@ -38,15 +50,47 @@ struct ConditionReader {
 
     private func condition(of member: JSON5Member) throws(PipelineError) -> PipelineCondition {
         if parameters[member.name] == nil {
-            if member.name == "not" { return .not(try condition(member.value)) }
-            if member.name == "anyOf" { return .any(try member.value.items.map(condition)) }
+            if member.name == "not" { return PipelineCondition.not(try condition(member.value)).simplified }
+            if member.name == "anyOf" {
+                return PipelineCondition.any(try member.value.items.map(condition)).simplified
+            }
+        }
+        switch member.value.scalarText {
+        case "given": return try given(member.name, at: member.location)
+        case "absent": return PipelineCondition.not(try given(member.name, at: member.location)).simplified
+        default: break
+        }
+        if case .fixed(let text) = scope[member.name] {
+            var budget = WorkBudget()
+            let test = try test(member.value, of: StageParameter(member.name, .text, default: nil, ""))
+            return .constant(
+                try test.passes(.init(text: text, parsed: .text(text)), &budget) && !text.isEmpty)
         }
         let parameter = try parameter(member.name, at: member.location)
-        switch member.value.scalarText {
-        case "given": return .given(parameter.name)
-        case "absent": return .not(.given(parameter.name))
-        default: return .value(parameter.name, try test(member.value, of: parameter))
+        return .value(parameter.name, try test(member.value, of: parameter))
+    }
+
+    private func given(_ name: String, at location: SourceLocation) throws(PipelineError) -> PipelineCondition
+    {
+        if case .fixed(let text) = scope[name] { return .constant(!text.isEmpty && text != "false") }
+        return .given(try parameter(name, at: location).name)
+    }
+
+    /// The schemes in `value`, with the members of each set that it names.
+    private func schemes(_ value: JSON5Value) throws(PipelineError) -> [String] {
+        var schemes: [String] = []
+        for text in try value.texts("scheme") {
+            guard text.first == "@" else {
+                schemes.append(text.lowercased())
+                continue
+            }
+            guard let set = URLParts.Schemes(rawValue: String(text.dropFirst())) else {
+                let names = ValueTest.either(URLParts.Schemes.allCases.map { "@" + $0.rawValue })
+                throw .usage("a set of schemes is \(names), not '\(text)'", at: value.location)
+            }
+            schemes += set.names
         }
+        return schemes
     }
 
     private func test(_ value: JSON5Value, of parameter: StageParameter) throws(PipelineError) -> ValueTest {
@@ -58,7 +102,7 @@ struct ConditionReader {
             switch member.name {
             case "is": tests.append(try test(member.value, of: parameter))
             case "not": tests.append(.not(try test(member.value, of: parameter)))
-            case "scheme": tests.append(.scheme(try member.value.texts("scheme").map { $0.lowercased() }))
+            case "scheme": tests.append(.scheme(try schemes(member.value)))
             case "form":
                 guard let form = ValueTest.Form(rawValue: try member.value.text("form")) else {
                     let forms = ValueTest.either(ValueTest.Form.allCases.map(\.rawValue))

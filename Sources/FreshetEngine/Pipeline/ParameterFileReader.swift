@@ -1,6 +1,9 @@
 internal import FreshetCore
 
-/// Reads the `parameters` of a pipeline file.
+/// Reads the `parameters` of a pipeline file and of its parts.
+///
+/// Several parts may declare one option. The first declaration with `help` defines it, and each adds a rule. The
+/// pipeline file's own declaration replaces single fields, and the rules if it has `needs` or `excludes`.
 enum ParameterFileReader {
     private static let fields = [
         "kind", "default", "help", "min", "max", "choices", "positional", "query", "list", "allowEmpty",
@@ -13,25 +16,85 @@ enum ParameterFileReader {
         ("flag", .flag),
     ]
 
-    /// Adds the parameters in `value` to `pipeline`.
-    static func read(_ value: JSON5Value, into pipeline: inout PipelineDescription) throws(PipelineError) {
-        guard let members = value.members else {
-            throw .usage("parameters must be an object, not \(value.kindName)", at: value.location)
+    private static let ruleFields = ["needs", "excludes", "neutral"]
+
+    /// Adds the parameters of `expansion` to `pipeline`, sorted by the headings in `groups`. Returns its inclusions.
+    static func read(_ expansion: PartExpansion, groups: [String], into pipeline: inout PipelineDescription)
+        throws(PipelineError) -> [IncludedPart]
+    {
+        var declared: [String: [PartExpansion.Declaration]] = [:]
+        var names: [String] = []
+        for declaration in expansion.declarations {
+            if declared[declaration.name] == nil { names.append(declaration.name) }
+            declared[declaration.name, default: []].append(declaration)
         }
-        for member in members { pipeline.parameters.append(try parameter(member)) }
+        var definitions = names.compactMap { declared[$0].map(definition) }
+        func rank(_ definition: PartExpansion.Declaration) -> Int {
+            definition.value["group"]?.scalarText.flatMap(groups.firstIndex) ?? groups.count
+        }
+        if !groups.isEmpty { definitions.sort { rank($0) < rank($1) } }
+        pipeline.parameters = try definitions.map(parameter)
         // A rule may name a parameter that is declared after it.
         let conditions = ConditionReader(parameters: pipeline.parameters)
-        for (member, parameter) in zip(members, pipeline.parameters) {
-            let details = try details(member.value, of: parameter, conditions)
-            pipeline.details[member.name] = details
-            if details.isPositional { pipeline.positionalNames.append(member.name) }
-            if let url = try member.value["query"]?.text("query") {
-                pipeline.queryParameters.append((member.name, url))
+        var parts = expansion.scopes.enumerated().map { IncludedPart(index: $0, scope: $1) }
+        for (definition, parameter) in zip(definitions, pipeline.parameters) {
+            var details = try details(definition.value, of: parameter)
+            details.rules = try rules(declared[parameter.name] ?? [], of: parameter, conditions, &parts)
+            pipeline.details[parameter.name] = details
+            if details.isPositional { pipeline.positionalNames.append(parameter.name) }
+            let scope = definition.inclusion.map { parts[$0].scope } ?? PartScope()
+            if let query = try definition.value["query"]?.text("query"),
+                case .parameter(let url) = scope[query]
+            {
+                pipeline.queryParameters.append((parameter.name, url))
             }
         }
+        return parts
     }
 
-    private static func parameter(_ member: JSON5Member) throws(PipelineError) -> StageParameter {
+    /// The one declaration that `declarations` of the same name make.
+    private static func definition(_ declarations: [PartExpansion.Declaration]) -> PartExpansion.Declaration {
+        let ofParts = declarations.filter { $0.inclusion != nil }
+        guard var definition = ofParts.first(where: { $0.value["help"] != nil }) ?? ofParts.first else {
+            return declarations[0]
+        }
+        guard declarations[0].inclusion == nil else { return definition }
+        guard let own = declarations[0].value.members else { return declarations[0] }
+        let kept = (definition.value.members ?? []).filter { declarations[0].value[$0.name] == nil }
+        definition.value.content = .object(kept + own)
+        return definition
+    }
+
+    /// The rules of `declarations`. An option of several parts is entered into each of them.
+    private static func rules(
+        _ declarations: [PartExpansion.Declaration], of parameter: StageParameter,
+        _ conditions: ConditionReader, _ parts: inout [IncludedPart]
+    ) throws(PipelineError) -> [ParameterRule] {
+        let own = declarations.first { $0.inclusion == nil }
+        let isReplaced = declarations.count == 1 || ruleFields.contains { own?.value[$0] != nil }
+        var rules: [ParameterRule] = []
+        for declaration in isReplaced ? [declarations[0]] : declarations.filter({ $0.inclusion != nil }) {
+            let (value, inclusion) = (declaration.value, declaration.inclusion)
+            let reader = inclusion.map { conditions.scoped(parts[$0].scope) } ?? conditions
+            let rule = ParameterRule(
+                needs: try value["needs"].map(reader.condition),
+                excludes: try value["excludes"].map(reader.condition),
+                neutralValues: try value["neutral"].map { value throws(PipelineError) in
+                    try reader.values(value, of: parameter)
+                } ?? [], inclusion: inclusion)
+            rules.append(rule)
+            guard let inclusion, !isReplaced else { continue }
+            let text = own?.value["default"] == nil ? value["default"]?.scalarText : nil
+            parts[inclusion].sharedOptions.append(
+                .init(
+                    name: parameter.name, rule: rule, defaultText: text == parameter.defaultText ? nil : text)
+            )
+        }
+        return rules
+    }
+
+    private static func parameter(_ member: PartExpansion.Declaration) throws(PipelineError) -> StageParameter
+    {
         guard let members = member.value.members else {
             throw .usage(
                 "parameter \(member.name) must be an object { kind, default, help }, not \(member.value.kindName)",
@@ -71,9 +134,9 @@ enum ParameterFileReader {
         throw .usage("'\(text)' is not a kind of parameter; there are \(names)", at: location)
     }
 
-    private static func details(
-        _ value: JSON5Value, of parameter: StageParameter, _ conditions: ConditionReader
-    ) throws(PipelineError) -> ParameterDetails {
+    private static func details(_ value: JSON5Value, of parameter: StageParameter) throws(PipelineError)
+        -> ParameterDetails
+    {
         var details = ParameterDetails()
         details.valueName = try value["value"]?.text("value")
         details.group = try value["group"]?.text("group")
@@ -84,11 +147,6 @@ enum ParameterFileReader {
         // An empty token would count as left out, and open the stream to everybody.
         let isToken = ["token", "source-token", "token-file"].contains(parameter.name)
         details.allowsEmpty = try value["allowEmpty"]?.flag("allowEmpty") ?? !isToken
-        details.needs = try value["needs"].map(conditions.condition)
-        details.excludes = try value["excludes"].map(conditions.condition)
-        if let neutral = value["neutral"] {
-            details.neutralValues = try conditions.values(neutral, of: parameter)
-        }
         return details
     }
 }

@@ -37,10 +37,21 @@ struct ParameterValues {
             guard let text = parameter.defaultText else {
                 throw .usage("\(pipeline.name) needs \(pipeline.label(parameter.name)) (\(parameter.help))")
             }
-            let parsed = try? ParameterReader.read(text, as: parameter, of: pipeline.name)
-            values[parameter.name] = text.isEmpty ? [] : [Value(text: text, parsed: parsed)]
+            reset(parameter.name, to: text)
         }
     }
+
+    /// Makes the parameter `name` one that was not given, with `defaultText` or else its own default.
+    mutating func reset(_ name: String, to defaultText: String?) {
+        guard let parameter = parameters[name] else { return }
+        let text = defaultText ?? parameter.defaultText ?? ""
+        let parsed = try? ParameterReader.read(text, as: parameter, of: pipeline.name)
+        values[name] = text.isEmpty ? [] : [Value(text: text, parsed: parsed)]
+        givenNames.remove(name)
+    }
+
+    /// True when the parameter `name` was given, and is neither empty nor a flag that is false.
+    func isGiven(_ name: String) -> Bool { givenNames.contains(name) }
 
     private mutating func set(_ name: String, _ given: String) throws(PipelineError) {
         guard var parameter = parameters[name] else {
@@ -99,33 +110,6 @@ struct ParameterValues {
         case .value(let name, let test):
             for value in values[name, default: []] where try test.passes(value, &budget) { return true }
             return false
-        }
-    }
-
-    /// Throws for the first rule that the given values break: `oneOf`, `needs` or `excludes`.
-    func checkRules(_ budget: inout WorkBudget) throws(PipelineError) {
-        if !pipeline.oneOf.isEmpty, givenNames.isDisjoint(with: pipeline.oneOf) {
-            let options = pipeline.oneOf.map { name in
-                pipeline.label(name) + (pipeline.details[name]?.valueName.map { " " + $0 } ?? "")
-            }
-            throw .usage("\(pipeline.name) needs \(ValueTest.either(options))")
-        }
-        for parameter in pipeline.parameters { try checkRules(of: parameter.name, &budget) }
-    }
-
-    /// Throws when the parameter `name` is given and breaks its `needs` or `excludes`.
-    func checkRules(of name: String, _ budget: inout WorkBudget) throws(PipelineError) {
-        guard givenNames.contains(name), let details = pipeline.details[name] else { return }
-        let isNeutral = values[name, default: []].allSatisfy { value in
-            details.neutralValues.contains { $0 == value.parsed }
-        }
-        if isNeutral { return }
-        if let needs = details.needs, try !satisfy(needs, &budget) {
-            throw .usage("\(pipeline.name): \(pipeline.label(name)) needs \(needs.text(in: pipeline))")
-        }
-        if let excludes = details.excludes, try satisfy(excludes, &budget) {
-            let other = excludes.text(in: pipeline)
-            throw .usage("\(pipeline.name): \(pipeline.label(name)) cannot be used with \(other)")
         }
     }
 }

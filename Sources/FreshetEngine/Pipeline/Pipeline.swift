@@ -28,12 +28,16 @@ public struct Pipeline: Sendable {
         if nodes.isEmpty { throw .usage("\(description.name) has no stages with these parameters") }
         name = description.name
         stages = try planner.line(nodes, fed: nil)
+        try ProtectionCheck.check(stages, allowsPlain: parameters.isGiven("plain"))
     }
 
     /// Checks stages whose parameters are filled in already.
-    package init(name: String, resolved nodes: [StageNode], registry: StageRegistry) throws(PipelineError) {
+    package init(name: String, resolved nodes: [StageNode], allowsPlain: Bool, registry: StageRegistry)
+        throws(PipelineError)
+    {
         self.name = name
         stages = try PipelinePlanner(registry: registry, flags: []).line(nodes, fed: nil)
+        try ProtectionCheck.check(stages, allowsPlain: allowsPlain)
     }
 
     /// Checks a pipeline in text form.
@@ -59,6 +63,19 @@ public struct PlannedStage: Sendable {
     public let output: PortKinds
     /// The lines behind a `tee`.
     public let branches: [[PlannedStage]]
+
+    /// The name of its kind.
+    package var name: String { kind.descriptor.name }
+
+    /// The value of the parameter `name`; empty when its kind has none of that name.
+    package func text(ifAny name: String) -> String {
+        kind.descriptor.parameter(name)?.kind == .text ? arguments.text(name) : ""
+    }
+}
+
+extension [PlannedStage] {
+    /// These stages and those of all their branches.
+    package var flattened: [PlannedStage] { flatMap { [$0] + $0.branches.flatMap(\.flattened) } }
 }
 
 /// Checks stages against a registry, and plugs against each other.

@@ -12,6 +12,41 @@ indirect enum PipelineCondition: Sendable {
     /// The parameter's value passes the test; for a list, one of its values does. An empty value passes none.
     case value(String, ValueTest)
 
+    /// Holds always, or never.
+    static func constant(_ holds: Bool) -> PipelineCondition { holds ? .all([]) : .any([]) }
+
+    /// Whether it holds, if that depends on no parameter.
+    private var constant: Bool? {
+        switch self {
+        case .all(let parts) where parts.isEmpty: true
+        case .any(let parts) where parts.isEmpty: false
+        default: nil
+        }
+    }
+
+    /// The same condition without its constant members, which a message must not name.
+    var simplified: PipelineCondition {
+        switch self {
+        case .all(let parts):
+            parts.contains { $0.constant == false }
+                ? .constant(false) : .all(parts.filter { $0.constant == nil })
+        case .any(let parts):
+            parts.contains { $0.constant == true }
+                ? .constant(true) : .any(parts.filter { $0.constant == nil })
+        case .not(let part): part.constant.map { .constant(!$0) } ?? self
+        case .given, .value: self
+        }
+    }
+
+    /// The conditions of which one must hold.
+    var alternatives: [PipelineCondition] {
+        switch self {
+        case .all(let parts) where parts.count == 1: parts[0].alternatives
+        case .any(let parts): parts.flatMap(\.alternatives)
+        default: [self]
+        }
+    }
+
     /// The condition in words, such as "--name or a freshet:// URL as --to".
     func text(in pipeline: PipelineDescription) -> String {
         switch self {
@@ -79,7 +114,7 @@ indirect enum ValueTest: Sendable {
         switch self {
         case .equals(_, let texts): ValueTest.either(texts)
         case .scheme(let schemes):
-            "\(["rtp", "http", "https"].contains(schemes.first) ? "an" : "a") "
+            "\(["rtp", "rtmps", "http", "https"].contains(schemes.first) ? "an" : "a") "
                 + "\(ValueTest.either(schemes.map { $0 + "://" })) URL"
         case .form(.url): "a URL"
         case .form(.signed): "a URL with signer="

@@ -56,12 +56,8 @@ package struct ParameterDetails: Sendable {
     package var allowsEmpty = true
     /// The value when the option stands without one on the command line.
     package var bareText: String?
-    /// It may be given only when this holds.
-    var needs: PipelineCondition?
-    /// It may not be given when this holds.
-    var excludes: PipelineCondition?
-    /// Values that ask for nothing, such as `off`: `needs` and `excludes` do not apply to them.
-    var neutralValues: [ParameterValue] = []
+    /// One for each declaration; it may be given if one of them allows it.
+    var rules: [ParameterRule] = []
 }
 
 /// One stage of a pipeline as it was written.
@@ -132,6 +128,23 @@ struct StageGroup: Sendable {
     /// The list parameter for each of whose values the stages are repeated.
     var each: String?
     var stages: [StageNode]
+    /// The part that the stages are of.
+    var part: IncludedPart?
+}
+
+/// One inclusion of a part.
+struct IncludedPart: Sendable {
+    /// An option that other parts declare too.
+    struct SharedOption: Sendable {
+        var name: String
+        var rule: ParameterRule
+        /// What the part has where the option is not given, or is not for it; `nil`: the pipeline's default.
+        var defaultText: String?
+    }
+
+    var index: Int
+    var scope: PartScope
+    var sharedOptions: [SharedOption] = []
 }
 
 /// Stages chosen by a parameter's value: `{ choose: "$source", from: { "rtp://*": "…", "*": "…" } }`.

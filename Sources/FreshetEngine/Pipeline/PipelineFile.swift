@@ -27,27 +27,39 @@ public enum PipelineFile {
         _ text: String, name: String, file: String
     ) throws(PipelineError) -> PipelineDescription {
         try PipelineLimits.checkLength(of: text, file: file)
-        let root = try JSON5Parser.value(of: text, file: file)
+        return try read(try JSON5Parser.value(of: text, file: file), name: name)
+    }
+
+    /// The built-in `part` as a pipeline called `name`.
+    package static func read(part: String, name: String) throws(PipelineError) -> PipelineDescription {
+        try read(try PartLibrary.part(part, at: nil), name: name)
+    }
+
+    private static func read(_ root: JSON5Value, name: String) throws(PipelineError) -> PipelineDescription {
         guard let members = root.members else {
             throw .usage(
                 "a pipeline file is an object { stages: […] }, not \(root.kindName)", at: root.location)
         }
         var pipeline = PipelineDescription(name: name, stages: [])
-        if let parameters = root["parameters"] { try ParameterFileReader.read(parameters, into: &pipeline) }
+        let expansion = try PartExpansion(root)
+        let groups = try root["groups"]?.texts("groups") ?? []
+        let parts = try ParameterFileReader.read(expansion, groups: groups, into: &pipeline)
         let conditions = ConditionReader(parameters: pipeline.parameters)
         for member in members {
             switch member.name {
             case "summary": pipeline.summary = try member.value.text("summary")
             case "examples": pipeline.examples = try member.value.texts("an example")
-            case "stages": pipeline.stages = try StageFileReader(conditions: conditions).stages(member.value)
+            case "stages":
+                let reader = StageFileReader(conditions: conditions, parts: parts)
+                pipeline.stages = try reader.stages(expansion.stages ?? member.value)
             case "oneOf":
                 for name in try member.value.texts("oneOf") {
                     pipeline.oneOf.append(try conditions.parameter(name, at: member.value.location).name)
                 }
-            case "parameters": break
+            case "parameters", "groups": break
             default:
                 throw .usage(
-                    "'\(member.name)' is not part of a pipeline; it has summary, examples, parameters, oneOf and stages",
+                    "'\(member.name)' is not part of a pipeline; it has summary, examples, groups, parameters, oneOf and stages",
                     at: member.location)
             }
         }

@@ -7,7 +7,7 @@ internal import FreshetCore
 /// `$$` is a dollar sign. A value that comes out empty leaves the stage's parameter at its own default. Values are
 /// put in after the text is parsed, so none of their characters has a meaning.
 public struct PipelineParameters {
-    private let stages: [StageNode]
+    private let pipeline: PipelineDescription
     private let values: ParameterValues
 
     /// The parameters of `pipeline` with the `given` values (name and text), each read by its kind, and
@@ -15,17 +15,20 @@ public struct PipelineParameters {
     public init(
         of pipeline: PipelineDescription, given: [(name: String, text: String)]
     ) throws(PipelineError) {
-        stages = pipeline.stages
+        self.pipeline = pipeline
         values = try ParameterValues(of: pipeline, given: given)
     }
+
+    /// True when the parameter `name` was given, and is neither empty nor a flag that is false.
+    package func isGiven(_ name: String) -> Bool { values.isGiven(name) }
 
     /// The pipeline's stages with every `$name` replaced and every condition decided. Branches that this leaves without
     /// stages are left out. Throws when a parameter's rule is broken.
     public func resolvedStages() throws(PipelineError) -> [StageNode] {
         var resolver = StageResolver(values: values, given: values)
-        let line = try resolver.line(stages)
+        let line = try resolver.line(pipeline.stages)
         // A refusal among the stages is about a wrong value, which may be why a rule is broken: it goes first.
-        try values.checkRules(&resolver.budget)
+        try pipeline.checkRules(of: values, used: resolver.usedParts, &resolver.budget)
         return line
     }
 }
@@ -36,6 +39,10 @@ private struct StageResolver {
     /// The same before any list was narrowed.
     let given: ParameterValues
     var budget = WorkBudget()
+    /// What names stand for in the part that is being resolved.
+    var scope = PartScope()
+    /// The inclusions whose stages were reached.
+    var usedParts: Set<Int> = []
 
     /// A whole line: the pipeline, or a branch.
     mutating func line(_ nodes: [StageNode]) throws(PipelineError) -> [StageNode] {
@@ -91,6 +98,7 @@ private struct StageResolver {
     private mutating func forEachUse(
         of group: StageGroup, _ body: (inout StageResolver) throws(PipelineError) -> Void
     ) throws(PipelineError) {
+        if let part = group.part { return try enter(part, body) }
         var whole: [String: [ParameterValues.Value]] = [:]
         defer { for (name, list) in whole { values[name] = list } }
         if let condition = group.condition {
@@ -105,6 +113,23 @@ private struct StageResolver {
             values[name] = [value]
             try body(&self)
         }
+    }
+
+    /// Calls `body` in the scope of `part`. An option that is only for other parts has its default meanwhile.
+    private mutating func enter(
+        _ part: IncludedPart, _ body: (inout StageResolver) throws(PipelineError) -> Void
+    ) throws(PipelineError) {
+        let outer = (values, scope)
+        defer { (values, scope) = outer }
+        scope = part.scope
+        usedParts.insert(part.index)
+        for option in part.sharedOptions {
+            let keepsValue =
+                given.isGiven(option.name)
+                ? try option.rule.allows(option.name, in: given, &budget) : option.defaultText == nil
+            if !keepsValue { values.reset(option.name, to: option.defaultText) }
+        }
+        try body(&self)
     }
 
     private mutating func narrow(
@@ -158,7 +183,7 @@ private struct StageResolver {
         let replaced = try replace(text, at: location)
         guard text.first == "$" else { return [replaced] }
         var rest = text.dropFirst()
-        let name = StageResolver.takeName(&rest)
+        guard case .parameter(let name) = scope[StageResolver.takeName(&rest)] else { return [replaced] }
         return rest.isEmpty && values.isList(name) ? values[name]?.map(\.text) ?? [] : [replaced]
     }
 
@@ -176,14 +201,22 @@ private struct StageResolver {
                 continue
             }
             let name = StageResolver.takeName(&rest)
-            let list = name.hasSuffix("*") ? given[String(name.dropLast())] : values[name]
-            guard let value = list?.map(\.text).joined(separator: ",") else {
+            guard let value = value(of: name) else {
                 throw .usage("the pipeline has no parameter '\(name)'", at: location)
             }
             try budget.spend(value.utf8.count)
             result += value
         }
         return result + rest
+    }
+
+    /// What `$name` stands for; `nil` when there is no such parameter.
+    private func value(of name: String) -> String? {
+        let isWhole = name.hasSuffix("*")
+        switch scope[isWhole ? String(name.dropLast()) : name] {
+        case .fixed(let text): return text
+        case .parameter(let name): return (isWhole ? given : values)[name]?.map(\.text).joined(separator: ",")
+        }
     }
 
     private static func takeName(_ rest: inout Substring) -> String {

@@ -9,10 +9,12 @@ internal import FreshetCore
 /// { stages: ENTRY, each: "list" }
 /// { outputs: [ENTRY, …], queue: 4096 }         // behind a tee only if several are used
 /// { refuse: "why" }
+/// { include: "file/part" }                     // replaced before: see PartExpansion
 /// { choose: "$name", from: { PATTERN: ENTRY, … } }
 /// ```
 struct StageFileReader {
     let conditions: ConditionReader
+    let parts: [IncludedPart]
 
     /// The stages of one entry.
     func stages(_ value: JSON5Value) throws(PipelineError) -> [StageNode] {
@@ -38,7 +40,12 @@ struct StageFileReader {
         let when = members.first { $0.name == "when" && (!isStage || $0.value.members != nil) }
         let rest = members.filter { $0.name != when?.name }
         var group = StageGroup(stages: [])
-        if !isStage, let body = rest.first(where: { $0.name == "stages" }) {
+        if let marker = rest.first, marker.name == PartExpansion.marker, rest.count == 2,
+            let index = marker.value.scalarText.flatMap({ Int($0) }), parts.indices.contains(index)
+        {
+            let reader = StageFileReader(conditions: conditions.scoped(parts[index].scope), parts: parts)
+            group = StageGroup(stages: try reader.stages(rest[1].value), part: parts[index])
+        } else if !isStage, let body = rest.first(where: { $0.name == "stages" }) {
             group.stages = try stages(body.value)
             for member in rest where member.name != "stages" {
                 guard member.name == "each" else {

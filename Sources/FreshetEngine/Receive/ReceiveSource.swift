@@ -22,7 +22,7 @@ enum ReceiveSource {
     func fallback(_ arguments: StageArguments, gives: PortKinds) throws(StageError) -> ReceiveSource? {
         let url = arguments.text("fallback")
         if url.isEmpty { return nil }
-        guard let scheme = try URLParts(url).scheme, ["rtp", "rist", "freshet"].contains(scheme) else {
+        guard let scheme = try URLParts(url).scheme, URLParts.Schemes.sequenced.contains(url) else {
             throw .usage("the fallback '\(url)' must begin with rtp://, rist:// or freshet://")
         }
         guard arguments.text("congestion") != "off" else {

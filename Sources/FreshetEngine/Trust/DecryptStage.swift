@@ -14,7 +14,8 @@ struct DecryptStage: Stage, ~Copyable {
             parameters: [
                 StageParameter(
                     "secret-file", .text, default: "",
-                    "the .secret file that freshet keys wrote; leave it out if the stream is only signed")
+                    "the .secret file that freshet keys wrote; leave it out if the stream is only signed"),
+                ProtectionCheck.parameter,
             ], mayRunLate: true,
             example:
                 "udp-receive url=rtp://0.0.0.0:5004 ! reorder ! decrypt secret-file=show.secret ! depacketize ! stdout"

@@ -16,6 +16,7 @@ struct SignStage: Stage, ~Copyable {
                 StageParameter(
                     "stripes", .integer(1...15), default: "1",
                     "the relay tree's stripe count; a wrong one costs its viewers CPU time only"),
+                ProtectionCheck.parameter,
             ], mayBlock: true,
             example:
                 "demux input=media/clip.ts ! packetize payload=6 ! sign key-file=show.key ! pace ! "

@@ -3,6 +3,34 @@ package import FreshetCore
 /// A URL split into its parts (RFC 3986 §3): `SCHEME://USER@HOST:PORT/PATH?QUERY`. Every kind of URL that Freshet
 /// reads starts from these; nothing is looked up or unescaped here.
 package struct URLParts: Sendable {
+    /// Sets of schemes. A pipeline's condition names one as `@stream`.
+    package enum Schemes: String, CaseIterable {
+        /// RTP to or from an address.
+        case rtp
+        /// RTP or raw UDP to or from an address.
+        case datagram
+        /// What has RTP sequence numbers.
+        case sequenced
+        /// What Freshet sends and receives itself.
+        case stream
+        /// Destinations that FFmpeg connects to.
+        case push
+
+        /// The schemes, in lower case.
+        package var names: [String] {
+            switch self {
+            case .rtp: ["rtp", "rist"]
+            case .datagram: ["rtp", "rist", "udp"]
+            case .sequenced: ["rtp", "rist", "freshet"]
+            case .stream: ["rtp", "rist", "udp", "freshet"]
+            case .push: ["srt", "rtmp", "rtmps"]
+            }
+        }
+
+        /// True when `url` has one of the schemes.
+        package func contains(_ url: String) -> Bool { URLParts.scheme(of: url).map(names.contains) ?? false }
+    }
+
     /// The whole URL, without the white space that copying leaves around it.
     package let text: String
     /// In lower case; `nil` when the text begins with the host.
@@ -87,10 +115,7 @@ package struct URLParts: Sendable {
         // The commas of a join URL separate its hosts.
         if let url = try? ControlURL(text) { return url.signer != nil }
         return StreamURL.split(list: text).contains { url in
-            guard let parts = try? URLParts(url), ["rtp", "rist", "udp", "freshet"].contains(parts.scheme)
-            else {
-                return false
-            }
+            guard let parts = try? URLParts(url), Schemes.stream.contains(url) else { return false }
             return (try? parts.options(separatedBy: "&?"))?.contains { $0.key == "signer" } ?? false
         }
     }
@@ -113,9 +138,7 @@ package struct URLParts: Sendable {
     }
 
     /// True for a destination that FFmpeg connects to: SRT or RTMP.
-    package static func isPushed(_ text: String) -> Bool {
-        ["srt", "rtmp", "rtmps"].contains(scheme(of: text))
-    }
+    package static func isPushed(_ text: String) -> Bool { Schemes.push.contains(text) }
 
     /// `text` with its scheme in lower case (RFC 3986 §3.1), which FFmpeg needs. What is no URL is unchanged.
     package static func lowercasingScheme(_ text: String) -> String {

@@ -14,6 +14,8 @@ struct ChannelOptions {
     private(set) var recording: [Setting] = []
     /// False for a channel that HTTP clients cannot watch.
     let servesHTTP: Bool
+    /// True when the channel says `http: true`, and does not just have it by default.
+    let requiresHTTP: Bool
     /// The other options.
     private(set) var others: [Setting] = []
 
@@ -23,9 +25,10 @@ struct ChannelOptions {
         self.location = location
         sources = try settings.texts("source")
         destinations = try settings.texts("to")
-        servesHTTP = try settings.value("http", as: .flag) != .flag(false)
+        let http = try settings.value("http", as: .flag)
+        (servesHTTP, requiresHTTP) = (http != .flag(false), http == .flag(true))
         let (record, tree) = (settings.take("record"), try settings.text("tree"))
-        others = try settings.rest(among: BuiltInCommand.settingNames)
+        others = try settings.rest(among: ChannelForm.settingNames)
         if sources.isEmpty { throw .usage("channel \(name) needs a source or a pipeline", at: location) }
         if let tree, tree.text != "false" {
             others.append(
@@ -35,9 +38,7 @@ struct ChannelOptions {
             others[index].text = name
         }
         // To an input that FFmpeg opens, stay is known as reconnect.
-        if !ChannelComposer.isStream(sources[0].text),
-            let index = others.firstIndex(where: { $0.name == "stay" })
-        {
+        if !isStream, let index = others.firstIndex(where: { $0.name == "stay" }) {
             others[index].name = "reconnect"
         }
         try readRecording(record)
@@ -46,6 +47,9 @@ struct ChannelOptions {
             SafeText.learn(arguments: ["--" + setting.name, setting.text])
         }
     }
+
+    /// True for a source that Freshet receives itself: RTP, RIST, UDP or a tree.
+    var isStream: Bool { URLParts.Schemes.stream.contains(sources[0].text) }
 
     private var all: [Setting] { sources + destinations + recording + others }
 
@@ -56,8 +60,8 @@ struct ChannelOptions {
         let hasCache = others.contains { $0.name == "cache" || $0.name == "serve" }
         func isForRecording(_ setting: Setting) -> Bool {
             if setting.name == "keep" { return !hasCache }
-            return BuiltInCommand.record.group(of: setting.name) == "Recording"
-                && !BuiltInCommand.send.has(setting.name)
+            return ChannelForm.recordingNames.contains(setting.name)
+                && ChannelForm.parameter(ofRecording: setting.name) == setting.name
         }
         recording = others.filter(isForRecording)
         others.removeAll(where: isForRecording)
@@ -71,10 +75,7 @@ struct ChannelOptions {
         guard let output = try settings.text("output") else {
             throw .usage("record needs output, the name of its files", at: value.location)
         }
-        let names = BuiltInCommand.settingNames.filter {
-            ["Recording", "Transcoding"].contains(BuiltInCommand.record.group(of: $0))
-        }
-        for setting in try settings.rest(among: names) {
+        for setting in try settings.rest(among: ChannelForm.recordingNames) {
             if setting.name != "streams", recording.contains(where: { $0.name == setting.name }) {
                 throw .usage("'\(setting.name)' is given twice", at: setting.location)
             }
@@ -109,7 +110,9 @@ struct ChannelOptions {
     func locate(_ error: PipelineError) -> PipelineError {
         if error.location?.file.isEmpty == false { return error }
         var message = error.message
-        for command in BuiltInCommand.allCases { message.trimPrefix("\(command): ") }
+        message.trimPrefix("channel: ")
+        if message.hasPrefix("channel needs") { message = "it" + message.dropFirst("channel".count) }
+        for prefix in ["record", "push", "source"] { message.replace("--\(prefix).", with: "--") }
         let mentioned = all.compactMap { setting in
             let byValue = setting.text.count > 3 ? message.firstRange(of: setting.text) : nil
             let range =

@@ -21,7 +21,9 @@ struct ChannelPlan: Sendable {
         if let rule { try options.restrict(by: rule) }
         do throws(PipelineError) {
             let composer = try ChannelComposer(options)
-            pipeline = try Pipeline(name: name, resolved: composer.stages, registry: ChannelPlan.registry)
+            pipeline = try Pipeline(
+                name: name, resolved: composer.stages, allowsPlain: composer.allowsPlain,
+                registry: ChannelPlan.registry)
             slack = composer.slack
             try HostedRun.check(pipeline)
         } catch { throw options.locate(error) }

@@ -47,8 +47,7 @@ struct FolderRule: Sendable {
     /// An option of a command, checked by what kind of value it takes.
     func option(_ setting: Setting) throws(PipelineError) -> Setting {
         var checked = setting
-        for command in BuiltInCommand.allCases {
-            let description = command.description
+        for description in ChannelForm.allCases.map(\.description) {
             guard description.parameters.first(where: { $0.name == setting.name })?.kind == .text,
                 let details = description.details[setting.name]
             else { continue }

@@ -1,0 +1,41 @@
+import FreshetCore
+import FreshetEngine
+
+/// The pipelines in `Pipelines/parts/channel.json5`. Their options are the settings of channels.
+enum ChannelForm: String, CaseIterable {
+    /// Files, or a URL that FFmpeg opens.
+    case media
+    /// A received stream, whose RTP packets go on unchanged.
+    case relay
+    /// A received stream that is sent on as a new RTP stream.
+    case restream
+
+    private static let descriptions = Dictionary(
+        uniqueKeysWithValues: allCases.map { ($0, read("channel/\($0)")) })
+
+    /// The options of a recording, without its `output`.
+    static let recordingNames = read("outputs/record").parameters.map(\.name).filter { $0 != "output" }
+
+    /// The names of all options that a channel may have beside its source and outputs.
+    static let settingNames = Set(allCases.flatMap { $0.description.parameters.map(\.name) })
+        .subtracting(["source", "input", "to", "output", "http"]).filter { !$0.contains(".") }.sorted()
+
+    private static func read(_ part: String) -> PipelineDescription {
+        do { return try PipelineFile.read(part: part, name: "channel") } catch {
+            preconditionFailure("the part \(part) cannot be read: \(error)")
+        }
+    }
+
+    /// The form's pipeline.
+    var description: PipelineDescription {
+        ChannelForm.descriptions[self] ?? PipelineDescription(name: rawValue, stages: [])
+    }
+
+    /// True when the form has the option `name`.
+    func has(_ name: String) -> Bool { description.details[name] != nil }
+
+    /// What the forms call the recording's option `name`: it has a prefix if another part has one of that name.
+    static func parameter(ofRecording name: String) -> String {
+        media.has("record." + name) ? "record." + name : name
+    }
+}
