@@ -86,10 +86,11 @@ import Testing
         #expect(argument("index", of: "record", in: file) == "r/a-index.csv")
     }
 
-    @Test func `secrets are masked in what is shown`() throws {
-        let shown = try plan(
-            "source: 'http://ann:hunter22@127.0.0.1/a.ts', to: 'rtmp://127.0.0.1/live/k3y-k3y-k3y'")
-        #expect(shown.source == "http://ann:***@127.0.0.1/a.ts")
-        #expect(shown.destinations == ["rtmp://127.0.0.1/live/***"])
+    @Test func `only a source that listens has no timeout`() throws {
+        func timeout(_ url: String) throws -> String? {
+            argument("timeout", of: "demux", in: try plan("source: '\(url)'"))
+        }
+        #expect(try timeout("http://127.0.0.1/listen/radio.mp3?listeners=1") == "10")
+        #expect(try timeout("srt://127.0.0.1:9000?mode=listener") == "0")
     }
 }

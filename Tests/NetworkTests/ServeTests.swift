@@ -80,7 +80,9 @@ import Testing
         // The client starts at a keyframe, perhaps after a copy of the tables.
         let got = scratch.bytes("got.ts").dropFirst(2 * 188)
         #expect(got.count > sent.count / 2 && got == sent.suffix(got.count))
-        let hooks = scratch.text("hooks").split(separator: "\n").filter { $0.hasPrefix("news") }
+        let hooks = scratch.text("hooks").split(separator: "\n").filter {
+            $0.hasPrefix("news") && !$0.contains("source-")
+        }
         #expect(hooks == ["news start ", "news segment \(sent.count)", "news stop "])
         let lines = try outcome.errorLines.map {
             try JSONSerialization.jsonObject(with: Data($0.utf8)) as? [String: String]
@@ -167,6 +169,16 @@ import Testing
             try !group.isJoined(on: "lo", by: served.process)
         }
         #expect(try await served.process.stop().status == 0)
+    }
+
+    @Test func `check warns of what cannot run, and succeeds`() async throws {
+        try "{ channels: { a: 'missing.ts' } }".write(
+            toFile: scratch.file("a.json5"), atomically: true, encoding: .utf8)
+        for words in [[scratch.file("a.json5"), "--quiet"], ["demux input=missing.ts ! stdout"]] {
+            let checked = try await run(Freshet.path, ["check"] + words)
+            #expect(checked.status == 0 && checked.errors.contains("warning: "), "\(checked)")
+            #expect(checked.errorLines.count == 1 && checked.errors.contains("cannot read missing.ts"))
+        }
     }
 
     @Test func `check reads the example and refuses a mistake`() async throws {

@@ -52,7 +52,7 @@ public struct PlannedStage: Sendable {
     /// Descriptor and how to make it.
     public let kind: StageKind
     /// Its parameters, read and checked.
-    public let arguments: StageArguments
+    public internal(set) var arguments: StageArguments
     /// The parameters as they were written, for drawing.
     public let argumentTexts: [StageArgumentText]
     /// Where it stands in the text.
@@ -62,7 +62,7 @@ public struct PlannedStage: Sendable {
     /// The kinds that flow out of it; `.none` for a sink.
     public let output: PortKinds
     /// The lines behind a `tee`.
-    public let branches: [[PlannedStage]]
+    public internal(set) var branches: [[PlannedStage]]
 
     /// The name of its kind.
     package var name: String { kind.descriptor.name }

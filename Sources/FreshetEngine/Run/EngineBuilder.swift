@@ -20,15 +20,20 @@ struct EngineBuilder {
     private var teeReleases: [() -> Void] = []
     /// One loop for each run of blocking stages.
     private var blockingLoops: [Loop] = []
+    /// In a channel: what its supervisors share, and the health of each stage that is still to be made.
+    private let environment: StageSupervisor.Environment?
+    private var healths: ArraySlice<StageHealth?>
 
+    /// A builder for `pipeline`. That of a `channel` shares its thread, and has supervised stages.
     init(
         _ pipeline: Pipeline, options: EngineOptions, seed: UInt64, controlWakeup: Wakeup,
-        sharesThread: Bool = false
+        channel: (supervision: Supervision, environment: StageSupervisor.Environment)? = nil
     ) {
         self.options = options
         self.controlWakeup = controlWakeup
-        stages = pipeline.stages
-        keepsTime = sharesThread || EngineBuilder.keepsTime(stages)
+        stages = channel?.supervision.stages ?? pipeline.stages
+        (environment, healths) = (channel?.environment, (channel?.supervision.healths ?? [])[...])
+        keepsTime = channel != nil || EngineBuilder.keepsTime(stages)
         random = PRNG(seed: seed)
         let limit = options.packetLimit + EngineBuilder.heldCount(stages)
         mainPool = PacketPool(slotCount: limit, family: family)
@@ -124,7 +129,7 @@ struct EngineBuilder {
     /// The source of `steps` may gather packets when the thread behind them does so for `batchInterval` and nothing
     /// between is in a hurry: a turn of the loop for each packet costs more than reading it.
     private func letGather(_ steps: [LineStep], _ batchInterval: Nanoseconds) {
-        guard let source = steps.first, steps.dropFirst().allSatisfy({ $0.stage.descriptor.mayRunLate })
+        guard let source = steps.first, steps.dropFirst().allSatisfy({ $0.descriptor.mayRunLate })
         else {
             return
         }
@@ -180,10 +185,18 @@ struct EngineBuilder {
 
     private mutating func make(_ planned: PlannedStage, _ pool: PacketPool) throws(PipelineError) -> LineStep
     {
+        let health = healths.popFirst() ?? nil
         if planned.kind.descriptor.name == TeeStage.descriptor.name { return try makeTee(planned, pool) }
+        let keepsTime = planned.kind.keepsTime(planned.arguments)
+        if let health, let environment {
+            let supervisor = StageSupervisor(planned, health: health, environment: environment)
+            let stage = StageBox(SupervisedStage(supervisor), context: context(pool))
+            let step = step(stage, at: planned.location, keepsTime: keepsTime)
+            (step.descriptor, step.supervisor) = (planned.kind.descriptor, supervisor)
+            return step
+        }
         do {
             let stage = try planned.kind.make(planned.arguments, context(pool))
-            let keepsTime = planned.kind.keepsTime(planned.arguments)
             return step(stage, at: planned.location, keepsTime: keepsTime)
         } catch { throw PipelineError(error, at: planned.location) }
     }

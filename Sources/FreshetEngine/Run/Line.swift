@@ -3,6 +3,9 @@ package import FreshetCore
 /// One stage of a running line, and the batch behind it.
 package final class LineStep {
     package let stage: AnyStage
+    /// That of the stage in the pipeline, also where `stage` is its supervisor.
+    var descriptor: StageDescriptor
+    var supervisor: StageSupervisor?
     /// Where the stage stands in the pipeline's text; `nil` for the engine's own stages.
     let location: SourceLocation?
     /// The branch that the stage stands in: see ``StageReport/branch``.
@@ -15,6 +18,7 @@ package final class LineStep {
         _ stage: AnyStage, at location: SourceLocation?, in branch: [Int] = [], batchCapacity: Int
     ) {
         self.stage = stage
+        descriptor = stage.descriptor
         self.location = location
         self.branch = branch
         output = .allocate(capacity: 1)

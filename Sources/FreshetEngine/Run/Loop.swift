@@ -79,14 +79,20 @@ final class Loop: Napper, @unchecked Sendable {
         do {
             try poller.add(stopWakeup.number, tag: Loop.stopTag, onEdge: true)
             for (index, step) in steps.enumerated() {
-                let media = step.stage.pollDescriptor
-                let control = step.stage.controlDescriptor
-                if media >= 0 { try poller.add(media, tag: UInt64(index), onEdge: true) }
-                if control >= 0 {
-                    try poller.add(control, tag: UInt64(index) | Loop.controlBit, onEdge: true)
+                try watch(index)
+                step.supervisor?.watch = { [unowned self] () throws(StageError) in
+                    do throws(SystemCallError) { try watch(index) } catch {
+                        throw .failure(error.description)
+                    }
                 }
             }
         } catch { throw PipelineError(.failure, error.description) }
+    }
+
+    private func watch(_ index: Int) throws(SystemCallError) {
+        let (media, control) = (steps[index].stage.pollDescriptor, steps[index].stage.controlDescriptor)
+        if media >= 0 { try poller.add(media, tag: UInt64(index), onEdge: true) }
+        if control >= 0 { try poller.add(control, tag: UInt64(index) | Loop.controlBit, onEdge: true) }
     }
 
     /// Asks every line with a source of its own to end. Any thread.
@@ -213,6 +219,7 @@ final class Loop: Napper, @unchecked Sendable {
     }
 
     private func publish(now: Instant, isDone: Bool) {
+        for step in steps { step.supervisor?.collect(into: &step.stage.context) }
         let isStopRequested = lines.contains { !$0.isBranch && $0.isStopRequested }
         let isFatal = ownFailure != nil || lines.contains { $0.mustEndAll }
         let hasNews =
@@ -220,9 +227,6 @@ final class Loop: Napper, @unchecked Sendable {
         nextPublish = now + Loop.publishInterval
         isUnpublished = false
         report.publish(steps)
-        if let failure = lines.first(where: { $0.isBranch && $0.failure != nil })?.failure {
-            report.branchFailure.withLock { $0 = failure }
-        }
         if isStopRequested { stopWanted.store(true, ordering: .releasing) }
         if isFatal { fatal.store(true, ordering: .releasing) }
         if isDone { finished.store(true, ordering: .releasing) }

@@ -27,15 +27,13 @@ final class LoopReport: Sendable {
         var events: [StageEventReport] = []
     }
 
-    /// Why a branch has ended while the others go on.
-    let branchFailure = Mutex<PipelineError?>(nil)
     private let board: Mutex<Board>
     /// How many events may wait; more are lost.
     private static let eventLimit = 1000
 
     init(_ steps: [LineStep]) {
         let stages = steps.map {
-            StageReport(name: $0.stage.descriptor.name, branch: $0.branch, counters: Counters())
+            StageReport(name: $0.descriptor.name, branch: $0.branch, counters: Counters())
         }
         board = Mutex(Board(stages: stages))
     }

@@ -1,6 +1,5 @@
 package import FreshetMedia
 internal import FreshetNet
-internal import Glibc
 internal import Synchronization
 
 /// What the stages of a ``HostedRun`` share with the service that runs them. A stage takes ``current`` in its `init`.
@@ -10,11 +9,7 @@ package final class RunHost: Sendable {
         var url: ControlURL
     }
 
-    private static let key = {
-        var key = pthread_key_t()
-        pthread_key_create(&key, nil)
-        return key
-    }()
+    private static let local = ThreadLocal<RunHost>()
 
     /// Where `channel-serve` puts the stream.
     let board: StreamBoard
@@ -25,15 +20,11 @@ package final class RunHost: Sendable {
     package init(board: StreamBoard) { self.board = board }
 
     /// The host of the stages that this thread is making; `nil` outside a service.
-    static var current: RunHost? {
-        pthread_getspecific(key).map { Unmanaged<RunHost>.fromOpaque($0).takeUnretainedValue() }
-    }
+    static var current: RunHost? { local.value }
 
     /// Runs `body`, which makes stages, with this host as ``current``.
-    func whileCurrent<Made>(_ body: () throws(PipelineError) -> Made) throws(PipelineError) -> Made {
-        pthread_setspecific(RunHost.key, Unmanaged.passUnretained(self).toOpaque())
-        defer { pthread_setspecific(RunHost.key, nil) }
-        return try body()
+    func whileCurrent<Made, Failure>(_ body: () throws(Failure) -> Made) throws(Failure) -> Made {
+        try RunHost.local.with(self, body)
     }
 
     /// A recording has completed `file`.

@@ -44,12 +44,7 @@ package struct RunTotals: Sendable {
     package func adding(_ earlier: RunTotals) -> RunTotals {
         var sum = self
         sum.byteCount += earlier.byteCount
-        for counter in Counter.allCases where !counter.isGauge {
-            sum.counters.add(counter, earlier.counters[counter])
-        }
-        for counter in DetailCounter.allCases where !counter.isGauge {
-            sum.counters.add(counter, earlier.counters[counter])
-        }
+        sum.counters.addCounts(of: earlier.counters)
         return sum
     }
 

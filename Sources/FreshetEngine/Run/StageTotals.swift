@@ -11,6 +11,12 @@ extension Counters {
     /// counted most, all else adds up; gauges are left out.
     public init(totalOf stages: [StageReport]) { self.init(totalOf: stages, behind: 0) }
 
+    /// Adds what `other` has counted; gauges stay.
+    mutating func addCounts(of other: Counters) {
+        for counter in Counter.allCases where !counter.isGauge { add(counter, other[counter]) }
+        for counter in DetailCounter.allCases where !counter.isGauge { add(counter, other[counter]) }
+    }
+
     /// The total of a line that stands behind so many tees, and of the branches behind its own.
     private init(totalOf stages: [StageReport], behind teeCount: Int) {
         self.init()

@@ -211,6 +211,11 @@ struct DestinationSet: ~Copyable {
     /// How many channels there are: each has its sockets, and a control port.
     var channelCount: Int { groups.count }
 
+    /// See ``StreamSender/unsent``.
+    var unsent: (count: Int, cause: Errno?) {
+        (queue.refusedCount + queue.droppedCount, queue.destinations.lazy.compactMap(\.firstError).first)
+    }
+
     /// Datagrams that the kernel refused so far, of all destinations.
     var errorCount: Int {
         groups.indices.reduce(queue.refusedCount) { $0 + groups[$1].control.failures.count }

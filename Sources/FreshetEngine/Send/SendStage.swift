@@ -60,6 +60,7 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
     private let history: HistoryOptions
     private var sender: StreamSender?
     private var destinations: DestinationCheck
+    private var health = StageHealth.current.value.map(SendHealth.init)
 
     /// Reads the destinations; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
@@ -119,6 +120,7 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
 
     mutating func advance(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
         sender?.advance(context: &context)
+        if let sender { health?.update(from: sender, to: requests, context: context) }
     }
 
     /// Says goodbye.

@@ -60,6 +60,9 @@ final class StreamSender {
     /// Why somebody's requests are not heard; `nil` when all are.
     var trouble: String? { repair?.trouble }
 
+    /// Datagrams of the stream that the kernel refused or that found no space, and one cause of refusals.
+    var unsent: (count: Int, cause: Errno?) { destinations.unsent }
+
     /// What becomes readable with requests, and when interfaces change.
     var controlDescriptor: Int32 { repair?.descriptor ?? monitor.number }
 

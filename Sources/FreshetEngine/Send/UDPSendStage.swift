@@ -30,6 +30,21 @@ struct UDPSendPlace: SendPlace {
         }
         return requests
     }
+
+    /// The arguments of one stage for each of `groups` of URLs, which together do what one with `arguments` does.
+    static func arguments(_ arguments: StageArguments, forEach groups: [[String]]) throws(StageError)
+        -> [StageArguments]
+    {
+        let described = groups.firstIndex { $0.contains(where: URLParts.Schemes.rtp.contains) }
+        return try groups.enumerated().map { (index, urls) throws(StageError) in
+            // Without any RTP destination, each stage refuses these.
+            let isForOthers = described != nil && !urls.contains(where: URLParts.Schemes.rtp.contains)
+            let left = ["to"] + (isForOthers ? ["fec"] : []) + (index == described ?? index ? [] : ["sdp"])
+            let texts = arguments.givenTexts.filter { !left.contains($0.name) }
+            return try StageArguments(
+                descriptor: descriptor, texts: texts + [("to", urls.joined(separator: ","))])
+        }
+    }
 }
 
 typealias UDPSendStage = SendStage<UDPSendPlace>

@@ -54,6 +54,7 @@ public struct SocketAddress: Equatable, Hashable, Sendable, CustomStringConverti
     /// a server.
     public static func resolve(_ name: String, port: UInt16) -> SocketAddress? {
         if let address = SocketAddress(name, port: port) { return address }
+        if let assumed = AssumedAddress.current.value { return assumed.address(port: port) }
         var raw = clinux_address()
         guard clinux_resolve(name, &raw) == 0 else { return nil }
         return SocketAddress(raw: raw).with(port: port)

@@ -22,7 +22,7 @@ package struct SendDestination: Sendable {
     /// Refused datagrams that were reported with their cause.
     var reportedRefusedCount = 0
     /// The first refusal by the current socket.
-    var firstError: Errno?
+    package var firstError: Errno?
     var hasReportedError = false
     var hasReportedDrop = false
 

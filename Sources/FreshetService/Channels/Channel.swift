@@ -2,13 +2,12 @@ import FreshetCore
 import FreshetEngine
 import FreshetMedia
 import FreshetNet
+import Synchronization
 
 /// Keeps one channel running as its definition says: starts it, restarts it with back-off, and stops it.
 final class Channel {
     /// A run that lasted so long resets the back-off.
     private static let stableInterval = Nanoseconds.seconds(30)
-    /// An output that has failed is tried again after so long. That interrupts the others, so it is not soon.
-    private static let degradedInterval = Nanoseconds.seconds(60)
     /// Without packets for so long, it is waiting.
     private static let silenceInterval = Nanoseconds.seconds(3)
 
@@ -18,8 +17,10 @@ final class Channel {
         let start: Instant
         /// The service has asked it to end.
         var isStopping = false
+        /// The channel has other stages now.
+        var isOutdated = false
         var lastProgress: Instant?
-        var degradedSince: Instant?
+        var keys: KeyFileWatch
     }
 
     let handle: ChannelHandle
@@ -35,11 +36,17 @@ final class Channel {
     private var random = PRNG(seed: SystemRandom.next())
     private var earlierTotals = RunTotals([])
     private let created = MonotonicClock.now
+    private var outputs: ChannelOutputs
+    private var losses = LossLog()
+    /// Whether packets came when last it was looked; `nil` until the first.
+    private var hasSource: Bool?
     private var lastSample: (time: Instant, byteCount: Int)
 
     init(_ definition: ChannelDefinition, _ resources: ChannelResources) {
         self.resources = resources
         status = ChannelStatus(definition: definition, routes: resources.routes(for: definition))
+        outputs = ChannelOutputs(definition.plan)
+        status.outputs = outputs.reports
         handle = ChannelHandle(status)
         lastSample = (created, 0)
     }
@@ -66,7 +73,10 @@ final class Channel {
         }
         status.definition = next
         isRemoved = false
-        if isChanged { stop() }
+        if isChanged {
+            stop()
+            if run == nil { resetOutputs() } else { run?.isOutdated = true }
+        }
         // A channel that has ended stays so, unless something new is asked of it.
         if isChanged || run == nil && !status.error.isEmpty {
             (startDeadline, isRestart) = (.zero, false)
@@ -74,6 +84,19 @@ final class Channel {
         }
         handle.status = status
         return isChanged
+    }
+
+    /// Restarts it if a key or token file has changed; returns whether one has.
+    func reloadKeys() -> Bool {
+        guard let path = run?.keys.changedPath, run?.isStopping == false else { return false }
+        log(.info, "\(path) has changed; restarting")
+        stop()
+        return true
+    }
+
+    private func resetOutputs() {
+        outputs = ChannelOutputs(definition.plan)
+        status.outputs = outputs.reports
     }
 
     /// Does what is due; returns when to call again if nothing happens.
@@ -101,14 +124,12 @@ final class Channel {
         if isRestart { status.restartCount += 1 }
         let host = RunHost(board: status.routes.board)
         do {
+            let keys = KeyFileWatch(definition.plan)
             let hosted = try HostedRun(
-                definition.plan.pipeline, host: host, on: try resources.loop(), slack: definition.plan.slack,
-                wakeup: resources.wakeup)
-            run = Run(hosted: hosted, start: now)
-        } catch {
-            // Making the stages may have waited long for a name server.
-            return planRestart(after: error, at: MonotonicClock.now)
-        }
+                definition.plan.pipeline, host: host, slack: definition.plan.slack, wakeup: resources.wakeup,
+                sharedLoop: resources.loop)
+            run = Run(hosted: hosted, start: now, keys: keys)
+        } catch { return planRestart(after: error, at: now) }
         status.host = host
         log(status.error.isEmpty ? .info : .debug, "started")
         resources.runHook(of: definition, event: "start")
@@ -125,7 +146,7 @@ final class Channel {
     /// Nobody wants it: its clients are let go, and the next one starts it at once.
     private func rest() {
         status.routes.board.endStream()
-        (startDeadline, isRestart) = (.zero, false)
+        (startDeadline, isRestart, hasSource) = (.zero, false, nil)
         set(.idle)
     }
 
@@ -156,14 +177,46 @@ final class Channel {
         guard let ended = run.take() else { return }
         earlierTotals = RunTotals(ended.hosted.counters()).adding(earlierTotals)
         (status.totals, status.host) = (earlierTotals, nil)
-        var failure = ended.hosted.failure
-        // A recorder that is stopped before the first packet says so, which is no failure here.
-        if ended.isStopping, failure?.message.hasPrefix("nothing came") == true { failure = nil }
+        // A recorder that gets no packet says so, which is no failure here.
+        updateOutputs(
+            ended.hosted.outputs.map { output in
+                var output = output
+                if output.error.hasPrefix("nothing came") { (output.state, output.error) = (.stopped, "") }
+                return output
+            })
+        // One output that has failed does not make a finished file play again.
+        let outputFailure = ended.isStopping ? outputs.failure : outputs.totalFailure
+        let failure = ended.hosted.failure ?? outputFailure.map { PipelineError(.failure, $0) }
+        outputs.endRun()
+        status.outputs = outputs.reports
+        if ended.isOutdated { resetOutputs() }
+        if !ended.isStopping, failure != nil || definition.restart == .always, !definition.plan.readsFiles {
+            noteSource(isPresent: false, ["ERROR": SafeText.line(failure?.message ?? "")])
+        }
         resources.runHook(of: definition, event: "stop", ["ERROR": SafeText.line(failure?.message ?? "")])
         if now - ended.start >= Channel.stableInterval { backOff.reset() }
         guard ended.isStopping else { return planRestart(after: failure, at: now) }
-        log(failure == nil ? .info : .warning, "stopped" + (failure.map { ": \($0.message)" } ?? ""))
-        (startDeadline, isRestart) = (.zero, ended.degradedSince != nil)
+        log(
+            ended.hosted.failure == nil ? .info : .warning,
+            "stopped" + (ended.hosted.failure.map { ": \($0.message)" } ?? ""))
+        (startDeadline, isRestart) = (.zero, false)
+    }
+
+    private func updateOutputs(_ reports: [OutputReport]) {
+        let board = status.routes.board
+        for line in outputs.update(reports, httpByteCount: board.counts.sentBytes) {
+            log(line.level, line.text)
+        }
+        status.outputs = outputs.reports
+        board.refusal.withLock { $0 = outputs.httpRefusal }
+    }
+
+    /// Runs the hook when the source goes, and when it returns.
+    private func noteSource(isPresent: Bool, _ values: [String: String] = [:]) {
+        if hasSource == !isPresent {
+            resources.runHook(of: definition, event: isPresent ? "source-returned" : "source-lost", values)
+        }
+        if isPresent || hasSource != nil { hasSource = isPresent }
     }
 
     private func planRestart(after failure: PipelineError?, at now: Instant) {
@@ -173,9 +226,11 @@ final class Channel {
         if !restarts { status.routes.board.endStream() }
         let message = SafeText.line(failure?.message ?? "")
         // A failure that repeats every few seconds is logged once.
-        let level: ServiceLog.Level = failure == nil ? .info : message == status.error ? .debug : .error
+        let level: ServiceLog.Level =
+            failure == nil
+            ? .info : message == status.error || outputs.failure == failure?.message ? .debug : .error
         log(level, (failure == nil ? "ended" : message) + (restarts ? "; restarting" : ""))
-        status.error = message
+        status.error = failure == nil ? SafeText.line(outputs.failure ?? "") : message
         set(failure != nil ? .failed : restarts ? .waiting : .ended)
     }
 
@@ -193,24 +248,20 @@ final class Channel {
         lastSample = (now, status.totals.byteCount)
         guard var current = run, !current.isStopping else { return set(status.state) }
         if status.totals.byteCount > earlierTotals.byteCount, byteCount > 0 { current.lastProgress = now }
-        let failure = current.hosted.branchFailure
-        if let failure, current.degradedSince == nil {
-            current.degradedSince = now
-            log(.error, "an output has failed: \(failure.message)")
-        }
+        current.keys.noteNewFiles()
         run = current
+        updateOutputs(current.hosted.outputs)
+        if let line = losses.line(status.totals.counters, now: now) { log(.warning, line) }
         if now - (current.lastProgress ?? current.start) >= Channel.silenceInterval {
+            if let failure = outputs.failure { status.error = SafeText.line(failure) }
+            noteSource(isPresent: false)
             set(.waiting)
         } else if current.lastProgress != nil {
-            status.error = SafeText.line(failure?.message ?? "")
-            set(failure == nil ? .running : .degraded)
+            status.error = SafeText.line(outputs.failure ?? "")
+            noteSource(isPresent: true)
+            set(outputs.failure == nil ? .running : .degraded)
         } else {
             set(.starting)
-        }
-        if let since = current.degradedSince, now - since >= Channel.degradedInterval,
-            definition.restart != .never
-        {
-            stop()
         }
     }
 }

@@ -43,6 +43,7 @@ final class ChannelSet {
             let restarts = put(definition)
             if isNew { added += 1 } else if restarts { changed += 1 }
         }
+        changed += present.count { $0.reloadKeys() }
         channels.sort { order[$0.definition.name] ?? .max < order[$1.definition.name] ?? .max }
         directory.contents.withLock { $0.configuration = configuration }
         publish()

@@ -27,25 +27,41 @@ struct ChannelStatus: Sendable {
     var state = State.starting
     /// The last failure, without secrets; empty once packets come again.
     var error = ""
+    var outputs: [OutputReport] = []
     var restartCount = 0
     /// The counters of all runs together.
     var totals = RunTotals([])
     var elapsed = Nanoseconds.zero
     var bitRate = 0
 
-    /// Writes the members of the channel's object in the API.
-    func write(into writer: inout JSONWriter) {
+    /// Writes the members of the channel's object in the API, for a reader who `hasToken` or not.
+    func write(into writer: inout JSONWriter, hasToken: Bool) {
+        let message = hasToken ? SafeText.line : definition.redaction.message
+        func location(_ text: String) -> String { SafeText.line(hasToken ? text : Redaction.location(text)) }
         let (counts, errors, tree) = (routes.board.counts, routes.errors, host?.tree)
         writer.member("name", definition.name)
         writer.member("title", definition.title)
         writer.member("state", state.rawValue)
-        writer.member("error", error)
-        writer.member("source", definition.plan.source)
+        writer.member("error", message(error))
+        writer.member("source", definition.plan.sources.map(location).joined(separator: ", "))
         writer.member("origin", definition.origin.rawValue)
         writer.member("onDemand", definition.linger != nil)
         writer.member("http", definition.plan.servesHTTP)
         writer.member("recording", definition.plan.has(stage: "record"))
-        writer.member("to", definition.plan.destinations)
+        writer.member("to", definition.plan.destinations.map(location))
+        writer.array("outputs") { writer in
+            for output in outputs {
+                writer.object { writer in
+                    writer.member("id", output.id)
+                    writer.member("kind", output.kind)
+                    writer.member("to", location(output.target))
+                    writer.member("state", output.state.rawValue)
+                    writer.member("error", message(output.error))
+                    writer.member("bytes", output.byteCount)
+                    writer.member("failures", output.failureCount)
+                }
+            }
+        }
         writer.member("tree", tree != nil)
         if let tree { writer.member("join", SafeText.line(tree.joinURL)) }
         writer.member("clients", counts.clients)

@@ -44,6 +44,8 @@ struct ChannelDefinition: Sendable {
     let plan: ChannelPlan
     /// The pipeline as text.
     let stagesText: String
+    /// What readers without the API's token may see of it.
+    let redaction: Redaction
 
     /// Reads the channel `name`, which stands at `location`.
     init(_ name: String, at location: SourceLocation, _ value: JSON5Value, from author: Author)
@@ -84,6 +86,7 @@ struct ChannelDefinition: Sendable {
         }
         self.restart = restart ?? (plan.readsFiles && linger == nil ? .onFailure : .always)
         stagesText = PipelineDiagram.text(plan.pipeline.stages)
+        redaction = Redaction(plan.allStages)
     }
 
     /// A channel may be written as its source alone.
@@ -136,7 +139,7 @@ struct ChannelDefinition: Sendable {
 
     /// True when a run of `other` is also a run of this.
     func runsLike(_ other: ChannelDefinition) -> Bool {
-        stagesText == other.stagesText && servesLike(other)
+        stagesText == other.stagesText && plan.requiresHTTP == other.plan.requiresHTTP && servesLike(other)
     }
 
     /// True when the HTTP clients of `other` can stay.

@@ -7,9 +7,11 @@ struct ChannelPlan: Sendable {
     private static let registry = StageRegistry()
 
     let pipeline: Pipeline
-    /// The source and the destinations, without secrets.
-    private(set) var source = ""
+    /// The sources and the destinations, with their secrets.
+    private(set) var sources: [String] = []
     private(set) var destinations: [String] = []
+    /// It has failed if HTTP clients cannot have the stream.
+    private(set) var requiresHTTP = true
     /// How late its timers may be.
     private(set) var slack = Nanoseconds.zero
 
@@ -27,8 +29,8 @@ struct ChannelPlan: Sendable {
             slack = composer.slack
             try HostedRun.check(pipeline)
         } catch { throw options.locate(error) }
-        source = options.sources.map { SafeText.line($0.text) }.joined(separator: ", ")
-        destinations = options.destinations.map { SafeText.line($0.text) }
+        (sources, destinations) = (options.sources.map(\.text), options.destinations.map(\.text))
+        requiresHTTP = options.requiresHTTP
     }
 
     /// The plan of a channel that is a pipeline: stages as text, or a file whose parameters are the other settings.
@@ -48,18 +50,22 @@ struct ChannelPlan: Sendable {
                 description = try PipelineFile.read(try read(text.text), name: name, file: text.text)
             }
             let given = try settings.rest(among: description.parameters.map(\.name))
-            pipeline = try Pipeline(
-                description, given: given.map { ($0.name, $0.text) }, registry: ChannelPlan.registry)
+            pipeline = try AssumedAddress.check { [description] () throws(PipelineError) in
+                try Pipeline(
+                    description, given: given.map { ($0.name, $0.text) }, registry: ChannelPlan.registry)
+            }
             try HostedRun.check(pipeline)
         } catch { throw PipelineError(error.kind, error.message, at: error.location ?? text.location) }
     }
 
     /// The stages of all branches.
-    var allStages: [PlannedStage] {
-        func flattened(_ stages: [PlannedStage]) -> [PlannedStage] {
-            stages.flatMap { [$0] + $0.branches.flatMap(flattened) }
+    var allStages: [PlannedStage] { pipeline.stages.flattened }
+
+    /// The key, secret and token files that its stages read.
+    var keyFiles: [String] {
+        allStages.flatMap { ["key-file", "secret-file", "token-file"].map($0.text(ifAny:)) }.filter {
+            !$0.isEmpty
         }
-        return flattened(pipeline.stages)
     }
 
     /// True when a stage is called `name`.

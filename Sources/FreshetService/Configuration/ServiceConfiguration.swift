@@ -122,6 +122,14 @@ package struct ServiceConfiguration: Sendable {
             "\(name) cannot change in a reload; restart the service", at: locations[name] ?? locations[""])
     }
 
+    /// What cannot run as it is, for `freshet check`. It looks at files and looks up names.
+    package var warnings: [String] {
+        var warnings = PipelineWarnings()
+        warnings.add(server: fixed.listen, of: "the service")
+        for channel in channels { warnings.add(channel.plan.pipeline, of: "channel \(channel.name)") }
+        return warnings.lines
+    }
+
     /// The channels and their stages, for `freshet check`.
     package var diagram: String {
         let count = channels.count == 1 ? "1 channel" : "\(channels.count) channels"

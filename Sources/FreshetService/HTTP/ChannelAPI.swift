@@ -3,7 +3,7 @@ import FreshetEngine
 import FreshetNet
 import FreshetWire
 
-/// The JSON API under `/api`, which `openapi.json` describes. Anyone may read; changes need the token.
+/// The JSON API under `/api`, which `openapi.json` describes. Anyone may read; changes, and whole URLs, need the token.
 struct ChannelAPI {
     let directory: ChannelDirectory
 
@@ -19,8 +19,9 @@ struct ChannelAPI {
             return .methods(
                 isChannel ? "GET, HEAD, OPTIONS, PUT, PATCH, DELETE" : "GET, HEAD, OPTIONS", for: request)
         }
-        if isChannel { return channel(parts[2]) }
-        if parts == ["api", "channels"] { return list() }
+        let hasToken = refusal(of: request) == nil
+        if isChannel { return channel(parts[2], hasToken: hasToken) }
+        if parts == ["api", "channels"] { return list(hasToken: hasToken) }
         if parts == ["api", "openapi.json"] {
             return .content(type: "application/json", body: PackageResources.openapi_json)
         }
@@ -31,9 +32,7 @@ struct ChannelAPI {
             return ChannelAPI.error(404, "there is no channel '\(parts[2])' with a tree")
         }
         // The page has every member's address, so the tree's token or the API's guards it.
-        if let reason = tree.service.refusal(of: request.bearerToken ?? "", lookingAt: tree.name),
-            refusal(of: request) != nil
-        {
+        if let reason = tree.service.refusal(of: request.bearerToken ?? "", lookingAt: tree.name), !hasToken {
             return ChannelAPI.error(
                 401, "\(reason); open the dashboard with ?token=…, or send Authorization: Bearer"
             )
@@ -48,22 +47,24 @@ struct ChannelAPI {
         return .json(status: status, writer.bytes)
     }
 
-    private func list() -> HTTPAnswer {
+    private func list(hasToken: Bool) -> HTTPAnswer {
         var writer = JSONWriter()
         writer.object { writer in
             writer.array("channels") { writer in
-                for status in directory.statuses { writer.object { status.write(into: &$0) } }
+                for status in directory.statuses {
+                    writer.object { status.write(into: &$0, hasToken: hasToken) }
+                }
             }
         }
         return .json(writer.bytes)
     }
 
-    private func channel(_ name: String, status: Int = 200) -> HTTPAnswer {
+    private func channel(_ name: String, hasToken: Bool, status: Int = 200) -> HTTPAnswer {
         guard let channel = directory[name]?.status else {
             return ChannelAPI.error(404, "there is no channel '\(name)'")
         }
         var writer = JSONWriter()
-        writer.object { channel.write(into: &$0) }
+        writer.object { channel.write(into: &$0, hasToken: hasToken) }
         return .json(status: status, writer.bytes)
     }
 
@@ -84,7 +85,7 @@ struct ChannelAPI {
         }
         return directory.request(change) { outcome in
             switch outcome.status {
-            case 200, 201: channel(name, status: outcome.status)
+            case 200, 201: channel(name, hasToken: true, status: outcome.status)
             case 204: .content(status: 204, type: "application/json", body: [])
             default: ChannelAPI.error(outcome.status, outcome.message)
             }

@@ -112,6 +112,7 @@ enum ChannelMetrics {
                     [("channel", channel.definition.name), ("state", state.rawValue)])
             }
         }
+        writeOutputs(of: channels, into: &writer)
         for family in families {
             writer.begin("freshet_" + family.name, family.kind, help: family.help)
             for channel in channels {
@@ -121,5 +122,26 @@ enum ChannelMetrics {
                 }
             }
         }
+    }
+
+    private static func writeOutputs(of channels: [ChannelStatus], into writer: inout PrometheusWriter) {
+        func write(
+            _ name: String, _ kind: PrometheusWriter.Kind, _ help: String, hasState: Bool = false,
+            _ value: (OutputReport) -> Int
+        ) {
+            writer.begin("freshet_output_" + name, kind, help: help)
+            for channel in channels {
+                for output in channel.outputs {
+                    let labels = [("channel", channel.definition.name), ("output", output.id)]
+                    writer.add(value(output), labels + (hasState ? [("state", output.state.rawValue)] : []))
+                }
+            }
+        }
+        write("up", .gauge, "1 while the output runs or listens.") {
+            [.running, .listening].contains($0.state) ? 1 : 0
+        }
+        write("state", .gauge, "1, with the state that the output is in.", hasState: true) { _ in 1 }
+        write("bytes_total", .counter, "Bytes that the output has sent or written.") { $0.byteCount }
+        write("failures_total", .counter, "Failures of the output, retries included.") { $0.failureCount }
     }
 }

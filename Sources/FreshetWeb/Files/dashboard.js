@@ -30,6 +30,7 @@ function fromChannel(channel) {
     treePath: channel.tree && `api/channels/${encodeURIComponent(name)}/tree`,
     facts: [
       ["Source", channel.source], ["Sent to", channel.to?.join(", ")], ["Join URL", channel.join],
+      ["Outputs", channel.outputs?.map(({ id, state }) => `${id} ${state}`).join(", ")],
       ["Packets", `${counts.lost ?? 0} lost, ${counts.recovered ?? 0} recovered, ${counts.repairsOut ?? 0} retransmitted`],
       ["Received by", paths.filter(([, count]) => count > 0).map((pair) => pair.join(" ")).join(", ")],
       ["HTTP clients", channel.clients], ["Restarts", channel.restarts || undefined],

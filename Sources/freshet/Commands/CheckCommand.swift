@@ -43,8 +43,8 @@ enum CheckCommand {
             (name, description.details[name]?.example ?? name)
         }
         let missing = description.parameters.filter { arguments.text($0.name) == nil }
-        let given =
-            command.given(in: arguments) + missing.filter { $0.defaultText == nil }.map { example($0.name) }
+        let examples = missing.filter { $0.defaultText == nil }.map { example($0.name) }
+        let given = command.given(in: arguments) + examples
         let pipeline: Pipeline
         do { pipeline = try check(given) } catch {
             // A destination may be optional, and yet needed with these values.
@@ -55,6 +55,17 @@ enum CheckCommand {
         }
         if options.showsPipeline { Terminal.write(command.text, to: 1) }
         if !options.isQuiet { Terminal.print(PipelineDiagram.draw(pipeline)) }
+        // An example's file is not missed.
+        if examples.isEmpty {
+            var warnings = PipelineWarnings()
+            warnings.add(pipeline, of: description.name)
+            warn(warnings.lines)
+        }
         return CommandLineTool.Status.done
+    }
+
+    /// Prints `warnings`, also with `--quiet`.
+    static func warn(_ warnings: [String]) {
+        for line in warnings { Terminal.error("freshet: warning: \(line)") }
     }
 }

@@ -39,6 +39,7 @@ enum ServeCommand {
         }
         let configuration = try ServiceConfiguration(path: path, read: read)
         if words.isEmpty { Terminal.print(configuration.diagram) }
+        CheckCommand.warn(configuration.warnings)
         return CommandLineTool.Status.done
     }
 }

@@ -1,5 +1,5 @@
 internal import FreshetCore
-internal import Synchronization
+package import Synchronization
 
 /// A stream on its way to HTTP clients: what the pipeline's thread and the server's tell each other.
 package final class StreamBoard: Sendable {
@@ -22,6 +22,8 @@ package final class StreamBoard: Sendable {
     let refusedCount = Atomic<Int>(0)
     /// What a person should be told, until it is taken; at most one.
     let notice = Mutex<String?>(nil)
+    /// Why clients cannot have the stream.
+    package let refusal = Mutex<String?>(nil)
 
     /// What the clients of a stream have got.
     package struct Counts: Sendable {

@@ -56,6 +56,7 @@ package final class StreamRoutes: Sendable {
         let start = MonotonicClock.now
         let attempt = { [self] () -> HTTPAnswer? in
             let waited = MonotonicClock.now - start
+            if let refusal = board.refusal.withLock({ $0 }) { return .sentence(503, refusal) }
             guard let (ring, kind) = board.source.withLock({ $0 }) else {
                 return waited < startTimeout
                     ? nil : .sentence(503, "the stream has not started yet; try again")

@@ -1,0 +1,55 @@
+internal import FreshetCore
+internal import FreshetNet
+internal import Synchronization
+
+/// The state of a supervised stage, shared with the service's thread.
+final class StageHealth: Sendable {
+    /// A state, with the reason of a failure.
+    struct Status {
+        var state: OutputReport.State
+        var error = ""
+        var failureCount = 0
+    }
+
+    private struct Shared {
+        var supervised = Status(state: .starting)
+        var own: Status?
+        var byteCount = 0
+    }
+
+    /// That of the stage which this thread is making. A stage that retries by itself takes it in its `init`.
+    static let current = ThreadLocal<StageHealth>()
+
+    private let shared = Mutex(Shared())
+
+    /// The supervisor's stage is in `state`.
+    func set(_ state: OutputReport.State) {
+        shared.withLock { ($0.supervised.state, $0.supervised.error) = (state, "") }
+    }
+
+    /// The stage has thrown `error`, and is gone.
+    func fail(_ error: StageError) {
+        shared.withLock { shared in
+            let count = shared.supervised.failureCount + (shared.own?.failureCount ?? 0) + 1
+            shared.supervised = Status(state: .failed, error: error.message, failureCount: count)
+            shared.own = nil
+        }
+    }
+
+    /// What the stage says of itself while it runs. It reports its own failures as notices.
+    func report(_ status: Status) { shared.withLock { $0.own = status } }
+
+    /// The stage and those before it in time have output so many bytes.
+    func note(byteCount: Int) { shared.withLock { $0.byteCount = byteCount } }
+
+    /// Fills in what `report` says of this stage.
+    func describe(into report: inout OutputReport) {
+        shared.withLock { shared in
+            let own = shared.supervised.state == .running ? shared.own : nil
+            let status = own ?? shared.supervised
+            (report.state, report.error, report.byteCount) = (status.state, status.error, shared.byteCount)
+            report.failureCount = shared.supervised.failureCount + (shared.own?.failureCount ?? 0)
+            report.hasOwnNotices = own != nil
+        }
+    }
+}

@@ -1,0 +1,244 @@
+internal import FreshetCore
+internal import FreshetMedia
+internal import FreshetNet
+internal import Synchronization
+
+/// Runs one stage of a channel, and makes it again after a back-off when it fails. Meanwhile an output passes the
+/// stream on if it would otherwise, and any other stage drops it.
+final class StageSupervisor {
+    /// What the supervisors of one run share.
+    final class Environment: Sendable {
+        let host: RunHost
+        let scope: InterruptScope
+        /// How long the run may still wait for its outputs to open, so that they get the beginning of the stream.
+        fileprivate let openTimeout: Mutex<Nanoseconds>
+
+        init(host: RunHost, scope: InterruptScope, openTimeout: Nanoseconds) {
+            (self.host, self.scope) = (host, scope)
+            self.openTimeout = Mutex(openTimeout)
+        }
+    }
+
+    /// A stage that was made and started, or the reason why not.
+    private final class Attempt: @unchecked Sendable {
+        // Safe to share: the loop takes the result once the thread that made it is done with it.
+        var result: Result<AnyStage, StageError>?
+    }
+
+    /// How often an attempt on another thread is looked at.
+    private static let pollInterval = Nanoseconds.milliseconds(50)
+    /// After a failure, a stage counts as running when it has taken packets for so long. A full disk shows only
+    /// when the first of them are written.
+    private static let probationInterval = Nanoseconds.seconds(5)
+    /// Notices that are remembered while it fails.
+    private static let noticeLimit = 64
+
+    /// Registers the descriptors of a new stage with the loop.
+    var watch: (() throws(StageError) -> Void)?
+    private let planned: PlannedStage
+    private let health: StageHealth
+    private let environment: Environment
+    private let isOutput: Bool
+    // Unchecked exclusivity: only the loop's thread uses these.
+    @exclusivity(unchecked) private(set) var stage: AnyStage?
+    @exclusivity(unchecked) private(set) var nextDeadline: Instant?
+    /// It has failed, and has not yet run for the probation interval.
+    @exclusivity(unchecked) private var isFailing = false
+    private var probationDeadline: Instant?
+    private var attempt: BackgroundJob<Attempt>?
+    private var backOff = BackOff(base: .seconds(1))
+    /// The counts of the stages that have failed, and the bytes that came while there was none.
+    private var earlier = Counters()
+    private var missedByteCount = 0
+    private var notices: [StageEvent] = []
+
+    init(_ planned: PlannedStage, health: StageHealth, environment: Environment) {
+        self.planned = planned
+        self.health = health
+        self.environment = environment
+        isOutput = OutputKind(of: planned) != nil
+    }
+
+    /// Makes the first attempt, and waits a little for it.
+    func start(context: inout StageContext) {
+        begin(context: &context)
+        guard let attempt else { return }
+        let step = Nanoseconds.milliseconds(1)
+        while !attempt.isDone, environment.openTimeout.withLock({ $0 > .zero }) {
+            _ = MonotonicClock.sleep(until: MonotonicClock.now + step)
+            environment.openTimeout.withLock { $0 = $0 - step }
+        }
+        retry(context: &context)
+    }
+
+    private func begin(context: inout StageContext) {
+        let (planned, health, environment) = (planned, health, environment)
+        let (random, now) = (context.random.split(by: 1), context.now)
+        // A stage takes no packet from the pool before it is given one.
+        nonisolated(unsafe) let pool = context.pool
+        let made = Attempt()
+        let make: @Sendable () -> Void = {
+            made.result = Result { () throws(StageError) in
+                try StageHealth.current.with(health) { () throws(StageError) in
+                    try environment.host.whileCurrent { () throws(StageError) in
+                        let stage = try planned.kind.make(
+                            planned.arguments, StageContext(pool: pool, random: random, now: now))
+                        try stage.start()
+                        return stage
+                    }
+                }
+            }
+        }
+        // An output on the network loop may look up a name. One that blocks has a thread of its own already.
+        guard isOutput, planned.kind.waiting(planned.arguments) == .never else {
+            make()
+            return adopt(made, context: &context)
+        }
+        attempt = BackgroundJob(name: "freshet-output") {
+            environment.scope.run(make)
+            return made
+        }
+        nextDeadline = context.now + StageSupervisor.pollInterval
+    }
+
+    private func retry(context: inout StageContext) {
+        if context.isStopping { return nextDeadline = nil }
+        guard let attempt else { return begin(context: &context) }
+        guard let made = attempt.result else {
+            nextDeadline = context.now + StageSupervisor.pollInterval
+            return
+        }
+        self.attempt = nil
+        adopt(made, context: &context)
+    }
+
+    private func adopt(_ made: Attempt, context: inout StageContext) {
+        do throws(StageError) {
+            guard let stage = try made.result.take()?.get() else { return }
+            self.stage = stage
+            try watch?()
+            (context.isReadable, context.isControlReadable) = (true, stage.controlDescriptor >= 0)
+            nextDeadline = stage.nextDeadline
+            if !isFailing { health.set(.running) }
+        } catch { fail(error, context: &context) }
+    }
+
+    private func fail(_ error: StageError, context: inout StageContext) {
+        (isFailing, probationDeadline) = (true, nil)
+        collect(into: &context)
+        if let stage = stage.take() { earlier.addCounts(of: stage.context.counters) }
+        health.fail(error)
+        nextDeadline = context.now + backOff.next(&context.random)
+    }
+
+    /// Runs the stage, or stands in for it.
+    func process(_ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext) {
+        if stage == nil, let nextDeadline, nextDeadline <= context.now { retry(context: &context) }
+        if isFailing, stage != nil, !input.isEmpty { followProbation(now: context.now) }
+        let failure = call(context: &context) { stage throws(StageError) in
+            nextDeadline = try stage.run(&input, into: &output, deadline: nextDeadline)
+        }
+        if let failure { fail(failure, context: &context) }
+        guard stage == nil else { return }
+        let passes = isOutput && !planned.output.isEmpty
+        while !output.isFull, let packet = input.popFirst() {
+            missedByteCount &+= packet.byteCount &- Int(packet.info.headerByteCount)
+            if passes { output.append(packet) }
+        }
+        (context.isReadable, context.isControlReadable) = (false, false)
+    }
+
+    private func followProbation(now: Instant) {
+        let deadline = probationDeadline ?? now + StageSupervisor.probationInterval
+        probationDeadline = deadline
+        guard now >= deadline else { return }
+        (isFailing, notices) = (false, [])
+        backOff.reset()
+        health.set(.running)
+    }
+
+    /// Finishes the stage; there is no further attempt.
+    func finish(into output: inout PacketBatch, context: inout StageContext) -> Bool {
+        var isDone = true
+        let failure = call(context: &context) { stage throws(StageError) in
+            isDone = try stage.finish(into: &output)
+        }
+        if let failure { fail(failure, context: &context) }
+        if isDone, stage != nil { health.set(.stopped) }
+        (attempt, nextDeadline) = (nil, stage?.nextDeadline)
+        return isDone
+    }
+
+    /// Calls the stage, if there is one, with the flags of `context`. Returns its error.
+    @inline(__always)
+    private func call(context: inout StageContext, _ body: (AnyStage) throws(StageError) -> Void)
+        -> StageError?
+    {
+        guard let stage else { return nil }
+        (stage.context.now, stage.context.isStopping) = (context.now, context.isStopping)
+        stage.context.isReadable = context.isReadable
+        stage.context.isControlReadable = context.isControlReadable
+        do { try body(stage) } catch { return error }
+        context.isReadable = stage.context.isReadable
+        context.isControlReadable = stage.context.isControlReadable
+        context.isLingering = stage.context.isLingering
+        if stage.context.isStopRequested { context.requestStop() }
+        return nil
+    }
+
+    /// Moves the stage's counters and events to `context`, from which the loop publishes them.
+    func collect(into context: inout StageContext) {
+        context.counters = stage?.context.counters ?? Counters()
+        context.counters.addCounts(of: earlier)
+        let (taken, given) = (context.counters[.bytesIn], context.counters[.bytesOut])
+        // What a connection takes waits in its ring, also while it is not connected.
+        health.note(byteCount: planned.name == "push" ? given : max(taken, given))
+        // The channel's statistics count the stream, also while an output fails.
+        context.counters[.bytesIn] = max(taken, given) + missedByteCount
+        while let event = stage?.context.events.popFirst() {
+            if isFailing {
+                // Each attempt repeats them.
+                if notices.contains(event) { continue }
+                if notices.count < StageSupervisor.noticeLimit { notices.append(event) }
+            }
+            context.report(event)
+        }
+    }
+}
+
+/// A ``StageSupervisor`` as a stage of a line.
+struct SupervisedStage: Stage, ~Copyable {
+    private let supervisor: StageSupervisor
+
+    init(_ supervisor: StageSupervisor) { self.supervisor = supervisor }
+
+    init(arguments: StageArguments) throws(StageError) { throw .usage("a supervisor is made by the engine") }
+
+    static var descriptor: StageDescriptor {
+        StageDescriptor(
+            name: "supervisor", summary: "restarts a stage that fails",
+            takes: [.samples, .transportStream, .rtp, .bytes],
+            gives: [.samples, .transportStream, .rtp, .bytes],
+            example: "")
+    }
+
+    mutating func start(context: inout StageContext) throws(StageError) {
+        supervisor.start(context: &context)
+    }
+
+    mutating func process(
+        _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
+    ) throws(StageError) {
+        supervisor.process(&input, into: &output, context: &context)
+    }
+
+    mutating func finish(into output: inout PacketBatch, context: inout StageContext) throws(StageError)
+        -> Bool
+    {
+        supervisor.finish(into: &output, context: &context)
+    }
+
+    var nextDeadline: Instant? { supervisor.nextDeadline }
+    var pollDescriptor: Int32 { supervisor.stage?.pollDescriptor ?? -1 }
+    var controlDescriptor: Int32 { supervisor.stage?.controlDescriptor ?? -1 }
+}

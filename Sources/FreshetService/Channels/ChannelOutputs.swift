@@ -1,0 +1,81 @@
+import FreshetEngine
+import FreshetNet
+
+/// The outputs of a channel over all its runs: their states, their counts, and what the log has been told of them.
+struct ChannelOutputs {
+    /// A line for the log.
+    typealias Line = (level: ServiceLog.Level, text: String)
+
+    /// As last updated, with the counts of earlier runs.
+    private(set) var reports: [OutputReport]
+    private var earlier: [OutputReport]
+    /// The failure that was logged for each output, until that has worked again.
+    private var logged: [String?]
+    private let requiresHTTP: Bool
+
+    /// The outputs of `plan`, before its first run.
+    init(_ plan: ChannelPlan) {
+        reports = Supervision(plan.pipeline).reports
+        for index in reports.indices { reports[index].state = .stopped }
+        earlier = reports
+        logged = reports.map { _ in nil }
+        requiresHTTP = plan.requiresHTTP
+    }
+
+    /// The error of the first output that has failed.
+    var failure: String? { reports.first { $0.state == .failed }?.error }
+
+    /// The same if every output has failed, beside HTTP.
+    var totalFailure: String? {
+        let own = reports.filter { $0.kind != "http" }
+        return own.allSatisfy { $0.state == .failed } ? failure : nil
+    }
+
+    /// Why HTTP clients cannot have the stream.
+    var httpRefusal: String? {
+        reports.contains { $0.kind == "http" && $0.lacksSecret }
+            ? "the stream is encrypted, and the channel has no secret" : nil
+    }
+
+    /// Takes the `current` reports of a run. Returns the news: a failure that repeats is told once.
+    mutating func update(_ current: [OutputReport], httpByteCount: Int) -> [Line] {
+        var lines: [Line] = []
+        for (index, var report) in zip(reports.indices, current) {
+            report.byteCount += earlier[index].byteCount
+            report.failureCount += earlier[index].failureCount
+            if report.kind == "http", report.target.isEmpty {
+                report.byteCount = httpByteCount
+                if report.lacksSecret, !requiresHTTP {
+                    (report.state, report.failureCount) = (.unavailable, 0)
+                }
+            }
+            reports[index] = report
+            if let line = news(of: report, at: index) { lines.append(line) }
+        }
+        return lines
+    }
+
+    private mutating func news(of report: OutputReport, at index: Int) -> Line? {
+        switch report.state {
+        case .failed, .unavailable:
+            // A stage in front of several outputs fails them all.
+            let isKnown = report.hasOwnNotices || logged.contains(report.error)
+            logged[index] = report.error
+            if isKnown { return nil }
+            if report.state == .unavailable { return (.info, "HTTP is off: \(httpRefusal ?? report.error)") }
+            return (.error, "output \(report.id) has failed: \(report.error)")
+        case .running, .listening:
+            guard logged[index].take() != nil, !report.hasOwnNotices else { return nil }
+            return (.info, "output \(report.id) works again")
+        case .starting, .stopped: return nil
+        }
+    }
+
+    /// The run has ended. A failure stays in sight.
+    mutating func endRun() {
+        for index in reports.indices where reports[index].state != .failed {
+            (reports[index].state, reports[index].error) = (.stopped, "")
+        }
+        earlier = reports
+    }
+}

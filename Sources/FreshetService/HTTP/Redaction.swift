@@ -1,0 +1,79 @@
+import FreshetCore
+import FreshetEngine
+import FreshetNet
+
+/// Reduces a channel's sources and destinations to what a reader without the API's token may see: the scheme and host of
+/// a URL, and the name of a file. Cameras, providers and CDNs keep credentials in every other part of a URL.
+struct Redaction: Sendable {
+    /// A shorter part of a URL is no credential, and would match ordinary words.
+    private static let shortestPart = 4
+
+    /// Texts to replace, the longest first.
+    private var replacements: [(text: String, shown: String)] = []
+    /// The parts of the URLs, which a server's message may quote; the longest first.
+    private var parts: [String] = []
+
+    /// For the sources and destinations of `stages`.
+    init(_ stages: [PlannedStage]) {
+        var locations: Set<String> = []
+        for stage in stages {
+            if stage.name == "demux" { locations.formUnion(stage.arguments.list("input")) }
+            locations.formUnion(OutputKind(of: stage)?.targets(of: stage) ?? [])
+            locations.formUnion(stage.argumentTexts.map(\.text).filter { URLParts.scheme(of: $0) != nil })
+        }
+        for location in locations where Redaction.location(location) != location {
+            replacements += Set([location, SafeText.line(location)]).map {
+                ($0, Redaction.location(location))
+            }
+            guard let scheme = URLParts.scheme(of: location) else { continue }
+            let host = Redaction.location(location).dropFirst(scheme.count + 3)
+            let words = location.dropFirst(scheme.count + 3).split { ":@/?&=#;,| ".contains($0) }
+            parts += words.filter { $0.count >= Redaction.shortestPart && !host.contains($0) }.map(
+                String.init)
+        }
+        replacements.sort { $0.text.count > $1.text.count }
+        parts.sort { $0.count > $1.count }
+    }
+
+    /// What may be shown of the URL or path `text`.
+    static func location(_ text: String) -> String {
+        guard let start = text.firstRange(of: "://") else {
+            return text.split(separator: "/").last.map(String.init) ?? text
+        }
+        // FFmpeg has prefixes such as async:. A password may contain any character, so the host follows the last @.
+        let scheme = text[..<start.lowerBound].reversed().prefix { $0.isLetter || $0.isNumber }.reversed()
+        var rest = text[start.upperBound...]
+        let authority = rest.prefix { !"/?#".contains($0) }
+        if let sign = (hasValidPort(authority) ? authority : rest).lastIndex(of: "@") {
+            rest = rest[rest.index(after: sign)...]
+        }
+        let host =
+            rest.first == "["
+            ? rest.prefix { $0 != "]" } + "]"
+            : rest.prefix { $0.isLetter || $0.isNumber || "-._*".contains($0) }
+        return "\(String(scheme))://\(host)"
+    }
+
+    /// False for `user:pass`, cut off at a slash in the password.
+    private static func hasValidPort(_ authority: Substring) -> Bool {
+        guard let parts = try? URLParts(String(authority)) else { return false }
+        do { _ = try parts.port(from: 0) } catch { return false }
+        return true
+    }
+
+    /// What may be shown of `text`, a message that may quote the sources and destinations, or other URLs.
+    func message(_ text: String) -> String {
+        var text = text
+        for replacement in replacements { text.replace(replacement.text, with: replacement.shown) }
+        let words = text.split(separator: " ", omittingEmptySubsequences: false).map { word -> String in
+            guard word.contains("://") else {
+                return parts.reduce(String(word)) { $0.replacing($1, with: "***") }
+            }
+            let marks = "'\"(),:;"
+            let end = String(word.reversed().prefix(while: marks.contains).reversed())
+            return word.prefix(while: marks.contains) + Redaction.location(String(word.dropLast(end.count)))
+                + end
+        }
+        return SafeText.line(words.joined(separator: " "))
+    }
+}
