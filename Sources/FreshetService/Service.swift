@@ -1,6 +1,7 @@
 import CLinux
 import FreshetCore
 package import FreshetEngine
+import FreshetMedia
 import FreshetNet
 import Glibc
 import Synchronization
@@ -94,6 +95,7 @@ package final class Service {
     private func apply(_ configuration: ServiceConfiguration) -> String {
         (resources.log.format, resources.log.level) = (configuration.logFormat, configuration.logLevel)
         resources.defaultHook = configuration.hook
+        resources.files.apply(configuration.folders.limits)
         return channels.apply(configuration)
     }
 

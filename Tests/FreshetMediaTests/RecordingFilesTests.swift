@@ -87,6 +87,12 @@ import Testing
         #expect(try FileManager.default.contentsOfDirectory(atPath: clips.folder).isEmpty)
     }
 
+    @Test func `a generated file that stays empty is removed with its new folders`() throws {
+        try Folder.create(for: clips.path("old/a"))
+        #expect(try FileOutput.create(path: clips.path("old/new/newer/a.ts")) != nil)
+        #expect(try FileManager.default.subpathsOfDirectory(atPath: clips.folder) == ["old"])
+    }
+
     @Test(arguments: ["i.csv", "i.jsonl"])
     func `an index goes on as in one recording, even when the files were moved away`(index: String) throws {
         try record("a,\"b.ts", count: 4, index: index)

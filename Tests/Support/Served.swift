@@ -9,13 +9,14 @@ public final class Served: Sendable {
     /// The process.
     public let process: Running
 
-    /// Starts it with a file of `members` beside `listen`, and returns when it answers.
-    public init(_ members: String, in scratch: Scratch) async throws {
+    /// Starts it with a file of `members` beside `listen`, and returns when it answers. `launcher` is a command
+    /// that replaces itself with its further arguments.
+    public init(_ members: String, in scratch: Scratch, launcher: [String] = []) async throws {
         self.scratch = scratch
         try Served.write(members, port: port, in: scratch)
+        let command = launcher + [Freshet.path, "serve", scratch.file("service.json5")]
         process = try Running(
-            Freshet.path, ["serve", scratch.file("service.json5")],
-            environment: ["XDG_STATE_HOME": scratch.path])
+            command[0], Array(command.dropFirst()), environment: ["XDG_STATE_HOME": scratch.path])
         try await wait(for: "the service: \(process.errors)", within: 30) {
             process.errors.contains("serving at")
         }

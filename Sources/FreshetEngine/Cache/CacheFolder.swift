@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetNet
 internal import Glibc
 
@@ -10,13 +11,21 @@ final class CacheFolder {
     private static let markerPrefix = "freshet cache "
 
     let path: String
+    /// Which of its files may be used.
+    let rule: FileRule
     private let isTemporary: Bool
     /// Holds the lock; -1 for a read-only folder that has lost its marker.
     private let marker: Int32
 
     /// Opens the folder at `path`. A writer creates it; a reader changes nothing.
-    init(_ path: String, isReadOnly: Bool, isTemporary: Bool = false) throws(StageError) {
+    init(_ path: String, isReadOnly: Bool, isTemporary: Bool = false, rule: FileRule = .unrestricted)
+        throws(StageError)
+    {
+        try rule.check(path, for: .folder)
+        try rule.check("\(path)/\(CacheFolder.markerName)", for: .output)
+        if rule.channel != nil, !isReadOnly { try CacheFolder.checkOwn(path, rule: rule) }
         self.path = path
+        self.rule = rule
         self.isTemporary = isTemporary
         if !isReadOnly { try CacheFolder.create(path) }
         let flags = isReadOnly ? O_RDONLY : O_RDWR | O_CREAT
@@ -71,6 +80,28 @@ final class CacheFolder {
         }
         let path = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
         return try CacheFolder(path, isReadOnly: false, isTemporary: true)
+    }
+
+    /// Fails when a channel's cache at `path` would replace or delete a file that no cache has written.
+    private static func checkOwn(_ path: String, rule: FileRule) throws(StageError) {
+        func refusal(_ file: String) -> StageError {
+            .failure("\(file) exists and does not belong to a cache; remove it, or name another folder")
+        }
+        let marker = "\(path)/\(markerName)"
+        let (bytes, offset) = FileTail.read(marker, byteCount: 64)
+        // A power failure can leave zeros in the marker.
+        guard offset == 0, bytes.starts(with: markerPrefix.utf8) || bytes.allSatisfy({ $0 == 0 }) else {
+            throw refusal(marker)
+        }
+        let isMarked = access(marker, F_OK) == 0
+        for name in list(path) where name.utf8.count == 8 && UInt32(name, radix: 16) != nil {
+            try rule.check("\(path)/\(name)", for: .folder)
+            if !isMarked,
+                let file = list("\(path)/\(name)").first(where: { $0 == "info" || $0.hasSuffix(".chunk") })
+            {
+                throw refusal("\(path)/\(name)/\(file)")
+            }
+        }
     }
 
     private static func create(_ path: String) throws(StageError) {

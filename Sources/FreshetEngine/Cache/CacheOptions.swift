@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetNet
 internal import FreshetOverlay
 internal import FreshetWire
@@ -11,6 +12,8 @@ struct CacheOptions {
 
     /// Empty for none.
     var folder = ""
+    /// That of the stage which reads the parameters.
+    let fileRule = FileRule.current
     var limits = PacketStore.Limits()
     /// Where the feed listens.
     var address: SocketAddress?

@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetNet
 internal import FreshetOverlay
 internal import FreshetWire
@@ -28,7 +29,8 @@ final class PacketCache: LocalCache {
     /// Opens the folder of `options`, or a temporary one, and starts to listen.
     init(_ options: CacheOptions, stream: String, isReadOnly: Bool = false) throws(StageError) {
         let folder =
-            try options.folder.isEmpty ? .temporary() : CacheFolder(options.folder, isReadOnly: isReadOnly)
+            try options.folder.isEmpty
+            ? .temporary() : CacheFolder(options.folder, isReadOnly: isReadOnly, rule: options.fileRule)
         var serving: (server: FeedServer, descriptor: Int32)?
         var feed: (address: SocketAddress, pin: String)?
         if let address = options.address {

@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetNet
 internal import FreshetOverlay
 internal import FreshetWire
@@ -68,7 +69,7 @@ final class PacketStore: PacketArchive {
 
     private func load(_ epoch: UInt32) {
         var stored = StoredEpoch(epoch: epoch)
-        let info = open("\(path(epoch))/info", O_RDONLY | O_CLOEXEC | O_NONBLOCK)
+        let info = openInfo(epoch, O_RDONLY)
         if info >= 0 {
             stored.info = CacheFolder.read(info)
             close(info)
@@ -88,6 +89,21 @@ final class PacketStore: PacketArchive {
         if !stored.chunks.isEmpty { epochs.append(stored) }
     }
 
+    private func openInfo(_ epoch: UInt32, _ flags: Int32) -> Int32 {
+        let path = "\(path(epoch))/info"
+        return allows(path) ? open(path, flags | O_CLOEXEC | O_NONBLOCK, 0o644) : -1
+    }
+
+    /// False, with a notice and `errno` set, when the folder's rule refuses `path`.
+    private func allows(_ path: String) -> Bool {
+        do { try folder.rule.check(path, for: .output) } catch {
+            tell("cannot use the cache: \(error.message)", once: "rule")
+            errno = EACCES
+            return false
+        }
+        return true
+    }
+
     private func tell(_ text: String, once kind: String) {
         if told.insert(kind).inserted { notices.append(text) }
     }
@@ -99,7 +115,9 @@ final class PacketStore: PacketArchive {
     private func file(_ epoch: UInt32, _ chunk: Int64, creates: Bool = false) -> ChunkFile? {
         if let open = files.last(where: { $0.epoch == epoch && $0.chunk == chunk }) { return open }
         let flags = limits == nil ? O_RDONLY : O_RDWR | (creates ? O_CREAT : 0)
-        guard let file = ChunkFile(path(epoch, chunk), epoch: epoch, chunk: chunk, flags: flags) else {
+        guard allows(path(epoch, chunk)),
+            let file = ChunkFile(path(epoch, chunk), epoch: epoch, chunk: chunk, flags: flags)
+        else {
             return nil
         }
         if files.count == PacketStore.openFileLimit { files.removeFirst() }
@@ -109,7 +127,7 @@ final class PacketStore: PacketArchive {
 
     private func remove(_ epoch: UInt32, _ chunk: Int64) {
         files.removeAll { $0.epoch == epoch && $0.chunk == chunk }
-        unlink(path(epoch, chunk))
+        if allows(path(epoch, chunk)) { unlink(path(epoch, chunk)) }
     }
 
     /// What is known of `epoch`.
@@ -136,7 +154,7 @@ final class PacketStore: PacketArchive {
                 return .dropped
             }
             if number < self[epoch]?.floor ?? 0 { return .unneeded }
-            mkdir(path(epoch), 0o755)
+            if allows(path(epoch)) { mkdir(path(epoch), 0o755) }
         }
         let timestamp = UInt32(bigEndian: packet.loadUnaligned(fromByteOffset: 4, as: UInt32.self))
         let entry = ChunkFile.Entry(number: number, byteCount: packet.count, timestamp: timestamp)
@@ -164,8 +182,7 @@ final class PacketStore: PacketArchive {
         }
         let position = found ?? epochs.count - 1
         epochs[position].stream = stream
-        let info = open(
-            "\(path(epoch))/info", O_WRONLY | O_CREAT | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW, 0o644)
+        let info = openInfo(epoch, O_WRONLY | O_CREAT | O_NOFOLLOW)
         if info >= 0 {
             _ = CacheFolder.replace(info, with: epochs[position].info)
             close(info)
@@ -189,8 +206,10 @@ final class PacketStore: PacketArchive {
             epochs[0].removeOldestChunk()
             count -= 1
             guard epochs[0].chunks.isEmpty else { continue }
-            unlink("\(path(epoch))/info")
-            rmdir(path(epoch))
+            if allows("\(path(epoch))/info") {
+                unlink("\(path(epoch))/info")
+                rmdir(path(epoch))
+            }
             epochs.removeFirst()
         }
         return true

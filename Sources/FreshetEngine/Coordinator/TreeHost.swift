@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetNet
 internal import FreshetOverlay
 internal import FreshetTrust
@@ -20,6 +21,7 @@ final class TreeHost {
     private let arguments: StageArguments
     private var service: CoordinatorService?
     private var closing: BackgroundJob<Void>?
+    private let fileRule = FileRule.current
     private let runHost = RunHost.current
 
     /// Reads the parameters; opens nothing.
@@ -58,7 +60,7 @@ final class TreeHost {
     func open(context: inout StageContext) throws(StageError) {
         guard isOwn else { return }
         let keyPath = arguments.text("key-file")
-        let signer = keyPath.isEmpty ? nil : try KeyFiles.signer(at: keyPath)
+        let signer = keyPath.isEmpty ? nil : try KeyFiles.signer(at: keyPath, rule: fileRule)
         var options = CoordinatorOptions()
         // It goes with its source.
         options.tree.awaitsNextStream = false

@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetNet
 internal import FreshetTrust
 internal import FreshetWire
@@ -43,6 +44,7 @@ struct AnnounceStage: Stage, ~Copyable {
     private let passes: Bool
     private let groups: [StreamURL]
     private let remoteTree: ControlURL?
+    private let fileRule = FileRule.current
     private var announcers: [Announcer] = []
     private var trouble: String?
     private(set) var nextDeadline: Instant?
@@ -82,7 +84,7 @@ struct AnnounceStage: Stage, ~Copyable {
         tree?.sourceToken = ""
         let title = title(tree: tree)
         let keyPath = arguments.text("key-file")
-        let signer = keyPath.isEmpty ? nil : try KeyFiles.signer(at: keyPath).text
+        let signer = keyPath.isEmpty ? nil : try KeyFiles.signer(at: keyPath, rule: fileRule).text
         if let signer { tree?.signer = signer }
         for url in groups {
             var description = SessionDescription(

@@ -26,7 +26,8 @@ public struct FileStage: Stage, ~Copyable {
         let policy = OutputReservation.Policy(noOverwrite: arguments.flag("no-overwrite"))
         // A channel restarts by itself, and must not replace what it wrote before.
         let appends = arguments.flag("append") || RunHost.current != nil && policy == .replace
-        reservation = try OutputReservation(path: arguments.text("path"), policy: appends ? .append : policy)
+        reservation = try OutputReservation(
+            path: arguments.text("path"), policy: appends ? .append : policy, rule: .current)
     }
 
     /// Opens the file.

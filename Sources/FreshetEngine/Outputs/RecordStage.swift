@@ -70,6 +70,7 @@ public struct RecordStage: Stage, ~Copyable {
         // A channel restarts by itself, and must not replace what it recorded before.
         if let host = RunHost.current {
             options.keepsExisting = true
+            options.fileRule = host.fileRule
             options.onComplete = { host.add($0) }
         }
         recorder = try Recorder(options)

@@ -13,11 +13,16 @@ package final class RunHost: Sendable {
 
     /// Where `channel-serve` puts the stream.
     let board: StreamBoard
+    /// Which files its stages may use.
+    let fileRule: FileRule
     private let files = Mutex<[RecordedFile]>([])
     private let opened = Mutex<Tree?>(nil)
 
     /// A host whose stream goes to `board`.
-    package init(board: StreamBoard) { self.board = board }
+    package init(board: StreamBoard, fileRule: FileRule) {
+        self.board = board
+        self.fileRule = fileRule
+    }
 
     /// The host of the stages that this thread is making; `nil` outside a service.
     static var current: RunHost? { local.value }

@@ -55,7 +55,7 @@ protocol SendPlace {
 struct SendStage<Place: SendPlace>: Stage, ~Copyable {
     private let requests: [DestinationRequest]
     private let bufferByteCount: Int
-    private let descriptionFile: OutputReservation?
+    private let descriptionFile: SDPFile?
     private let fec: FECPlan
     private let history: HistoryOptions
     private var sender: StreamSender?
@@ -66,10 +66,7 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
     init(arguments: StageArguments) throws(StageError) {
         let requests = try Place.requests(arguments).map { $0.routed() }
         let destinations = try DestinationCheck(requests.map(\.url))
-        let (path, policy) = (
-            arguments.text("sdp"), OutputReservation.Policy(noOverwrite: arguments.flag("no-overwrite"))
-        )
-        let file = path.isEmpty ? nil : try OutputReservation(path: path, policy: policy)
+        let file = try SDPFile(arguments, rule: .current)
         fec = try FECPlan(arguments.text("fec"))
         self.requests = requests
         self.destinations = destinations
@@ -90,7 +87,7 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
         if let notice = unusedInterfaceNotice { context.report(.notice(notice)) }
         if let descriptionFile {
             let text = try StreamSender.description(of: requests)
-            if let notice = try TextOutput(descriptionFile).write(text) { context.report(.notice(notice)) }
+            if let notice = try descriptionFile.write(text) { context.report(.notice(notice)) }
         }
     }
 

@@ -68,6 +68,7 @@ public struct DemuxStage: Stage, ~Copyable {
             throw .usage(
                 "only a command line can look up '\(announced)'; give the URL that freshet list shows")
         }
+        options.fileRule = .current
         options.furtherLocations = Array(locations.dropFirst())
         options.caFile = arguments.text("ca-file")
         options.verifiesTLS = !arguments.flag("insecure")
@@ -95,7 +96,7 @@ public struct DemuxStage: Stage, ~Copyable {
             throw .usage(
                 "demux: reconnect is for live sources, not \(options.location); loop plays a file again")
         }
-        files = (locations + [options.caFile]).map(InputFiles.init)
+        files = (locations + [options.caFile]).map { InputFiles($0, rule: .current) }
         medium = ReturningInput(options, returns: returns)
     }
 

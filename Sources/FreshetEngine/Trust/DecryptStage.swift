@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetStages
 internal import FreshetTrust
 internal import FreshetWire
@@ -26,6 +27,7 @@ struct DecryptStage: Stage, ~Copyable {
     private static let failureLimit = 16
 
     private let path: String
+    private let fileRule = FileRule.current
     private var secret: StreamSecret?
     private var hasGiven = false
     /// Packets in a row that could not be read, and why the last could not.
@@ -34,7 +36,7 @@ struct DecryptStage: Stage, ~Copyable {
     init(arguments: StageArguments) throws(StageError) { path = arguments.text("secret-file") }
 
     mutating func start(context: inout StageContext) throws(StageError) {
-        secret = try KeyFiles.secret(at: path)
+        secret = try KeyFiles.secret(at: path, rule: fileRule)
     }
 
     mutating func process(

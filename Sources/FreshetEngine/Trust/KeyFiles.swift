@@ -1,5 +1,6 @@
 package import FreshetCore
 package import FreshetTrust
+package import FreshetMedia
 internal import Glibc
 internal import Synchronization
 
@@ -15,18 +16,18 @@ package enum KeyFiles {
     private static let pipes = Mutex<[String: String]>([:])
 
     /// The signing key in the file at `path`.
-    package static func key(at path: String) throws(StageError) -> KeyPair {
-        KeyPair(seed: try read(.key, at: path), try Sodium())
+    package static func key(at path: String, rule: FileRule) throws(StageError) -> KeyPair {
+        KeyPair(seed: try read(.key, at: path, rule), try Sodium())
     }
 
     /// The public half of the signing key in the file at `path`.
-    package static func signer(at path: String) throws(StageError) -> SignerKey {
-        SignerKey(try key(at: path), try Sodium())
+    package static func signer(at path: String, rule: FileRule) throws(StageError) -> SignerKey {
+        SignerKey(try key(at: path, rule: rule), try Sodium())
     }
 
     /// The secret in the file at `path`; `nil` when `path` is empty.
-    static func secret(at path: String) throws(StageError) -> StreamSecret? {
-        path.isEmpty ? nil : StreamSecret(try read(.secret, at: path), try Sodium())
+    static func secret(at path: String, rule: FileRule) throws(StageError) -> StreamSecret? {
+        path.isEmpty ? nil : StreamSecret(try read(.secret, at: path, rule), try Sodium())
     }
 
     /// Writes `name.key` and `name.secret`, readable by this user alone: both or neither, and never over a file.
@@ -49,7 +50,8 @@ package enum KeyFiles {
         }
     }
 
-    private static func read(_ kind: Kind, at path: String) throws(StageError) -> [UInt8] {
+    private static func read(_ kind: Kind, at path: String, _ rule: FileRule) throws(StageError) -> [UInt8] {
+        try rule.check(path, for: .key)
         let words = try text(at: path, kind).split(whereSeparator: \.isWhitespace).map(String.init)
         if words.count == 2, words[0] == kind.label, let bytes = try Sodium().decode(words[1], byteCount: 32)
         {

@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetTrust
 
 /// `sign-end`: adds the signed end packets where they are missing.
@@ -18,12 +19,15 @@ struct SignEndStage: Stage, ~Copyable {
     }
 
     private let path: String
+    private let fileRule = FileRule.current
     private var pair: KeyPair?
     private var closer = StreamCloser()
 
     init(arguments: StageArguments) throws(StageError) { path = arguments.text("key-file") }
 
-    mutating func start(context: inout StageContext) throws(StageError) { pair = try KeyFiles.key(at: path) }
+    mutating func start(context: inout StageContext) throws(StageError) {
+        pair = try KeyFiles.key(at: path, rule: fileRule)
+    }
 
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext

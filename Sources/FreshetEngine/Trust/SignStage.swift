@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetTrust
 internal import FreshetWire
 
@@ -28,6 +29,7 @@ struct SignStage: Stage, ~Copyable {
     static func waiting(arguments: StageArguments) -> StageWaiting { .briefly }
 
     private let arguments: StageArguments
+    private let fileRule = FileRule.current
     private var signer: PacketSigner?
     private var closer = StreamCloser()
     private var run = PacketBatch(capacity: PacketSigner.runLimit)
@@ -36,9 +38,9 @@ struct SignStage: Stage, ~Copyable {
     init(arguments: StageArguments) throws(StageError) { self.arguments = arguments }
 
     mutating func start(context: inout StageContext) throws(StageError) {
-        let pair = try KeyFiles.key(at: arguments.text("key-file"))
+        let pair = try KeyFiles.key(at: arguments.text("key-file"), rule: fileRule)
         signer = PacketSigner(
-            pair, secret: try KeyFiles.secret(at: arguments.text("secret-file")),
+            pair, secret: try KeyFiles.secret(at: arguments.text("secret-file"), rule: fileRule),
             stride: arguments.integer("stripes") ?? 1)
         context.report(
             .notice("receivers verify the stream with signer=\(SignerKey(pair, try Sodium()).text)"))

@@ -15,6 +15,8 @@ final class InputContainer {
         var settings: NamedValues = []
         /// Options for every TLS connection.
         var tls: NamedValues = []
+        /// Which files FFmpeg may open.
+        var fileRule = FileRule.unrestricted
         /// Which streams.
         var selection = StreamSelection("")
         /// How long a server may be silent; zero is for ever.
@@ -67,13 +69,16 @@ final class InputContainer {
         // Frames that a container leaves without a presentation time get the one their order implies.
         context.pointee.flags |= AVFMT_FLAG_GENPTS
         if let span = options.analyzeMicroseconds { context.pointee.max_analyze_duration = span }
-        let nested = NestedInputs(ffmpeg, of: context, tls: options.tls, timeout: timeout)
+        let nested = NestedInputs(
+            ffmpeg, of: context, tls: options.tls, rule: options.fileRule, timeout: timeout)
         self.nested = nested
         var settings = OptionDictionary(ffmpeg, options.tls + options.settings + NestedInputs.settings)
         ffmpeg.forgetLog()
         timeout.restart()
         let code = ffmpeg.calls.avformat_open_input(&opened, options.url, inputFormat, &settings.pointer)
-        if code < 0 { throw InputContainer.openFailure(code, ffmpeg, options.name, bridge, timeout) }
+        if code < 0 {
+            throw nested.refusal ?? InputContainer.openFailure(code, ffmpeg, options.name, bridge, timeout)
+        }
         self.context = context
         timeout.watched = context
         try probe()
@@ -110,6 +115,7 @@ final class InputContainer {
     private func probe() throws(StageError) {
         timeout.restart()
         let code = ffmpeg.calls.avformat_find_stream_info(context, nil)
+        if let refusal = nested.refusal { throw refusal }
         let streams = (0..<Int(context.pointee.nb_streams)).compactMap { context.pointee.streams[$0] }
         let hasMedia = streams.contains {
             $0.pointee.codecpar.pointee.width > 0 || $0.pointee.start_time != unknownTimestamp
@@ -138,6 +144,7 @@ final class InputContainer {
         while true {
             timeout.restart()
             let code = ffmpeg.calls.av_read_frame(context, packet)
+            if let refusal = nested.refusal { throw refusal }
             if code >= 0 || code == Int32(CFFMPEG_EOF), context.pointee.pb?.pointee.eof_reached == 1,
                 ffmpeg.hasLogged(InputContainer.earlyEnd)
             {

@@ -7,12 +7,15 @@ import Glibc
 package struct InputFiles {
     /// FFmpeg's protocols that read another URL.
     private static let wrappers = ["file:", "async:", "cache:", "crypto:", "crypto+", "hls+", "concatf:"]
+    private let rule: FileRule
     private var uses: [FileIdentity: FileInUse] = [:]
     /// Files that may be lists and have not been read yet.
     private var unread: [String] = []
 
-    /// The files of `location`: a path, `-`, one of FFmpeg's URLs, or a filter graph.
-    package init(_ location: String) {
+    /// The files of `location`: a path, `-`, one of FFmpeg's URLs, or a filter graph. Those that `rule` refuses are
+    /// neither read nor marked.
+    package init(_ location: String, rule: FileRule = .unrestricted) {
+        self.rule = rule
         add(location[...], in: "")
         for part in location.split(separator: "movie=", omittingEmptySubsequences: false).dropFirst() {
             let value = part.trimmingPrefix("filename=")
@@ -55,7 +58,7 @@ package struct InputFiles {
     @discardableResult
     private mutating func add(path: String) -> Bool {
         guard let status = stat.of(path) else { return false }
-        if uses[FileIdentity(status)] == nil, let use = FileInUse(status) {
+        if uses[FileIdentity(status)] == nil, rule.allows(path, for: .input), let use = FileInUse(status) {
             uses[FileIdentity(status)] = use
             unread.append(path)
         }

@@ -33,6 +33,8 @@ public struct MediaInput: ~Copyable {
         public var caFile = ""
         /// Options for FFmpeg's protocol and container.
         public var settings: [(name: String, value: String)] = []
+        /// Which files may be read.
+        package var fileRule = FileRule.unrestricted
 
         /// Options for what is at `location`; everything else as it is by default.
         public init(location: String) { self.location = location }

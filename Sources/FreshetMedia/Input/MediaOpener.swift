@@ -51,6 +51,9 @@ struct MediaOpener {
         if let rounds = options.rounds, rounds < 1 {
             throw .usage("an input is played at least once, not \(rounds) times")
         }
+        for location in locations {
+            try MediaOpener(options, location: location, mayPassWhole: false).checkRule()
+        }
         if !options.caFile.isEmpty, access(options.caFile, R_OK) != 0 {
             throw .failure("cannot read \(options.caFile): \(FileBytes.errorText())")
         }
@@ -117,9 +120,24 @@ struct MediaOpener {
         return OpenedInput(source: .frames(reader), isFinite: isLocal, isLocal: isLocal)
     }
 
+    /// The local file, or `-`; `nil` for a URL of another protocol.
+    private var localPath: String? {
+        scheme == nil ? location : scheme == "file" ? String(location.dropFirst(5)) : nil
+    }
+
+    /// Throws unless the file rule allows the location and the CA file.
+    private func checkRule() throws(StageError) {
+        let rule = options.fileRule
+        if !options.caFile.isEmpty { try rule.check(options.caFile, for: .input) }
+        if let localPath { return try rule.check(localPath, for: .input) }
+        if rule.isConfined, let scheme, !Playlist.remoteSchemes.contains(scheme) {
+            throw .usage("\(name) is neither a file nor a network stream, so the API cannot use it")
+        }
+    }
+
     private func open() throws(StageError) -> OpenedInput {
-        let isLocal = location == "-" || scheme == nil || scheme == "file"
-        let path = scheme == "file" ? String(location.dropFirst(5)) : location
+        try checkRule()
+        let (isLocal, path) = (localPath != nil, localPath ?? location)
         if !options.formatName.isEmpty, options.formatName != "concat" {
             let isPipe = location == "-" || NamedPipe.isThere(location)
             let pipe = try isPipe ? openFile(location) : nil
@@ -162,6 +180,10 @@ struct MediaOpener {
         } else if scheme != nil, !isLocal, TextFile.lines(head).first.map(MediaOpener.isManifest) == true {
             // A manifest's own address matters to what it names, so FFmpeg opens it itself.
             return try frames(bytes: nil, isLocal: false)
+        } else if localPath != nil, options.fileRule.isConfined, head.contains("<MPD".utf8) {
+            // FFmpeg's DASH demuxer opens its segments without the `io_open` callback.
+            throw .usage(
+                "\(name) is a DASH manifest, whose segments cannot be checked; the API can play it by HTTP")
         } else {
             opened = try frames(bytes: isLocal ? nil : ReplayedBytes(head, then: bytes), isLocal: isLocal)
         }
@@ -177,7 +199,7 @@ struct MediaOpener {
     private func openText(
         _ bytes: MediaBytes, of kind: Playlist.Kind, isLocal: Bool, path: String
     ) throws(StageError) -> OpenedInput {
-        let lines = TextFile.lines(try whole(bytes))
+        var lines = TextFile.lines(try whole(bytes))
         if let names = Playlist.names(in: lines, of: kind) {
             if names.isEmpty { throw .failure("\(name) is a playlist without members") }
             guard names.count <= MediaOpener.memberLimit else {
@@ -190,6 +212,11 @@ struct MediaOpener {
         let isRemote = scheme != nil && scheme != "file"
         // A session description leads to the network, and an HLS playlist may do so or may still grow.
         var reading = demuxing(isLocal: isLocal && kind == .concat, hasBytes: false)
+        if kind == .concat, !isRemote, options.fileRule.isConfined {
+            lines = try ConfinedConcatList.rewrite(lines, of: path, rule: options.fileRule)
+            // FFmpeg opens the members itself, and they have been checked.
+            reading.fileRule = .unrestricted
+        }
         // FFmpeg knows neither byte order marks nor UTF-16, so it is given the text; but not of a playlist on a
         // server, whose address may be redirected.
         var text: MediaBytes? = ReplayedBytes(
@@ -264,6 +291,7 @@ struct MediaOpener {
         demuxing.formatName = options.formatName.isEmpty ? nil : options.formatName
         demuxing.settings = options.settings
         demuxing.tls = tls
+        demuxing.fileRule = options.fileRule
         demuxing.selection = StreamSelection(options.streams)
         // Bytes have a timeout of their own.
         demuxing.timeout = isLocal || hasBytes ? .zero : serverTimeout

@@ -6,6 +6,9 @@ import Glibc
 ///
 /// libavformat does not pass the TLS options on to these, so they are added here. MPEG-TS segments of HLS are read
 /// through ``StablePIDs``.
+///
+/// For a channel of the API, local files are checked here. FFmpeg's file protocol is on the context's blacklist at all
+/// other times, so a demuxer that bypasses the callback opens no file.
 final class NestedInputs {
     private typealias IO = UnsafeMutablePointer<AVIOContext>
     private typealias Context = UnsafeMutablePointer<AVFormatContext>
@@ -13,7 +16,10 @@ final class NestedInputs {
     /// Options for the HLS demuxer. It reuses a connection only if it has opened that itself.
     static var settings: NamedValues { [("http_persistent", "0"), ("http_multiple", "0")] }
 
+    /// Why a file was refused. The HLS demuxer would skip it and go on.
+    private(set) var refusal: StageError?
     private let ffmpeg: FFmpeg
+    private let rule: FileRule
     private let tls: NamedValues
     private let timeout: SilenceTimeout
     /// A copy of the context as it was made, for its own callbacks.
@@ -25,12 +31,16 @@ final class NestedInputs {
     /// Takes over the opening of inputs for `context`, which must not outlive this object.
     init(
         _ ffmpeg: FFmpeg, of context: UnsafeMutablePointer<AVFormatContext>, tls: NamedValues,
-        timeout: SilenceTimeout
+        rule: FileRule, timeout: SilenceTimeout
     ) {
         self.ffmpeg = ffmpeg
         self.tls = tls
+        self.rule = rule
         self.timeout = timeout
         defaults = context.pointee
+        if rule.isConfined {
+            _ = ffmpeg.calls.av_opt_set(context, "protocol_blacklist", "file,pipe,fd,unix", 0)
+        }
         context.pointee.opaque = Unmanaged.passUnretained(self).toOpaque()
         context.pointee.io_open = { context, io, url, flags, options in
             NestedInputs.of(context).open(context, io, url, flags, options)
@@ -50,6 +60,18 @@ final class NestedInputs {
         _ flags: Int32,
         _ options: UnsafeMutablePointer<OpaquePointer?>?
     ) -> Int32 {
+        let blacklist = context?.pointee.protocol_blacklist
+        defer { context?.pointee.protocol_blacklist = blacklist }
+        if rule.isConfined, let url {
+            do throws(StageError) {
+                if let file = tls.value("ca_file") { try rule.check(file, for: .input) }
+                if let path = localPath(of: String(cString: url)) {
+                    try rule.check(path, for: .input)
+                    context?.pointee.protocol_blacklist = nil
+                }
+            } catch { refusal = refusal ?? error }
+            if refusal != nil { return Int32(CFFMPEG_EXIT) }
+        }
         var own = OptionDictionary(ffmpeg)
         let code = withUnsafeMutablePointer(to: &own.pointer) { own in
             for (name, value) in tls { _ = ffmpeg.calls.av_dict_set(options ?? own, name, value, 0) }
@@ -70,6 +92,16 @@ final class NestedInputs {
         segments[wrapped] = bridge
         result.pointee = wrapped
         return code
+    }
+
+    /// The file that FFmpeg opens for `url`, also to decrypt it; `nil` for another protocol.
+    private func localPath(of url: String) -> String? {
+        var bytes = Array(url.utf8)[...]
+        if bytes.starts(with: "crypto:".utf8) || bytes.starts(with: "crypto+".utf8) { bytes.removeFirst(7) }
+        guard let name = ffmpeg.calls.avio_find_protocol_name(String(decoding: bytes, as: UTF8.self)),
+            strcmp(name, "file") == 0
+        else { return nil }
+        return String(decoding: bytes.trimmingPrefix("file:".utf8), as: UTF8.self)
     }
 
     private func beginsWithSyncByte(_ io: IO) -> Bool {

@@ -86,7 +86,8 @@ enum Playlist {
         return found.contains("/") ? found : "./" + found
     }
 
-    private static let remoteSchemes = [
+    /// The protocols that lead to no local file.
+    static let remoteSchemes = [
         "http", "https", "rtmp", "rtmps", "rtsp", "rtsps", "srt", "rtp", "udp", "rist", "mms", "mmsh",
     ]
 }

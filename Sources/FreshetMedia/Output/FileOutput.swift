@@ -4,7 +4,8 @@ import Glibc
 
 /// An output file, written with plain system calls, so that what was written survives a killed process.
 ///
-/// A regular file is locked while it is open. What it held before is kept until the first write.
+/// A regular file is locked while it is open. What it held before is kept until the first write. A new file that
+/// cannot be written at all is removed, so attempts on a full disk leave nothing behind.
 final class FileOutput: MuxedBytes {
     /// The file's path.
     let path: String
@@ -25,13 +26,20 @@ final class FileOutput: MuxedBytes {
     private var isUntouched: Bool
     /// There was nothing at the path before.
     private let isNew: Bool
+    /// What a write error calls the file, if not by its path.
+    private var name: String?
+    /// For a file with a generated name: the folders that were made for it.
+    private var madeFolders: [String]?
+    private var isRemoved = false
 
     /// Opens the reserved file, or creates it.
     convenience init(_ reservation: OutputReservation) throws(StageError) {
+        try reservation.rule.check(reservation.path, for: .output)
         let flags = O_WRONLY | (reservation.policy == .append ? O_APPEND : 0)
         var descriptor = FileOutput.open(reservation.path, flags)
         var isNew = false
         if descriptor < 0, errno == ENOENT {
+            try reservation.rule.check(reservation.resolvedPath, for: .output, name: reservation.path)
             descriptor = FileOutput.open(reservation.resolvedPath, flags | O_CREAT | O_EXCL)
             isNew = descriptor >= 0
             if !isNew, errno == EEXIST { descriptor = FileOutput.open(reservation.path, flags) }
@@ -43,15 +51,27 @@ final class FileOutput: MuxedBytes {
     }
 
     /// Creates a file at `path`, with its folders; `nil` when the name is taken, even by a link that leads nowhere.
-    static func create(path: String) throws(StageError) -> FileOutput? {
-        try Folder.create(for: path)
+    /// It is removed again if it stays empty. Errors call it `name`, if given.
+    static func create(path: String, name: String? = nil, rule: FileRule = .unrestricted) throws(StageError)
+        -> FileOutput?
+    {
+        try rule.check(Folder.containing(path), for: .folder, name: name)
+        var status = stat()
+        if lstat(path, &status) == 0 { return nil }
+        try rule.check(path, for: .output, name: name)
+        let folders = try Folder.create(for: path, name: name)
         guard let reservation = try? OutputReservation(path: path, policy: .refuse, status: nil) else {
             return nil
         }
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL)
-        if descriptor >= 0 { return try FileOutput(reservation, descriptor: descriptor, isNew: true) }
-        if errno == EEXIST { return nil }
-        throw .cannotWrite(path)
+        guard descriptor >= 0 else {
+            if errno == EEXIST { return nil }
+            defer { Folder.remove(folders) }
+            throw .cannotWrite(name ?? path)
+        }
+        let file = try FileOutput(reservation, descriptor: descriptor, isNew: true)
+        (file.name, file.madeFolders) = (name, folders)
+        return file
     }
 
     /// Standard output.
@@ -99,6 +119,7 @@ final class FileOutput: MuxedBytes {
     }
 
     deinit {
+        if madeFolders != nil { removeIfUnused() }
         WriterLock.release(descriptor)
         close(descriptor)
     }
@@ -108,7 +129,8 @@ final class FileOutput: MuxedBytes {
         guard isNew, let own = stat.of(descriptor: descriptor), own.st_size == 0,
             stat.of(reservation.resolvedPath).map(FileIdentity.init) == FileIdentity(own)
         else { return }
-        unlink(reservation.resolvedPath)
+        isRemoved = unlink(reservation.resolvedPath) == 0
+        Folder.remove(madeFolders ?? [])
     }
 
     /// Cuts off what follows the first `byteCount` bytes of a file that is appended to.
@@ -144,6 +166,7 @@ final class FileOutput: MuxedBytes {
     }
 
     override func write(_ bytes: UnsafeRawBufferPointer) -> Int32 {
+        if isRemoved { return -ENOSPC }
         if isUntouched, !bytes.isEmpty {
             do throws(StageError) { try prepareFirstWrite() } catch {
                 failure = error
@@ -173,19 +196,11 @@ final class FileOutput: MuxedBytes {
                 continue
             }
             let code = errno
-            if failure == nil { failure = .failure("cannot write \(path): \(FileOutput.words(code))") }
+            if failure == nil { failure = .cannotWrite(name ?? path) }
+            removeIfUnused()
             return -code
         }
         return 0
-    }
-
-    private static func words(_ code: Int32) -> String {
-        switch code {
-        case ENOSPC: "the disk is full; what was written so far is kept"
-        case EPIPE: "the program that reads it has gone"
-        case EDQUOT: "the disk quota is used up; what was written so far is kept"
-        default: String(cString: strerror(code))
-        }
     }
 }
 

@@ -25,16 +25,21 @@ package final class OutputReservation: Sendable {
     /// The path as it was given.
     package let path: String
     let policy: Policy
+    /// Is checked again when the file is opened.
+    let rule: FileRule
     /// The absolute path without links, also of a file that does not exist yet.
     let resolvedPath: String
     private let keys: Set<Key>
 
     /// Reserves `path`. Fails for an input, another output, a file that another process is writing, and a file that
-    /// cannot be written. With `createsFolders` its folder may be missing.
-    package convenience init(path: String, policy: Policy, createsFolders: Bool = false) throws(StageError) {
+    /// cannot be written or that `rule` refuses. With `createsFolders` its folder may be missing.
+    package convenience init(
+        path: String, policy: Policy, createsFolders: Bool = false, rule: FileRule = .unrestricted
+    ) throws(StageError) {
+        try rule.check(path, for: .output)
         let status = stat.of(path)
         if status == nil, errno != ENOENT { throw .cannotWrite(path) }
-        try self.init(path: path, policy: policy, status: status)
+        try self.init(path: path, policy: policy, status: status, rule: rule)
         guard let status else {
             try Folder.checkWritable(Folder.containing(resolvedPath), for: path, mayBeMissing: createsFolders)
             return
@@ -48,8 +53,8 @@ package final class OutputReservation: Sendable {
     }
 
     /// Reserves the file of `status`, or a new one at `path`, against this process's other outputs only.
-    init(path: String, policy: Policy, status: stat?) throws(StageError) {
-        let resolvedPath = OutputReservation.resolve(path)
+    init(path: String, policy: Policy, status: stat?, rule: FileRule = .unrestricted) throws(StageError) {
+        let resolvedPath = RealPath.of(path)
         // Any number of outputs may go to a device such as /dev/null.
         let isShared = status?.fileType == S_IFCHR
         let keys =
@@ -62,6 +67,7 @@ package final class OutputReservation: Sendable {
         guard isFree else { throw .failure("\(path) is used for two outputs; give each a file of its own") }
         self.path = path
         self.policy = policy
+        self.rule = rule
         self.resolvedPath = resolvedPath
         self.keys = keys
     }
@@ -77,22 +83,6 @@ package final class OutputReservation: Sendable {
             throw .failure("\(path) is what is being read: write to another file")
         }
     }
-
-    private static func resolve(_ path: String, linksLeft: Int = 40) -> String {
-        if let real = realpath(path, nil) {
-            defer { free(real) }
-            return String(cString: real)
-        }
-        let folder = Folder.containing(path)
-        if folder == path { return path }
-        var target = [UInt8](repeating: 0, count: Int(PATH_MAX))
-        let count = readlink(path, &target, target.count)
-        guard count > 0, linksLeft > 0 else {
-            return resolve(folder, linksLeft: linksLeft) + "/" + (path.split(separator: "/").last ?? "")
-        }
-        let link = String(decoding: target[..<count], as: UTF8.self)
-        return resolve(link.hasPrefix("/") ? link : folder + "/" + link, linksLeft: linksLeft - 1)
-    }
 }
 
 /// The folders of output files.
@@ -100,26 +90,51 @@ enum Folder {
     /// The folder that `path` is in.
     static func containing(_ path: String) -> String {
         guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return "." }
-        return slash == path.startIndex ? "/" : String(path[..<slash])
+        return slash == path.startIndex ? "/" : String(decoding: path.utf8[..<slash], as: UTF8.self)
     }
 
     /// Fails when the file `path` cannot be created in `folder`, or a missing folder in the nearest one that exists.
     static func checkWritable(_ folder: String, for path: String, mayBeMissing: Bool) throws(StageError) {
-        var folder = folder
-        while mayBeMissing, stat.of(folder) == nil, folder != containing(folder) {
-            folder = containing(folder)
-        }
+        let folder = mayBeMissing ? nearest(to: folder) : folder
         guard access(folder + "/", W_OK | X_OK) == 0 else { throw .cannotWrite(path) }
     }
 
-    /// Creates the folders that lead to `path`.
-    static func create(for path: String) throws(StageError) {
+    /// Fails when there is no space for the file `path` in `folder`, or in the nearest folder that exists. The test
+    /// writes one block to an unnamed file; a file system without such files passes.
+    static func checkSpace(in folder: String, for path: String) throws(StageError) {
+        // `O_TMPFILE`, which Swift does not import.
+        let descriptor = open(nearest(to: folder), 0o20_000_000 | O_DIRECTORY | O_WRONLY | O_CLOEXEC, 0o600)
+        defer { if descriptor >= 0 { close(descriptor) } }
+        let block = [UInt8](repeating: 0, count: 4096)
+        if descriptor >= 0, write(descriptor, block, block.count) >= 0 { return }
+        if errno == ENOSPC || errno == EDQUOT { throw .cannotWrite(path) }
+    }
+
+    private static func nearest(to folder: String) -> String {
+        var folder = folder
+        while stat.of(folder) == nil, folder != containing(folder) { folder = containing(folder) }
+        return folder
+    }
+
+    /// Creates the folders that lead to `path`, and returns them, innermost first. A failure names the file `name`, if
+    /// given, instead of the folder.
+    @discardableResult
+    static func create(for path: String, name: String? = nil) throws(StageError) -> [String] {
         let folder = containing(path)
-        if folder == path || stat.of(folder) != nil { return }
-        try create(for: folder)
-        guard mkdir(folder, 0o777) == 0 || errno == EEXIST else {
-            throw .failure("cannot create the folder \(folder): \(FileBytes.errorText())")
-        }
+        if folder == path || stat.of(folder) != nil { return [] }
+        let outer = try create(for: folder, name: name)
+        if mkdir(folder, 0o777) == 0 { return [folder] + outer }
+        if errno == EEXIST { return outer }
+        let reason = FileBytes.errorText()
+        let failure =
+            name.map(StageError.cannotWrite) ?? .failure("cannot create the folder \(folder): \(reason)")
+        remove(outer)
+        throw failure
+    }
+
+    /// Removes those of `folders` that are empty.
+    static func remove(_ folders: [String]) {
+        for folder in folders { rmdir(folder) }
     }
 }
 
@@ -160,7 +175,13 @@ enum WriterLock {
 extension StageError {
     /// The last system call on the output `path` failed.
     static func cannotWrite(_ path: String) -> StageError {
-        let reason = FileBytes.errorText()
+        let reason =
+            switch errno {
+            case ENOSPC: "the disk is full; what was written so far is kept"
+            case EPIPE: "the program that reads it has gone"
+            case EDQUOT: "the disk quota is used up; what was written so far is kept"
+            default: FileBytes.errorText()
+            }
         return .failure("cannot write \(path): \(reason)")
     }
 

@@ -56,6 +56,43 @@ struct FileNamePattern {
 
     // MARK: Earlier files
 
+    /// For each of `paths`: true when this pattern can give it at some time, with or without a suffix such as `-2`.
+    func matches(_ paths: [String]) -> [Bool] {
+        let expression = parts.map { part in
+            switch part {
+            case .literal(let text): FileNamePattern.escaped(text)
+            case .time(let field): FileNamePattern.shape(of: FileNamePattern.format(field, time(nil)))
+            case .number(let width): "[0-9]{\(width),}"
+            }
+        }
+        var compiled = regex_t()
+        guard regcomp(&compiled, "^\(expression.joined())$", REG_EXTENDED | REG_NOSUB) == 0 else {
+            return paths.map { _ in false }
+        }
+        defer { regfree(&compiled) }
+        return paths.map { path in
+            if regexec(&compiled, path, 0, nil, 0) == 0 { return true }
+            let (stem, fileExtension) = FileNamePattern.split(path)
+            guard let dash = stem.lastIndex(of: "-"), UInt(stem[dash...].dropFirst()) != nil else {
+                return false
+            }
+            return regexec(&compiled, stem[..<dash] + fileExtension, 0, nil, 0) == 0
+        }
+    }
+
+    /// A regular expression for the values of the strftime field that gave `sample`.
+    private static func shape(of sample: String) -> String {
+        let (number, word) = ("[ 0-9]+", "([A-Z][A-Za-z]+|[ap]m)")
+        var pieces: [String] = []
+        for character in sample {
+            let piece =
+                character.isNumber || character == " "
+                ? number : character.isLetter ? word : escaped("\(character)")
+            if pieces.last != piece || piece != number && piece != word { pieces.append(piece) }
+        }
+        return pieces.joined()
+    }
+
     /// The highest segment number among the files on disk and `listed`, whenever they were begun; 0 when there is none.
     func highestNumber(listed: [String], seconds: Int) -> Int {
         guard let width = numberWidth else { return 0 }

@@ -33,6 +33,8 @@ public final class Recorder {
         package var retention = RecordingRetention.Limits()
         /// Never replace a file: a name that is taken gets `-2`, `-3` and so on, and the index is appended to.
         package var keepsExisting = false
+        /// Which files may be written and deleted.
+        package var fileRule = FileRule.unrestricted
         /// Gets each file when it is complete, on the stage's thread.
         package var onComplete: (@Sendable (RecordedFile) -> Void)?
 
@@ -84,7 +86,7 @@ public final class Recorder {
         }
         files = try RecordingFiles(
             name: options.path, isSegmented: options.segment.count > 0, indexPath: options.indexPath,
-            noOverwrite: options.noOverwrite, keepsExisting: options.keepsExisting
+            noOverwrite: options.noOverwrite, keepsExisting: options.keepsExisting, rule: options.fileRule
         ) { [board] in board.post([$0]) }
         files.onComplete = { [board] in board.post($0) }
     }
@@ -92,9 +94,15 @@ public final class Recorder {
     /// Opens and locks the files whose names are known, so that a second recorder is refused before a packet comes.
     public func open() throws(StageError) {
         try files.open()
-        guard options.retention != RecordingRetention.Limits() else { return }
-        retention = RecordingRetention(options.retention, name: options.path, earlier: files.listedFiles)
-        retentionDeadline = .zero
+        if options.retention != RecordingRetention.Limits() {
+            retention = RecordingRetention(
+                options.retention, name: options.path, earlier: files.listedFiles(), rule: options.fileRule)
+            retentionDeadline = .zero
+        }
+        guard options.keepsExisting else { return }
+        // A channel's recording is retried. On a full disk it must not seem to work until its first write.
+        board.post(retention?.apply(at: time(nil)) ?? [])
+        try files.checkSpace()
     }
 
     /// Takes packets of `input`; leaves what it has no room for.

@@ -10,6 +10,9 @@ final class RecordingFiles {
     let name: String
     private let pattern: FileNamePattern
     private let report: (String) -> Void
+    private let rule: FileRule
+    /// What errors call every file of a channel's recording, so that a failure reads the same at each attempt.
+    private let errorName: String?
     /// Gets each file when it is complete and listed.
     var onComplete: (RecordedFile) -> Void = { _ in }
     /// The first file, where it has an exact name and was not handed out yet.
@@ -26,24 +29,27 @@ final class RecordingFiles {
     /// With `keepsExisting`, an exact name is treated like any other.
     init(
         name: String, isSegmented: Bool, indexPath: String, noOverwrite: Bool, keepsExisting: Bool = false,
-        report: @escaping (String) -> Void
+        rule: FileRule = .unrestricted, report: @escaping (String) -> Void
     ) throws(StageError) {
         self.name = name
         self.report = report
+        self.rule = rule
+        errorName = keepsExisting ? name : nil
         pattern = FileNamePattern(name, isSegmented: isSegmented)
         let path = pattern.path(number: 1, seconds: time(nil))
         let policy = OutputReservation.Policy(noOverwrite: noOverwrite)
         let isExact = pattern.isExact && !keepsExisting
         if isExact {
-            exact = try OutputReservation(path: path, policy: policy)
+            exact = try OutputReservation(path: path, policy: policy, rule: rule)
         } else {
-            try Folder.checkWritable(Folder.containing(path), for: path, mayBeMissing: true)
+            try rule.check(Folder.containing(path), for: .folder, name: errorName)
+            try Folder.checkWritable(Folder.containing(path), for: errorName ?? path, mayBeMissing: true)
         }
         indexReservation =
             indexPath.isEmpty
             ? nil
             : try OutputReservation(
-                path: indexPath, policy: isExact ? policy : .append, createsFolders: !isExact)
+                path: indexPath, policy: isExact ? policy : .append, createsFolders: !isExact, rule: rule)
         if indexReservation?.policy == .append { try RecordingIndex.checkAppendable(path: indexPath) }
     }
 
@@ -52,8 +58,19 @@ final class RecordingFiles {
     /// True when the files are listed.
     var hasIndex: Bool { indexReservation != nil }
 
-    /// The files that the index lists, once it is open.
-    var listedFiles: [RecordedFile] { index?.listedFiles() ?? [] }
+    /// The files that the index lists, once it is open. The API cannot delete other files by an index that it has
+    /// supplied: for its channels, only those count that are named like this recording's.
+    func listedFiles() -> [RecordedFile] {
+        let listed = index?.listedFiles() ?? []
+        guard rule.isConfined else { return listed }
+        let isOwn = pattern.matches(listed.map(\.path))
+        if let (other, _) = zip(listed, isOwn).first(where: {
+            !$1 && rule.allows($0.path, for: .input) && FileBytes.exists($0.path)
+        }) {
+            report("the index lists files of another recording, such as \(other.path); they are not deleted")
+        }
+        return zip(listed, isOwn).filter(\.1).map(\.0)
+    }
 
     /// Opens and locks the reserved files. A named pipe is left for later: opening it waits for its reader.
     func open() throws(StageError) { try open(includingPipes: false) }
@@ -64,9 +81,17 @@ final class RecordingFiles {
             first?.report = report
         }
         if let file = indexReservation, index == nil, includingPipes || !NamedPipe.isThere(file.path) {
+            try rule.check(file.path, for: .output)
             try Folder.create(for: file.path)
-            index = try RecordingIndex(file, report: report)
+            index = try RecordingIndex(file, of: pattern, report: report)
         }
+    }
+
+    /// Fails when the disk is full.
+    func checkSpace() throws(StageError) {
+        let folder = Folder.containing(pattern.path(number: 1, seconds: time(nil)))
+        try rule.check(folder, for: .folder, name: name)
+        try Folder.checkSpace(in: folder, for: name)
     }
 
     /// The next file, begun at wall-clock `seconds`.
@@ -89,7 +114,7 @@ final class RecordingFiles {
             } else {
                 lastPath = path
             }
-            if let file = try FileOutput.create(path: path) { return file }
+            if let file = try FileOutput.create(path: path, name: errorName, rule: rule) { return file }
         }
     }
 

@@ -19,12 +19,19 @@ final class RecordingIndex {
     private var lead: String
     private var earlierMicroseconds: Int64 = 0
 
-    /// Opens the reserved file. `report` gets the lines for the user.
-    init(_ reservation: OutputReservation, report: @escaping (String) -> Void) throws(StageError) {
+    /// Opens the reserved file, to list the files of `pattern`. `report` gets the lines for the user.
+    init(_ reservation: OutputReservation, of pattern: FileNamePattern, report: @escaping (String) -> Void)
+        throws(StageError)
+    {
         file = try FileOutput(reservation)
         file.report = report
         isTable = reservation.path.hasSuffix(".csv")
         lead = isTable ? RecordingIndex.header : ""
+        guard isOwn(reservation, of: pattern) else {
+            throw .failure(
+                "\(file.path) exists and is not this recording's index; remove it, or name another file")
+        }
+        reservation.rule.noteIndex(reservation.resolvedPath)
         if reservation.policy == .append { try resume(report: report) }
     }
 
@@ -56,15 +63,33 @@ final class RecordingIndex {
     /// Fails when the file at `path` is not text: a row at its end would damage it.
     static func checkAppendable(path: String) throws(StageError) {
         // A power failure can leave zeros at the end of a file.
-        let text = tail(of: path).bytes.reversed().drop { $0 == 0 }
+        let text = FileTail.read(path, byteCount: tailByteCount).bytes.reversed().drop { $0 == 0 }
         if text.contains(where: { $0 == 0 }) {
             throw .failure("\(path) exists and is not a segment index; write the index to another file")
         }
     }
 
+    /// False when a channel must not append to the file. Its own index has no whole row yet, or ends with a file of
+    /// `pattern`. An index with the channel's default name, or one that it has just written, may end with another.
+    private func isOwn(_ reservation: OutputReservation, of pattern: FileNamePattern) -> Bool {
+        guard let channel = reservation.rule.channel, !FileTail.isEmpty(file.path) else { return true }
+        let (bytes, offset) = FileTail.read(file.path, byteCount: RecordingIndex.tailByteCount)
+        let text = bytes.trimmingPrefix([0xEF, 0xBB, 0xBF]).prefix { $0 != 0 }
+        let lines = text.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+        if let last = lines.reversed().lazy.compactMap(row).first {
+            return pattern.matches([last.file.path])[0]
+                || file.path.split(separator: "/").last == "\(channel)-index.csv"
+                || reservation.rule.hasWrittenIndex(reservation.resolvedPath)
+        }
+        let start = Array((isTable ? RecordingIndex.header : "{\"file\":\"").utf8)
+        let isCutOff = lines.count <= (isTable ? 2 : 1) && text.last != UInt8(ascii: "}")
+        return !bytes.isEmpty && offset == 0 && isCutOff
+            && (text.starts(with: start) || start.starts(with: text))
+    }
+
     /// Reads where the index ends, and removes a last row that was cut off.
     private func resume(report: (String) -> Void) throws(StageError) {
-        let (bytes, offset) = RecordingIndex.tail(of: file.path)
+        let (bytes, offset) = FileTail.read(file.path, byteCount: RecordingIndex.tailByteCount)
         if bytes.isEmpty { return }
         var lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
         let unended = lines.removeLast()
@@ -92,7 +117,7 @@ final class RecordingIndex {
     /// The files that the index lists, oldest first. Retention deletes the oldest first, so the rows before 10,000
     /// missing files in a row are not read: months of them would delay the recording.
     func listedFiles() -> [RecordedFile] {
-        let bytes = RecordingIndex.tail(of: file.path, byteCount: 1 << 30).bytes
+        let bytes = FileTail.read(file.path, byteCount: 1 << 30).bytes
         var files: [RecordedFile] = []
         var (end, missingCount) = (bytes.endIndex, 0)
         while end > 0, missingCount < 10_000 {
@@ -124,19 +149,6 @@ final class RecordingIndex {
             path: String(name), byteCount: Int64(exactly: numbers[2]) ?? -1,
             duration: .milliseconds(Int64(exactly: (numbers[1] * 1000).rounded()) ?? 0))
         return (file, Int64(((numbers[0] + numbers[1]) * 1000).rounded()) * 1000)
-    }
-
-    /// The end of the regular file at `path`, and where it starts in the file.
-    private static func tail(of path: String, byteCount: Int = tailByteCount) -> (bytes: [UInt8], offset: Int)
-    {
-        guard let status = stat.of(path), status.fileType == S_IFREG else { return ([], 0) }
-        let descriptor = NamedPipe.openAtOnce(path, O_RDONLY)
-        guard descriptor >= 0 else { return ([], 0) }
-        defer { close(descriptor) }
-        let offset = max(0, Int(status.st_size) - byteCount)
-        var bytes = [UInt8](repeating: 0, count: Int(status.st_size) - offset)
-        bytes.removeLast(bytes.count - max(0, pread(descriptor, &bytes, bytes.count, off_t(offset))))
-        return (bytes, offset)
     }
 
     // MARK: Formatting

@@ -29,6 +29,7 @@ package struct RecordingRetention {
 
     private let limits: Limits
     private let folder: String
+    private let rule: FileRule
     /// The files, oldest first, and the second of their last write.
     private var kept: ArraySlice<(file: RecordedFile, written: Int)> = []
     private var byteCount: Int64 = 0
@@ -39,8 +40,9 @@ package struct RecordingRetention {
         return fixed.lastIndex(of: "/").map { String(fixed[...$0]) } ?? ""
     }
 
-    /// Retention for the recording called `name`, whose index lists `earlier`.
-    init(_ limits: Limits, name: String, earlier: [RecordedFile]) {
+    /// Retention for the recording called `name`, whose index lists `earlier`. It deletes only what `rule` allows.
+    init(_ limits: Limits, name: String, earlier: [RecordedFile], rule: FileRule = .unrestricted) {
+        self.rule = rule
         self.limits = limits
         folder = RecordingRetention.folder(of: name)
         // A name that was used again stands for its newest file.
@@ -68,6 +70,10 @@ package struct RecordingRetention {
             }
             kept.removeFirst()
             byteCount -= file.byteCount
+            do { try rule.check(file.path, for: .output) } catch {
+                notices.append("cannot delete a listed file: \(error.message)")
+                continue
+            }
             if RecordingRetention.lastWrite(of: file) == nil {
                 if stat.of(file.path) != nil {
                     notices.append("\(file.path) was changed, so it is not deleted")
@@ -85,7 +91,7 @@ package struct RecordingRetention {
     /// Folders that the name's fields made, such as one for each day.
     private func removeEmptyFolders(above path: String) {
         let parent = Folder.containing(path)
-        if parent != ".", parent.count > folder.count, rmdir(parent) == 0 {
+        if parent != ".", parent.count > folder.count, rule.allows(parent, for: .folder), rmdir(parent) == 0 {
             removeEmptyFolders(above: parent)
         }
     }

@@ -40,10 +40,13 @@ public struct ControlCertificate: Equatable, Sendable {
     /// The certificate kept in `directory`, made there when there is none: an EC P-256 key signed by itself, good for a
     /// hundred years, readable by nobody else. The key and `directory` must belong to this user.
     public static func kept(in directory: String) throws(ControlError) -> ControlCertificate {
-        let path = "\(directory)/coordinator.pem"
+        let path = keptPath(in: directory)
         if access(path, F_OK) != 0 { try make(path, in: KeyFile.resolve(directory)) }
         return try ControlCertificate(certificatePath: path, keyPath: path, trustsRoot: false)
     }
+
+    /// The file of the certificate and key that are kept in `directory`.
+    package static func keptPath(in directory: String) -> String { "\(directory)/coordinator.pem" }
 
     /// Where a program of this user keeps its state: `$XDG_STATE_HOME/freshet`, or `~/.local/state/freshet`; without
     /// a home, `/var/tmp/freshet-UID`.
@@ -55,7 +58,7 @@ public struct ControlCertificate: Equatable, Sendable {
         if !home.isEmpty { return "\(home)/.local/state/freshet" }
         // A key that this user keeps in the folder shared by all users stays valid.
         let shared = "/var/tmp/.local/state/freshet"
-        guard let descriptor = try? KeyFile.open("\(shared)/coordinator.pem", trustsRoot: false) else {
+        guard let descriptor = try? KeyFile.open(keptPath(in: shared), trustsRoot: false) else {
             return "/var/tmp/freshet-\(geteuid())"
         }
         close(descriptor)

@@ -122,7 +122,7 @@ final class Channel {
 
     private func start(at now: Instant) {
         if isRestart { status.restartCount += 1 }
-        let host = RunHost(board: status.routes.board)
+        let host = RunHost(board: status.routes.board, fileRule: definition.fileRule(of: resources.files))
         do {
             let keys = KeyFileWatch(definition.plan)
             let hosted = try HostedRun(

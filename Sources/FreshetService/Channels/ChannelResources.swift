@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetEngine
+import FreshetMedia
 import FreshetNet
 import Glibc
 
@@ -16,6 +17,8 @@ final class ChannelResources {
     let wakeup: Wakeup
     /// Wakes the HTTP server.
     let waker = ServerWaker()
+    /// What the channels' file rules share.
+    let files = FileRule.Shared()
     /// The hook of channels that have none of their own.
     var defaultHook: String?
     private let clientLimit: ClientLimit

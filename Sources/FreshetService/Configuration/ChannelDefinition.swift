@@ -67,7 +67,7 @@ struct ChannelDefinition: Sendable {
         var rule: FolderRule?
         switch author {
         case .file: origin = .file
-        case .api(let folders): (origin, rule) = (.api, folders)
+        case .api(let folders): (origin, rule) = (.api, folders.forChannel(value))
         case .udpxy: origin = .udpxy
         }
         if origin != .file, let program = hook ?? pipeline {

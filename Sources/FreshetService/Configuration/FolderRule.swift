@@ -1,9 +1,12 @@
 import FreshetCore
 import FreshetEngine
+import FreshetMedia
 import FreshetNet
 import Glibc
 
 /// What a channel of the API may name: network URLs, and files in the configured folders.
+///
+/// This check refuses a request at once. The channel's `FileRule` checks each file again when it is opened.
 ///
 /// An option whose value is text is refused unless its help says what kind of value it takes, and that kind is known
 /// here. So a new option is safe without a change to this file.
@@ -20,15 +23,20 @@ struct FolderRule: Sendable {
     /// What a request's body is called in locations.
     static let bodyName = "body"
 
+    /// The folders, and the service's secrets.
+    var limits: FileLimits
+    /// The secrets that a patched channel keeps from the service file.
+    private var inheritedKeys: Set<String> = []
+
     /// Absolute paths without links, each ending in a slash.
-    let folders: [String]
+    var folders: [String] { limits.folders }
 
     /// A rule for `folders` as they are.
-    init(folders: [String]) { self.folders = folders }
+    init(folders: [String]) { limits = FileLimits(folders: folders) }
 
     /// A rule for the folders that `settings` name, which must exist.
     init(_ settings: [Setting]) throws(PipelineError) {
-        folders = try settings.map { setting throws(PipelineError) in
+        let folders = try settings.map { setting throws(PipelineError) in
             guard let real = FolderRule.realPath(setting.text + "/.") else {
                 let reason = String(cString: strerror(errno))
                 throw PipelineError(
@@ -36,6 +44,14 @@ struct FolderRule: Sendable {
             }
             return real == "/" ? real : real + "/"
         }
+        self.init(folders: folders)
+    }
+
+    /// This rule for the channel with `settings`.
+    func forChannel(_ settings: JSON5Value) -> FolderRule {
+        var rule = self
+        rule.inheritedKeys = ChannelDefinition.inheritedKeys(in: settings)
+        return rule
     }
 
     /// The error for a setting that the API may not use.
@@ -93,6 +109,13 @@ struct FolderRule: Sendable {
         guard isInside(base + checked.text) else {
             throw .usage(
                 "\(setting.name) must be a path in \(folders.joined(separator: " or ")), without '..'",
+                at: setting.location)
+        }
+        if limits.isSecret(checked.text, isFolder: true), isRequested || !inheritedKeys.contains(setting.text)
+        {
+            let use = isRequested ? "use it" : "use it with another source or coordinator"
+            throw .usage(
+                "\(setting.name) names a file that is private to the service, so the API cannot \(use)",
                 at: setting.location)
         }
         return checked

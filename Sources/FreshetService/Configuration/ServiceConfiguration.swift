@@ -1,5 +1,6 @@
 import FreshetCore
 package import FreshetEngine
+import FreshetMedia
 import FreshetNet
 
 /// A service file, read and checked.
@@ -63,6 +64,7 @@ package struct ServiceConfiguration: Sendable {
         try readAPI(api)
         if let proxy { udpxy = try GroupProxy(proxy) }
         if let list { try readChannels(list, read: read) }
+        folders.limits.addSecrets(ofServiceFile: path, channels: channels)
     }
 
     /// `ADDRESS:PORT`, with or without `http://`; a port alone is one of the loopback.
@@ -89,6 +91,7 @@ package struct ServiceConfiguration: Sendable {
             var settings = try Settings(value, of: "api")
             (given, file) = (try settings.text("token"), try settings.text("token-file"))
             folders = try FolderRule(try settings.texts("folders"))
+            if let file { folders.limits.secrets.insert(file.text) }
             try settings.finish()
         }
         do { token = try Token.find("api-token", given: [given?.text ?? ""], file: file?.text ?? "") } catch {

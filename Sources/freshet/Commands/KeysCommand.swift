@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetEngine
+import FreshetMedia
 import FreshetTrust
 
 /// `freshet keys NAME`: makes the key and the secret of a stream.
@@ -34,7 +35,7 @@ enum KeysCommand {
         }
         do throws(StageError) {
             if !given.flag("print") { try KeyFiles.make(name) }
-            Terminal.print("signer=\(try KeyFiles.signer(at: name + ".key").text)")
+            Terminal.print("signer=\(try KeyFiles.signer(at: name + ".key", rule: .unrestricted).text)")
         } catch { throw PipelineError(error, at: nil) }
         return CommandLineTool.Status.done
     }

@@ -1,0 +1,53 @@
+internal import FreshetCore
+internal import FreshetMedia
+
+/// The SDP file of a sending stage. A command replaces any file with it; a channel replaces only its own.
+///
+/// A channel's file has a line with the channel's name. A file that Freshet wrote for the same destination also counts
+/// as its own, so a channel can be renamed.
+struct SDPFile {
+    private static let tool = "a=tool:freshet"
+    /// No SDP file of Freshet is longer.
+    private static let byteLimit = 4096
+
+    private let reservation: OutputReservation
+    private let channel: String?
+
+    /// Reserves the file that `arguments` name; `nil` when they name none. Changes nothing on disk.
+    init?(_ arguments: StageArguments, rule: FileRule) throws(StageError) {
+        if arguments.text("sdp").isEmpty { return nil }
+        reservation = try OutputReservation(
+            path: arguments.text("sdp"), policy: .init(noOverwrite: arguments.flag("no-overwrite")),
+            rule: rule)
+        channel = rule.channel
+    }
+
+    /// Writes `description`; returns a line for the user when a command has replaced a file.
+    func write(_ description: String) throws(StageError) -> String? {
+        let file = try TextOutput(reservation)
+        guard let channel else { return try file.write(description) }
+        let owner = "a=x-freshet-channel:\(channel)"
+        let text = description.replacing(SDPFile.tool + "\r\n", with: "\(SDPFile.tool)\r\n\(owner)\r\n")
+        if !FileTail.isEmpty(reservation.path) {
+            let (bytes, offset) = FileTail.read(reservation.path, byteCount: SDPFile.byteLimit)
+            let former = String(decoding: bytes, as: UTF8.self)
+            if offset == 0, former == text { return nil }
+            let lines = former.split(separator: "\r\n")
+            guard offset == 0, lines.first == "v=0", lines.contains(SDPFile.tool[...]),
+                lines.contains(owner[...]) || SDPFile.destination(in: former) == SDPFile.destination(in: text)
+            else {
+                throw .failure(
+                    "\(reservation.path) exists and is not this channel's SDP file; remove it, or name another file"
+                )
+            }
+        }
+        _ = try file.write(text)
+        return nil
+    }
+
+    /// The lines with the address and the port, without the TTL.
+    private static func destination(in text: String) -> [Substring] {
+        text.split(separator: "\r\n").filter { $0.hasPrefix("c=") || $0.hasPrefix("m=") }
+            .map { $0.prefix { $0 != "/" } }
+    }
+}
