@@ -19,8 +19,12 @@ public struct PRNG: RandomNumberGenerator, Sendable {
 
     private static func splitMix(_ state: inout UInt64) -> UInt64 {
         state &+= 0x9E37_79B9_7F4A_7C15
-        var z = state
-        z = (z ^ (z >> 30)) &* 0xBF58_476D_1CE4_E5B9
+        return mix(state)
+    }
+
+    /// The finaliser of SplitMix64: each bit of `value` affects each bit of the result.
+    @inlinable package static func mix(_ value: UInt64) -> UInt64 {
+        var z = (value ^ (value >> 30)) &* 0xBF58_476D_1CE4_E5B9
         z = (z ^ (z >> 27)) &* 0x94D0_49BB_1331_11EB
         return z ^ (z >> 31)
     }

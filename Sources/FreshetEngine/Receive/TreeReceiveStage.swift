@@ -44,7 +44,5 @@ struct TreeReceivePlace: ReceivePlace {
     }
 }
 
-typealias TreeReceiveStage = ReceiveStage<TreeReceivePlace>
-
 @section("freshet_stages") @used
 private let registration: StageRegistration = { register(ReceiveStage<TreeReceivePlace>.self, in: $0) }

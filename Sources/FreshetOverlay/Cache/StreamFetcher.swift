@@ -150,8 +150,8 @@ package struct StreamFetcher {
     /// Copies the packet that is ``ready`` into `packet`.
     package mutating func pop(into packet: inout Packet) {
         if !hasDelivered, let sought, window.next > sought {
-            actions.append(
-                .notice("the first \(window.next - sought) packets are missing: no peer has served them"))
+            let missing = DeliveryLedger.missing(Int(window.next - sought), "first")
+            actions.append(.notice(missing + ": no peer has served them"))
         }
         window.pop(into: &packet)
         hasDelivered = true

@@ -100,7 +100,7 @@ final class IslandBridge {
         countedCount = sentCount
     }
 
-    /// Sends `packet` unless the group has had it. False when the socket has no room.
+    /// Sends `packet` unless the group has had it. False when the socket buffer is full.
     private func send(_ packet: borrowing Packet) -> Bool {
         let sequence = packet.info.extendedSequence
         if sequence < firstWanted || sent.contains(sequence) { return true }

@@ -160,7 +160,8 @@ struct DeliveryLedger {
         return true
     }
 
-    private static func missing(_ count: Int, _ side: String) -> String {
+    /// The notice that the `side` ("first" or "last") `count` packets are missing.
+    static func missing(_ count: Int, _ side: String) -> String {
         count == 1
             ? "the \(side) packet of the stream is missing"
             : "the \(side) \(count) packets of the stream are missing"

@@ -94,7 +94,7 @@ struct SourceCandidates: ~Copyable {
     ) {
         let former = index(of: id).map { all.remove(at: $0) }
         let isNewcomer = !newcomers.recognises(id) && former == nil
-        makeRoom(forNewcomer: isNewcomer, counters: &counters)
+        evictIfFull(forNewcomer: isNewcomer, counters: &counters)
         var candidate =
             former
             ?? Candidate(
@@ -117,7 +117,7 @@ struct SourceCandidates: ~Copyable {
     }
 
     /// Keeps the newcomers, or the other senders, within their limit when one more is added.
-    private mutating func makeRoom(forNewcomer isNewcomer: Bool, counters: inout Counters) {
+    private mutating func evictIfFull(forNewcomer isNewcomer: Bool, counters: inout Counters) {
         var count = 0
         var least: Candidate?
         for candidate in all where candidate.isNewcomer == isNewcomer {
@@ -127,7 +127,7 @@ struct SourceCandidates: ~Copyable {
         if count >= SourceCandidates.senderLimit { forget(counters: &counters) { $0.id == least?.id } }
     }
 
-    /// Holds a packet of candidate `index`. An old one is dropped when there is no room, or the pool runs low.
+    /// Holds a packet of candidate `index`. An old one is dropped when no slot is free, or the pool runs low.
     mutating func hold(_ packet: borrowing Packet, of index: Int, context: inout StageContext) {
         let isPoolLow = context.pool.freeCount < context.pool.slotCount / 4
         if all[index].isNewcomer {

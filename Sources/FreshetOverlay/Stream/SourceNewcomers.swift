@@ -39,7 +39,7 @@ struct SourceNewcomers: ~Copyable {
     /// Notes a packet of `id`. True if that sender was noted a short time ago.
     mutating func recognises(_ id: SourceID) -> Bool {
         let stream = UInt64(id.ssrc) << 32 | UInt64(id.sender.port) << 16 | UInt64(id.path)
-        let hash = SourceNewcomers.mix(SourceNewcomers.hash(ofHost: id.sender) ^ stream)
+        let hash = PRNG.mix(SourceNewcomers.hash(ofHost: id.sender) ^ stream)
         let index = Int(hash >> 32) % fingerprints.count
         let fingerprint = max(1, UInt16(truncatingIfNeeded: hash))
         let isKnown = fingerprints[index] == fingerprint || senders.contains(id)
@@ -47,7 +47,7 @@ struct SourceNewcomers: ~Copyable {
         return isKnown
     }
 
-    /// Holds the first packet of `id`. There must be room, and no packet of that sender.
+    /// Holds the first packet of `id`. There must be a free slot, and no packet of that sender.
     mutating func hold(_ packet: borrowing Packet, of id: SourceID) {
         let host = Int(SourceNewcomers.hash(ofHost: id.sender) >> 40)
         let isNewHost = SourceNewcomers.insert(host, into: &hosts)
@@ -101,12 +101,7 @@ struct SourceNewcomers: ~Copyable {
         return bits[index] & mask == 0
     }
 
-    private static func hash(ofHost address: PeerAddress) -> UInt64 { mix(mix(address.high) ^ address.low) }
-
-    /// The finaliser of SplitMix64.
-    private static func mix(_ value: UInt64) -> UInt64 {
-        var value = (value ^ value >> 30) &* 0xBF58_476D_1CE4_E5B9
-        value = (value ^ value >> 27) &* 0x94D0_49BB_1331_11EB
-        return value ^ value >> 31
+    private static func hash(ofHost address: PeerAddress) -> UInt64 {
+        PRNG.mix(PRNG.mix(address.high) ^ address.low)
     }
 }

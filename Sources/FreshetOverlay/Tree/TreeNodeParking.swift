@@ -4,6 +4,9 @@ import FreshetWire
 /// Parking: while multicast brings a stripe, its parent sends only retransmissions. The link and the child's slot stay, so
 /// the tree can carry everybody if multicast fails everywhere at once. Pings take the place of the parent's pulses.
 extension TreeNode {
+    /// PONGs since the last PATH at which a parked slot counts as lost. The PATH of the last one may still come.
+    private static let pathlessPongLimit = 6
+
     // MARK: The child
 
     /// Parks the parents of `wanted` as far as they are settled, and activates those of all other stripes.
@@ -77,9 +80,11 @@ extension TreeNode {
         for stripe in 0..<stripeCount where stripes[stripe].parkedLink == link {
             if case .pong = message {
                 stripes[stripe].pongsWithoutPath += 1
-                if stripes[stripe].pongsWithoutPath == 6 { activate(StripeSet(stripe)) }
+                if stripes[stripe].pongsWithoutPath == TreeNode.pathlessPongLimit {
+                    activate(StripeSet(stripe))
+                }
             }
-            guard stripes[stripe].pongsWithoutPath < 6 else { continue }
+            guard stripes[stripe].pongsWithoutPath < TreeNode.pathlessPongLimit else { continue }
             stripes[stripe].heard = now
             if stripes[stripe].reason == .silence { stay(stripe) }
         }
