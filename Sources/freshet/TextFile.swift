@@ -31,23 +31,11 @@ enum TextFile {
             let count = Glibc.read(descriptor, &chunk, chunk.count)
             if count < 0 && errno == EINTR { continue }
             if count < 0 { throw unreadable() }
-            if count == 0 { return text(bytes) }
+            if count == 0 { return TextDecoder.utf16(bytes) ?? String(decoding: bytes, as: UTF8.self) }
             bytes += chunk[..<count]
             if bytes.count > limit {
                 throw .usage("\(path) is larger than \(limit >> 20) MiB, which is the limit")
             }
         }
-    }
-
-    private static func text(_ bytes: [UInt8]) -> String {
-        let isBigEndian = bytes.starts(with: [0xFE, 0xFF])
-        guard isBigEndian || bytes.starts(with: [0xFF, 0xFE]) else {
-            return String(decoding: bytes, as: UTF8.self)
-        }
-        let units = stride(from: 2, to: bytes.count - 1, by: 2).map { index in
-            let unit = UInt16(bytes[index]) | UInt16(bytes[index + 1]) << 8
-            return isBigEndian ? unit.byteSwapped : unit
-        }
-        return String(decoding: units, as: UTF16.self)
     }
 }

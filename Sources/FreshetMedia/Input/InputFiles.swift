@@ -1,3 +1,4 @@
+import FreshetCore
 import Glibc
 
 /// Marks every local file that an input leads to as ``FileInUse``, before any of them is opened.
@@ -45,7 +46,7 @@ package struct InputFiles {
             part = part.trimmingPrefix("//localhost")
             if part.contains("://") { continue }
             let spellings: Set = [
-                String(part), InputFiles.percentDecoded(part), String(part.map { $0 == "\\" ? "/" : $0 }),
+                String(part), PercentText.lenient(part), String(part.map { $0 == "\\" ? "/" : $0 }),
             ]
             for name in spellings {
                 let path = name.hasPrefix("/") ? name : folder + name
@@ -86,7 +87,7 @@ package struct InputFiles {
             let count = read(descriptor, &chunk, chunk.count)
             if count <= 0 { break }
             bytes += chunk[..<count]
-            if bytes.count == count, TextFile.decode(bytes).utf8.contains(where: { $0 < 9 }) { return [] }
+            if bytes.count == count, TextDecoder.decode(bytes).utf8.contains(where: { $0 < 9 }) { return [] }
         }
         return TextFile.lines(bytes)
     }
@@ -126,16 +127,6 @@ package struct InputFiles {
             }
         }
         return word
-    }
-
-    static func percentDecoded(_ text: Substring) -> String {
-        var (bytes, rest) = ([UInt8](), Array(text.utf8)[...])
-        while let first = rest.first {
-            let escaped = FileNamePattern.escapedByte(rest)
-            bytes.append(escaped ?? first)
-            rest = rest.dropFirst(escaped == nil ? 1 : 3)
-        }
-        return String(decoding: bytes, as: UTF8.self)
     }
 
     /// The files of an image sequence (`%03d`) or of a DASH template (`$Number$`).

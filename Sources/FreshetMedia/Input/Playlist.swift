@@ -78,7 +78,7 @@ enum Playlist {
             scheme == nil ? name.trimmingPrefix("file:") : name.dropFirst(7).trimmingPrefix("localhost")
         // As written, else as players write paths: with URL escapes, or with Windows' separators.
         let spellings = [
-            String(path), InputFiles.percentDecoded(path), String(path.replacing("\\", with: "/")),
+            String(path), PercentText.lenient(path), String(path.replacing("\\", with: "/")),
         ]
         .map { $0.hasPrefix("/") ? $0 : folder + $0 }
         let found = spellings.first(where: FileBytes.exists) ?? spellings[0]

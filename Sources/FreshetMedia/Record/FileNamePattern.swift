@@ -1,3 +1,4 @@
+import FreshetCore
 import Glibc
 
 /// A recording's name, split into literal text, strftime fields and the segment number (`%05d`).
@@ -172,7 +173,9 @@ struct FileNamePattern {
         {
             return (.number(width: max(1, min(width, 20))), length)
         }
-        if digits.count == 1, escapedByte(text) != nil, digits.first != UInt8(ascii: "0") { return nil }
+        if digits.count == 1, PercentText.escapedByte(text) != nil, digits.first != UInt8(ascii: "0") {
+            return nil
+        }
         return (.time(String(decoding: text.prefix(length), as: UTF8.self)), length)
     }
 
@@ -182,24 +185,19 @@ struct FileNamePattern {
         let conversion = text[text.startIndex + length - 1]
         guard conversion == UInt8(ascii: "d"), length > 2, text[text.startIndex + 1] != UInt8(ascii: "-")
         else {
-            return letters.count > 1 || escapedByte(text) != nil
+            return letters.count > 1 || PercentText.escapedByte(text) != nil
         }
         // %05d is a number wherever it stands, and so is %3d unless a word follows.
         return length == 3 && !letters.isEmpty
     }
 
-    /// The byte of the URL escape that `text` starts with.
-    static func escapedByte(_ text: ArraySlice<UInt8>) -> UInt8? {
-        guard text.first == percent else { return nil }
-        let digits = text.dropFirst().prefix(2).compactMap { Character(Unicode.Scalar($0)).hexDigitValue }
-        return digits.count == 2 ? UInt8(digits[0] * 16 + digits[1]) : nil
-    }
-
     /// The length of the URL escapes at the start of `text` that spell one multi-byte UTF-8 character; else 0.
     private static func escapedCharacterLength(_ text: ArraySlice<UInt8>) -> Int {
-        guard let lead = escapedByte(text), (0xC2...0xF4).contains(lead) else { return 0 }
+        guard let lead = PercentText.escapedByte(text), (0xC2...0xF4).contains(lead) else { return 0 }
         let count = (~lead).leadingZeroBitCount
-        let isWhole = (1..<count).allSatisfy { escapedByte(text.dropFirst(3 * $0)).map { $0 >> 6 } == 2 }
+        let isWhole = (1..<count).allSatisfy {
+            PercentText.escapedByte(text.dropFirst(3 * $0)).map { $0 >> 6 } == 2
+        }
         return isWhole ? 3 * count : 0
     }
 

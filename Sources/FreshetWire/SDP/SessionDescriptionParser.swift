@@ -1,3 +1,5 @@
+internal import FreshetCore
+
 extension SessionDescription {
     /// The most bytes of text that are read.
     public static let byteCountLimit = 65_536
@@ -7,18 +9,8 @@ extension SessionDescription {
     public init?(parsing bytes: RawSpan) {
         guard bytes.byteCount <= SessionDescription.byteCountLimit else { return nil }
         let all = (0..<bytes.byteCount).map { bytes.uint8(at: $0) }
-        guard all.starts(with: [0xFF, 0xFE]) || all.starts(with: [0xFE, 0xFF]) else {
-            let latin = { String(decoding: all.map(UInt16.init), as: UTF16.self) }
-            let hasMark = all.starts(with: [0xEF, 0xBB, 0xBF])
-            self.init(
-                parsing: hasMark
-                    ? String(decoding: all, as: UTF8.self) : String(validating: all, as: UTF8.self) ?? latin()
-            )
-            return
-        }
-        let units = (0..<all.count / 2).map { bytes.uint16(at: 2 * $0) }
-        self.init(
-            parsing: String(decoding: all[0] == 0xFF ? units.map(\.byteSwapped) : units, as: UTF16.self))
+        let isUTF8 = all.starts(with: TextDecoder.utf8Mark)
+        self.init(parsing: isUTF8 ? String(decoding: all, as: UTF8.self) : TextDecoder.decode(all))
     }
 
     /// The stream that the SDP `text` describes: its first medium that is RTP, MPEG-TS where there is one.
@@ -34,9 +26,7 @@ extension SessionDescription {
     /// The stream that the payload of an announcement describes, which may also be raw UDP or a relay tree. What is not
     /// valid UTF-8 is read as Latin-1.
     package init?(announced payload: [UInt8]) {
-        self.init(
-            anyTransport: String(validating: payload, as: UTF8.self)
-                ?? String(decoding: payload.map(UInt16.init), as: UTF16.self))
+        self.init(anyTransport: TextDecoder.utf8OrLatin1(payload))
     }
 
     private init?(anyTransport text: String) {
