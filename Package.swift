@@ -29,11 +29,12 @@ let package = Package(
     targets: [
         // System: C shims. They know Linux and FFmpeg, and nothing of Freshet.
         .target(name: "CLinux", path: "Sources/System/CLinux"),
-        .target(name: "CFFmpeg", path: "Sources/System/CFFmpeg"),
-        .target(name: "CWebSockets", path: "Sources/System/CWebSockets"),
-        .target(name: "CISAL", path: "Sources/System/CISAL"),
-        .target(name: "CCurl", path: "Sources/System/CCurl"),
-        .target(name: "CSodium", path: "Sources/System/CSodium"),
+        .target(name: "CLoader", path: "Sources/System/CLoader"),
+        .target(name: "CFFmpeg", dependencies: ["CLoader"], path: "Sources/System/CFFmpeg"),
+        .target(name: "CWebSockets", dependencies: ["CLoader"], path: "Sources/System/CWebSockets"),
+        .target(name: "CISAL", dependencies: ["CLoader"], path: "Sources/System/CISAL"),
+        .target(name: "CCurl", dependencies: ["CLoader"], path: "Sources/System/CCurl"),
+        .target(name: "CSodium", dependencies: ["CLoader"], path: "Sources/System/CSodium"),
         .systemLibrary(name: "CPrefetch", path: "Sources/System/CPrefetch"),
 
         // Pure rooms: bytes, packets and instants; no clock, socket, thread, file or randomness of their own.

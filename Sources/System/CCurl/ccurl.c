@@ -2,12 +2,10 @@
 
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
-#include <dlfcn.h>
-#include <pthread.h>
+#include <cloader.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SONAME "libcurl.so.4"
 #define FUNCTIONS(F) \
     F(curl_easy_cleanup) \
     F(curl_easy_getinfo) \
@@ -23,8 +21,6 @@ static struct {
     FUNCTIONS(FIELD)
 } library;
 
-static pthread_once_t is_loaded = PTHREAD_ONCE_INIT;
-static char failure[256];
 static struct curl_slist *headers;
 
 struct ccurl {
@@ -34,26 +30,15 @@ struct ccurl {
     char error[CURL_ERROR_SIZE];
 };
 
-#define LOOK_UP(name) \
-    *(void **)&library.name = dlsym(file, #name); \
-    if (library.name == NULL) { \
-        snprintf(failure, sizeof failure, "%s lacks %s", SONAME, #name); \
-        return; \
-    }
-
-static void load(void) {
-    void *file = dlopen(SONAME, RTLD_NOW | RTLD_LOCAL);
-    if (file == NULL) {
-        snprintf(failure, sizeof failure, "%s", dlerror());
-        return;
-    }
-    FUNCTIONS(LOOK_UP)
-    if (library.curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
-        snprintf(failure, sizeof failure, "%s cannot start", SONAME);
-        return;
-    }
+static int start(void) {
+    if (library.curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) return -1;
     headers = library.curl_slist_append(NULL, "Content-Type: application/json");
+    return 0;
 }
+
+#define SYMBOL(name) {#name, &library.name},
+static const struct cloader_symbol symbols[] = {FUNCTIONS(SYMBOL) {0}};
+static struct cloader_library libcurl = {.soname = "libcurl.so.4", .symbols = symbols, .start = start};
 
 static size_t receive(char *bytes, size_t size, size_t count, void *owner) {
     struct ccurl *client = owner;
@@ -64,11 +49,11 @@ static size_t receive(char *bytes, size_t size, size_t count, void *owner) {
 #define SET(option, value) (library.curl_easy_setopt)(client->handle, option, value)
 
 struct ccurl *ccurl_open(struct ccurl_tls tls, char *message, size_t capacity) {
-    pthread_once(&is_loaded, load);
-    struct ccurl *client = failure[0] == 0 ? calloc(1, sizeof *client) : NULL;
+    if (cloader_load(&libcurl, message, capacity) != 0) return NULL;
+    struct ccurl *client = calloc(1, sizeof *client);
     if (client != NULL) client->handle = library.curl_easy_init();
     if (client == NULL || client->handle == NULL) {
-        snprintf(message, capacity, "%s", failure[0] != 0 ? failure : "there is no memory");
+        snprintf(message, capacity, "there is no memory");
         free(client);
         return NULL;
     }

@@ -1,10 +1,9 @@
 #define _GNU_SOURCE
 #include "cffmpeg.h"
 
-#include <dlfcn.h>
+#include <cloader.h>
 #include <errno.h>
 #include <poll.h>
-#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,11 +14,9 @@
 #define TEXT(x) TEXT_(x)
 #define SONAME(name, major) "lib" name ".so." TEXT(major)
 
-static pthread_mutex_t load_mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct cffmpeg_functions functions;
 static struct cffmpeg_filter_functions filter_functions;
-static int is_loaded;
-static int has_filters;
+static void (*register_devices)(void);
 
 static _Thread_local char log_line[512];
 
@@ -42,73 +39,46 @@ void cffmpeg_take_log(char *text, size_t capacity) {
     log_line[0] = 0;
 }
 
-static void *open_library(const char *soname, char *message, size_t capacity) {
-    void *library = dlopen(soname, RTLD_NOW | RTLD_GLOBAL);
-    if (library == NULL) {
-        snprintf(message, capacity, "FFmpeg's %s cannot be loaded (%s); install Debian's ffmpeg package",
-                 soname, dlerror());
-    }
-    return library;
-}
-
-#define LOOK_UP(name) \
-    *(void **)&table->name = dlsym(library, #name); \
-    if (table->name == NULL) { \
-        snprintf(message, capacity, \
-                 "FFmpeg's libraries lack %s; install the ffmpeg package that this program was built with", \
-                 #name); \
-        return -1; \
-    }
-
-static int load(char *message, size_t capacity) {
-    struct cffmpeg_functions *table = &functions;
-    void *library = open_library(SONAME("avutil", LIBAVUTIL_VERSION_MAJOR), message, capacity);
-    if (library == NULL) return -1;
-    CFFMPEG_AVUTIL(LOOK_UP)
-    library = open_library(SONAME("avcodec", LIBAVCODEC_VERSION_MAJOR), message, capacity);
-    if (library == NULL) return -1;
-    CFFMPEG_AVCODEC(LOOK_UP)
-    library = open_library(SONAME("avformat", LIBAVFORMAT_VERSION_MAJOR), message, capacity);
-    if (library == NULL) return -1;
-    CFFMPEG_AVFORMAT(LOOK_UP)
+static int start_formats(void) {
     functions.av_log_set_callback(remember_log);
     functions.avformat_network_init();
     return 0;
 }
 
-const struct cffmpeg_functions *cffmpeg_load(char *message, size_t capacity) {
-    pthread_mutex_lock(&load_mutex);
-    if (!is_loaded && load(message, capacity) == 0) is_loaded = 1;
-    const struct cffmpeg_functions *table = is_loaded ? &functions : NULL;
-    pthread_mutex_unlock(&load_mutex);
-    return table;
+static int start_devices(void) {
+    register_devices();
+    return 0;
 }
 
-static int load_filters(char *message, size_t capacity) {
-    struct cffmpeg_filter_functions *table = &filter_functions;
-    void *library = open_library(SONAME("avfilter", LIBAVFILTER_VERSION_MAJOR), message, capacity);
-    if (library == NULL) return -1;
-    CFFMPEG_AVFILTER(LOOK_UP)
-    return 0;
+#define SYMBOL(name) {#name, &functions.name},
+#define FILTER_SYMBOL(name) {#name, &filter_functions.name},
+static const struct cloader_symbol avutil_symbols[] = {CFFMPEG_AVUTIL(SYMBOL) {0}};
+static const struct cloader_symbol avcodec_symbols[] = {CFFMPEG_AVCODEC(SYMBOL) {0}};
+static const struct cloader_symbol avformat_symbols[] = {CFFMPEG_AVFORMAT(SYMBOL) {0}};
+static const struct cloader_symbol avfilter_symbols[] = {CFFMPEG_AVFILTER(FILTER_SYMBOL) {0}};
+static const struct cloader_symbol avdevice_symbols[] = {{"avdevice_register_all", &register_devices}, {0}};
+
+#define LIBRARY(name, major, starter) \
+    static struct cloader_library name = { \
+        .soname = SONAME(#name, major), .symbols = name##_symbols, .subject = "FFmpeg's " SONAME(#name, major), \
+        .package = "Debian's ffmpeg package", .is_global = 1, .start = starter}
+LIBRARY(avutil, LIBAVUTIL_VERSION_MAJOR, NULL);
+LIBRARY(avcodec, LIBAVCODEC_VERSION_MAJOR, NULL);
+LIBRARY(avformat, LIBAVFORMAT_VERSION_MAJOR, start_formats);
+LIBRARY(avfilter, LIBAVFILTER_VERSION_MAJOR, NULL);
+LIBRARY(avdevice, LIBAVDEVICE_VERSION_MAJOR, start_devices);
+
+const struct cffmpeg_functions *cffmpeg_load(char *message, size_t capacity) {
+    int is_loaded = cloader_load(&avutil, message, capacity) == 0 && cloader_load(&avcodec, message, capacity) == 0
+        && cloader_load(&avformat, message, capacity) == 0;
+    return is_loaded ? &functions : NULL;
 }
 
 const struct cffmpeg_filter_functions *cffmpeg_load_filters(char *message, size_t capacity) {
-    pthread_mutex_lock(&load_mutex);
-    if (!has_filters && load_filters(message, capacity) == 0) has_filters = 1;
-    const struct cffmpeg_filter_functions *table = has_filters ? &filter_functions : NULL;
-    pthread_mutex_unlock(&load_mutex);
-    return table;
+    return cloader_load(&avfilter, message, capacity) == 0 ? &filter_functions : NULL;
 }
 
-int cffmpeg_load_devices(void) {
-    void *library = dlopen(SONAME("avdevice", LIBAVDEVICE_VERSION_MAJOR), RTLD_NOW | RTLD_GLOBAL);
-    if (library == NULL) return -1;
-    void (*register_all)(void);
-    *(void **)&register_all = dlsym(library, "avdevice_register_all");
-    if (register_all == NULL) return -1;
-    register_all();
-    return 0;
-}
+int cffmpeg_load_devices(void) { return cloader_load(&avdevice, NULL, 0); }
 
 void *cffmpeg_clone_packet(void *packet) { return functions.av_packet_clone(packet); }
 

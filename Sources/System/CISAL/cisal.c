@@ -1,6 +1,6 @@
 #include "cisal.h"
 
-#include <dlfcn.h>
+#include <cloader.h>
 #include <pthread.h>
 
 #define POLYNOMIAL 0x11D
@@ -13,6 +13,8 @@ static uint8_t inverses[256];
 typedef void (*multiply_add_function)(int length, int vectors, int vector, unsigned char *tables,
                                       unsigned char *source, unsigned char *target);
 static multiply_add_function library_multiply_add;
+static const struct cloader_symbol symbols[] = {{"gf_vect_mad", &library_multiply_add}, {0}};
+static struct cloader_library library = {.soname = "libisal.so.2", .symbols = symbols};
 static pthread_once_t is_prepared = PTHREAD_ONCE_INIT;
 
 static uint8_t multiply_slowly(unsigned a, unsigned b) {
@@ -37,8 +39,7 @@ static void prepare(void) {
             if ((tables[a][b & 15] ^ tables[a][16 + (b >> 4)]) == 1) inverses[a] = (uint8_t)b;
         }
     }
-    void *library = dlopen("libisal.so.2", RTLD_NOW | RTLD_LOCAL);
-    if (library != NULL) *(void **)&library_multiply_add = dlsym(library, "gf_vect_mad");
+    cloader_load(&library, NULL, 0);
 }
 
 uint8_t cisal_multiply(uint8_t a, uint8_t b) {

@@ -1,9 +1,7 @@
 #include "csodium.h"
 
-#include <dlfcn.h>
-#include <pthread.h>
+#include <cloader.h>
 #include <sodium.h>
-#include <stdio.h>
 
 // The headers do not tell the soname: it is 23 for release 1.0.18, and 26 from 1.0.19 on.
 #if SODIUM_LIBRARY_VERSION_MAJOR < 26
@@ -33,29 +31,15 @@ static struct {
     FUNCTIONS(FIELD)
 } sodium;
 
-static pthread_once_t is_loaded = PTHREAD_ONCE_INIT;
-static char failure[256];
+static int start(void) { return sodium.sodium_init() < 0 ? -1 : 0; }
 
-#define LOOK_UP(name) \
-    *(void **)&sodium.name = dlsym(library, #name); \
-    if (sodium.name == NULL) { \
-        snprintf(failure, sizeof failure, "%s lacks %s", SONAME, #name); \
-        return; \
-    }
-
-static void load(void) {
-    void *library = dlopen(SONAME, RTLD_NOW | RTLD_LOCAL);
-    if (library == NULL) {
-        snprintf(failure, sizeof failure, "%s", dlerror());
-        return;
-    }
-    FUNCTIONS(LOOK_UP)
-    if (sodium.sodium_init() < 0) snprintf(failure, sizeof failure, "%s does not start", SONAME);
-}
+#define SYMBOL(name) {#name, &sodium.name},
+static const struct cloader_symbol symbols[] = {FUNCTIONS(SYMBOL) {0}};
+static struct cloader_library library = {.soname = SONAME, .symbols = symbols, .start = start};
 
 const char *csodium_load(void) {
-    pthread_once(&is_loaded, load);
-    return failure[0] != 0 ? failure : NULL;
+    static _Thread_local char failure[256];
+    return cloader_load(&library, failure, sizeof failure) == 0 ? NULL : failure;
 }
 
 void csodium_random(void *bytes, size_t count) { sodium.randombytes_buf(bytes, count); }

@@ -1,13 +1,12 @@
 #define _GNU_SOURCE
 #include "ccertificate.h"
 
-#include <dlfcn.h>
+#include <cloader.h>
 #include <openssl/evp.h>
 #include <openssl/opensslv.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <openssl/x509.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -53,39 +52,16 @@
 static struct functions {
     FUNCTIONS(FIELD)
 } crypto;
-static pthread_mutex_t load_mutex = PTHREAD_MUTEX_INITIALIZER;
-static int is_loaded;
 
-#define LOOK_UP(name) \
-    *(void **)&crypto.name = dlsym(library, #name); \
-    if (crypto.name == NULL) { \
-        snprintf(message, capacity, "%s lacks %s; install the libssl3 that this program was built with", SONAME, #name); \
-        return -1; \
-    }
-
-static int load_once(char *message, size_t capacity) {
-    void *library = dlopen(SONAME, RTLD_NOW | RTLD_LOCAL);
-    if (library == NULL) {
-        snprintf(message, capacity, "a certificate needs %s, which cannot be loaded (%s); install Debian's libssl3 " \
-                 "package", SONAME, dlerror());
-        return -1;
-    }
-    FUNCTIONS(LOOK_UP)
-    return 0;
-}
-
-static int load(char *message, size_t capacity) {
-    pthread_mutex_lock(&load_mutex);
-    if (!is_loaded && load_once(message, capacity) == 0) is_loaded = 1;
-    int status = is_loaded ? 0 : -1;
-    pthread_mutex_unlock(&load_mutex);
-    return status;
-}
+#define SYMBOL(name) {#name, &crypto.name},
+static const struct cloader_symbol symbols[] = {FUNCTIONS(SYMBOL) {0}};
+static struct cloader_library library = {
+    .soname = SONAME, .symbols = symbols, .subject = "a certificate needs " SONAME ", which",
+    .package = "Debian's libssl3 package"};
 
 int cws_sha256(const uint8_t *bytes, size_t byte_count, uint8_t *digest) {
-    char ignored[160];
     unsigned int count = 0;
-    if (load(ignored, sizeof ignored) != 0) return -1;
+    if (cloader_load(&library, NULL, 0) != 0) return -1;
     return crypto.EVP_Digest(bytes, byte_count, digest, &count, crypto.EVP_sha256(), NULL) == 1 && count == 32 ? 0 : -1;
 }
 
@@ -106,7 +82,7 @@ static int fill_in(X509 *certificate, EVP_PKEY *key) {
 }
 
 ptrdiff_t cws_certificate_make(char *text, size_t text_capacity, char *message, size_t capacity) {
-    if (load(message, capacity) != 0) return -1;
+    if (cloader_load(&library, message, capacity) != 0) return -1;
     ptrdiff_t count = -1;
     EVP_PKEY *key = crypto.EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
     X509 *certificate = crypto.X509_new();
@@ -124,7 +100,7 @@ ptrdiff_t cws_certificate_make(char *text, size_t text_capacity, char *message, 
 }
 
 int cws_certificate_pin(const char *pem, size_t byte_count, uint8_t *pin, char *message, size_t capacity) {
-    if (load(message, capacity) != 0) return -1;
+    if (cloader_load(&library, message, capacity) != 0) return -1;
     BIO *paper = crypto.BIO_new_mem_buf(pem, (int)byte_count);
     X509 *certificate = paper != NULL ? crypto.PEM_read_bio_X509(paper, NULL, NULL, NULL) : NULL;
     int status = -1;
