@@ -56,11 +56,14 @@ let package = Package(
             swiftSettings: house),
 
         // Edge rooms: Linux and FFmpeg; no protocol.
+        .target(name: "FreshetThreads", dependencies: ["FreshetCore", "CLinux"], swiftSettings: house),
         .target(
-            name: "FreshetNet", dependencies: ["FreshetCore", "CLinux", "CWebSockets", "CCurl"],
+            name: "FreshetNet",
+            dependencies: ["FreshetCore", "FreshetThreads", "CLinux", "CWebSockets", "CCurl"],
             swiftSettings: house),
         .target(
-            name: "FreshetMedia", dependencies: ["FreshetCore", "FreshetWire", "CFFmpeg", "CLinux"],
+            name: "FreshetMedia",
+            dependencies: ["FreshetCore", "FreshetWire", "FreshetThreads", "CFFmpeg", "CLinux"],
             swiftSettings: house),
 
         // The pure rooms on virtual links in virtual time: deterministic, as a seed wants it.
@@ -107,7 +110,7 @@ let package = Package(
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay",
                 "FreshetNet", "FreshetMedia", "FreshetTrust", "FreshetWeb", "FreshetPipelines",
-                "CLinux",
+                "FreshetThreads", "CLinux",
             ],
             swiftSettings: house),
         .target(
@@ -196,6 +199,9 @@ let package = Package(
             swiftSettings: house),
         .testTarget(
             name: "FreshetTrustTests", dependencies: ["FreshetCore", "FreshetWire", "FreshetTrust"],
+            swiftSettings: house),
+        .testTarget(
+            name: "FreshetThreadsTests", dependencies: ["FreshetCore", "FreshetThreads", "FreshetNet"],
             swiftSettings: house),
         .testTarget(
             name: "FreshetNetTests", dependencies: ["FreshetCore", "FreshetNet", "TestSupport"],

@@ -10,8 +10,9 @@ enum RoomRules {
         "FreshetStages": ["FreshetCore", "FreshetWire"],
         "FreshetOverlay": ["FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages"],
         "FreshetTrust": ["FreshetCore", "FreshetWire", "CSodium"],
-        "FreshetNet": ["FreshetCore", "CLinux", "CWebSockets", "CCurl"],
-        "FreshetMedia": ["FreshetCore", "FreshetWire", "CFFmpeg", "CLinux"],
+        "FreshetThreads": ["FreshetCore", "CLinux"],
+        "FreshetNet": ["FreshetCore", "FreshetThreads", "CLinux", "CWebSockets", "CCurl"],
+        "FreshetMedia": ["FreshetCore", "FreshetWire", "FreshetThreads", "CFFmpeg", "CLinux"],
         "FreshetSimulator": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
         ],
@@ -19,7 +20,7 @@ enum RoomRules {
         "FreshetWeb": [],
         "FreshetEngine": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
-            "FreshetNet", "FreshetMedia", "FreshetPipelines", "FreshetWeb", "CLinux",
+            "FreshetThreads", "FreshetNet", "FreshetMedia", "FreshetPipelines", "FreshetWeb", "CLinux",
         ],
         "FreshetService": [
             "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetNet", "FreshetMedia",

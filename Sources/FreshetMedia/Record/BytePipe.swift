@@ -1,14 +1,14 @@
 import CFFmpeg
 import FreshetCore
+import FreshetThreads
 import Glibc
 
 /// A bounded pipe of bytes from one thread to another, for libavformat, which pulls what the line pushes.
 ///
 /// A full pipe takes no more: the writer leaves its input where it is, which is back-pressure.
 final class BytePipe: MediaBytes, @unchecked Sendable {
-    // Safe to share: every access to the state below is made with the mutex held.
-    private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
-    private let changed = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
+    // Safe to share: every access to the state below is made with the condition locked.
+    private let condition = Condition()
     private let storage: UnsafeMutableRawBufferPointer
     private var head = 0
     private var count = 0
@@ -22,31 +22,16 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
         self.wakeup = wakeup
         storage = .allocate(byteCount: capacity, alignment: 64)
         super.init()
-        pthread_mutex_init(mutex, nil)
-        pthread_cond_init(changed, nil)
     }
 
-    deinit {
-        pthread_cond_destroy(changed)
-        pthread_mutex_destroy(mutex)
-        changed.deallocate()
-        mutex.deallocate()
-        storage.deallocate()
-    }
+    deinit { storage.deallocate() }
 
     /// Puts in as many of `bytes` as there is room for, after waiting up to `milliseconds` for any room;
     /// returns how many. A reader that has gone takes everything, and throws it away.
     func write(_ bytes: UnsafeRawBufferPointer, waiting milliseconds: Int) -> Int {
-        pthread_mutex_lock(mutex)
-        defer { pthread_mutex_unlock(mutex) }
-        if count == storage.count && !isAbandoned && milliseconds > 0 {
-            var until = timespec()
-            clock_gettime(CLOCK_REALTIME, &until)
-            until.tv_nsec += milliseconds * 1_000_000
-            until.tv_sec += until.tv_nsec / 1_000_000_000
-            until.tv_nsec %= 1_000_000_000
-            pthread_cond_timedwait(changed, mutex, &until)
-        }
+        condition.lock()
+        defer { condition.unlock() }
+        condition.wait(timeout: .milliseconds(Int64(milliseconds))) { count < storage.count || isAbandoned }
         if isAbandoned { return bytes.count }
         let taken = min(bytes.count, storage.count - count)
         let tail = (head + count) % storage.count
@@ -59,7 +44,7 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
     }
 
     private func announce() {
-        pthread_cond_broadcast(changed)
+        condition.broadcast()
         if wakeup >= 0 {
             var one: UInt64 = 1
             _ = Glibc.write(wakeup, &one, 8)
@@ -74,40 +59,40 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
 
     /// The writer has given everything.
     func close() {
-        pthread_mutex_lock(mutex)
+        condition.lock()
         isClosed = true
         announce()
-        pthread_mutex_unlock(mutex)
+        condition.unlock()
     }
 
     /// The reader wants no more.
     func abandon() {
-        pthread_mutex_lock(mutex)
+        condition.lock()
         isAbandoned = true
         count = 0
-        pthread_cond_broadcast(changed)
-        pthread_mutex_unlock(mutex)
+        condition.broadcast()
+        condition.unlock()
     }
 
     /// True when the reader wants no more.
     var hasNoReader: Bool {
-        pthread_mutex_lock(mutex)
-        defer { pthread_mutex_unlock(mutex) }
+        condition.lock()
+        defer { condition.unlock() }
         return isAbandoned
     }
 
     /// Waits for bytes, without limit: the writer closes the pipe at its end.
     override func read(into buffer: UnsafeMutableRawBufferPointer) throws(StageError) -> Int {
-        pthread_mutex_lock(mutex)
-        defer { pthread_mutex_unlock(mutex) }
-        while count == 0 && !isClosed { pthread_cond_wait(changed, mutex) }
+        condition.lock()
+        defer { condition.unlock() }
+        condition.wait { count > 0 || isClosed }
         return take(into: buffer)
     }
 
     /// As many bytes as there are, without waiting; 0 when there are none now.
     func readAvailable(into buffer: UnsafeMutableRawBufferPointer) -> Int {
-        pthread_mutex_lock(mutex)
-        defer { pthread_mutex_unlock(mutex) }
+        condition.lock()
+        defer { condition.unlock() }
         return take(into: buffer)
     }
 
@@ -115,7 +100,7 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
         let taken = min(buffer.count, count, storage.count - head)
         if taken == 0 { return 0 }
         buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: storage[head..<head + taken]))
-        if count == storage.count { pthread_cond_broadcast(changed) }
+        if count == storage.count { condition.broadcast() }
         head = (head + taken) % storage.count
         count -= taken
         return taken

@@ -1,5 +1,5 @@
 internal import FreshetCore
-internal import Glibc
+internal import FreshetThreads
 
 /// The newest bytes of a stream, once for all its readers, each of whom has a place of its own in it.
 ///
@@ -8,7 +8,7 @@ internal import Glibc
 /// had not come that far goes on at the newest start, or ends where the stream cannot be entered in the middle.
 /// Memory: `capacity` bytes and 32 bytes for each of 1024 marks, taken once and touched as they are first used.
 final class BroadcastRing: @unchecked Sendable {
-    // Safe to share: every access to the state below is made with the mutex held.
+    // Safe to share: every access to the state below is made with the condition locked.
 
     /// A reader's place. A new one is put at the newest start by its first read.
     struct Cursor {
@@ -52,8 +52,7 @@ final class BroadcastRing: @unchecked Sendable {
         case marks
     }
 
-    private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
-    private let changed = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
+    private let condition = Condition()
     private let storage: UnsafeMutableRawBufferPointer
     private let joints: Joints
     private var marks = FixedRing<Mark>(capacity: 1024)
@@ -66,43 +65,31 @@ final class BroadcastRing: @unchecked Sendable {
     init(capacity: Int, joints: Joints) {
         self.joints = joints
         storage = .allocate(byteCount: capacity, alignment: 4096)
-        pthread_mutex_init(mutex, nil)
-        var attributes = pthread_condattr_t()
-        pthread_condattr_init(&attributes)
-        pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC)
-        pthread_cond_init(changed, &attributes)
-        pthread_condattr_destroy(&attributes)
     }
 
-    deinit {
-        pthread_cond_destroy(changed)
-        pthread_mutex_destroy(mutex)
-        changed.deallocate()
-        mutex.deallocate()
-        storage.deallocate()
-    }
+    deinit { storage.deallocate() }
 
     // MARK: The writer
 
     /// What readers who start in the middle are given first (tables, a container's header).
     func setHead(_ bytes: [UInt8]) {
-        pthread_mutex_lock(mutex)
+        condition.lock()
         head = bytes
-        pthread_mutex_unlock(mutex)
+        condition.unlock()
     }
 
     /// Says what begins `back` bytes before the next that is appended. When there are too many marks the oldest goes.
     func mark(back: Int = 0, isStart: Bool, needsHead: Bool) {
-        pthread_mutex_lock(mutex)
+        condition.lock()
         if marks.isFull { _ = marks.popFirst() }
         marks.append(Mark(position: end - Int64(back), isStart: isStart, needsHead: needsHead))
-        pthread_mutex_unlock(mutex)
+        condition.unlock()
     }
 
     /// Adds `bytes`; of more than fit, the last.
     func append(_ bytes: UnsafeRawBufferPointer) {
         guard bytes.count > 0 else { return }
-        pthread_mutex_lock(mutex)
+        condition.lock()
         let kept = UnsafeRawBufferPointer(rebasing: bytes.suffix(storage.count))
         end += Int64(bytes.count - kept.count)
         let place = Int(end % Int64(storage.count))
@@ -111,16 +98,16 @@ final class BroadcastRing: @unchecked Sendable {
             .copyMemory(from: UnsafeRawBufferPointer(rebasing: kept[..<first]))
         storage.copyMemory(from: UnsafeRawBufferPointer(rebasing: kept[first...]))
         end += Int64(kept.count)
-        if waiterCount > 0 { pthread_cond_broadcast(changed) }
-        pthread_mutex_unlock(mutex)
+        if waiterCount > 0 { condition.broadcast() }
+        condition.unlock()
     }
 
     /// Nothing more comes: readers get the rest and the end.
     func close() {
-        pthread_mutex_lock(mutex)
+        condition.lock()
         isClosed = true
-        pthread_cond_broadcast(changed)
-        pthread_mutex_unlock(mutex)
+        condition.broadcast()
+        condition.unlock()
     }
 
     // MARK: Readers
@@ -129,21 +116,15 @@ final class BroadcastRing: @unchecked Sendable {
     func read(
         _ cursor: inout Cursor, into buffer: UnsafeMutableRawBufferPointer, waiting span: Nanoseconds = .zero
     ) -> Outcome {
-        pthread_mutex_lock(mutex)
-        defer { pthread_mutex_unlock(mutex) }
-        var outcome = next(&cursor, buffer)
-        if outcome == .nothing, span.count > 0 {
-            var until = timespec()
-            clock_gettime(CLOCK_MONOTONIC, &until)
-            let nanoseconds = until.tv_nsec + Int(span.count)
-            until.tv_sec += nanoseconds / 1_000_000_000
-            until.tv_nsec = nanoseconds % 1_000_000_000
-            waiterCount += 1
-            while outcome == .nothing, pthread_cond_timedwait(changed, mutex, &until) == 0 {
-                outcome = next(&cursor, buffer)
-            }
-            waiterCount -= 1
+        condition.lock()
+        defer { condition.unlock() }
+        var outcome = Outcome.nothing
+        waiterCount += 1
+        condition.wait(timeout: span) {
+            outcome = next(&cursor, buffer)
+            return outcome != .nothing
         }
+        waiterCount -= 1
         return outcome
     }
 

@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetNet
+import FreshetThreads
 import Synchronization
 import Testing
 

@@ -39,7 +39,7 @@ public final class LoopThread: @unchecked Sendable {
     }
 
     /// Lets the thread end by itself: nobody waits for it.
-    func detach() {
+    package func detach() {
         if isJoined { return }
         isJoined = true
         pthread_detach(thread)
