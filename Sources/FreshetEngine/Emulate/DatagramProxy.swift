@@ -1,5 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetWire
 
 /// Forwards datagrams from local ports to a target through a link, and what comes back through another.
 ///
@@ -7,7 +8,7 @@ internal import FreshetNet
 /// answers find their way. The ports of one proxy share its two links.
 final class DatagramProxy {
     private struct Proxy {
-        var name: String
+        var listen: SocketAddress
         var forward: Int
         var back: Int
         var target: SocketAddress
@@ -61,7 +62,7 @@ final class DatagramProxy {
                 }
                 proxies.append(
                     Proxy(
-                        name: "\"listen\":\"\(listen)\",\"to\":\"\(target)\"",
+                        listen: listen,
                         forward: links.add(proxy.forward), back: links.add(proxy.back), target: target,
                         interface: interface))
                 for offset in 0..<UInt16(proxy.portCount) {
@@ -197,11 +198,15 @@ final class DatagramProxy {
     /// True for a link of a proxy.
     func owns(_ link: Int) -> Bool { proxies.contains { $0.forward == link || $0.back == link } }
 
-    /// For each proxy a JSON object.
-    var report: [String] {
-        proxies.map { proxy in
-            "{\(proxy.name),\"forward\":\(EmulationReport.link(proxy.forward, links)),"
-                + "\"back\":\(EmulationReport.link(proxy.back, links))}"
+    /// Writes a JSON object for each proxy.
+    func report(into writer: inout JSONWriter) {
+        for proxy in proxies {
+            writer.object { writer in
+                writer.member("listen", proxy.listen.description)
+                writer.member("to", proxy.target.description)
+                writer.object("forward") { links.writeFigures(of: proxy.forward, into: &$0) }
+                writer.object("back") { links.writeFigures(of: proxy.back, into: &$0) }
+            }
         }
     }
 }

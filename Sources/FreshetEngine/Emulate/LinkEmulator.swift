@@ -1,5 +1,6 @@
 public import FreshetCore
 public import FreshetNet
+internal import FreshetWire
 
 /// Imitates bad networks between real programs: switches between TAP devices and datagram proxies, every
 /// link by its own seeded ``LinkModel``.
@@ -108,13 +109,17 @@ public final class LinkEmulator {
     /// The figures so far, one JSON object: for each port and proxy what entered its links, what came out, what
     /// was lost and why.
     public func report(isFinal: Bool) -> String {
-        let fields = [
-            "\"seconds\":\(EmulationReport.seconds(MonotonicClock.now - beginning))",
-            "\"cpuSeconds\":\(EmulationReport.seconds(MonotonicClock.processTime))",
-            "\"seed\":\(seed)", "\"peakPackets\":\(links.pool.peakUsedCount)", "\"final\":\(isFinal)",
-            "\"ports\":[\(taps.report.joined(separator: ","))]",
-            "\"proxies\":[\(proxy.report.joined(separator: ","))]",
-        ]
-        return "{" + fields.joined(separator: ",") + "}"
+        var writer = JSONWriter()
+        writer.object { writer in
+            let elapsed = max(.zero, MonotonicClock.now - beginning)
+            writer.member("seconds", thousandths: Int(elapsed.count / 1_000_000))
+            writer.member("cpuSeconds", thousandths: Int(MonotonicClock.processTime.count / 1_000_000))
+            writer.member(named: "seed", decimal: "\(seed)")
+            writer.member("peakPackets", links.pool.peakUsedCount)
+            writer.member("final", isFinal)
+            writer.array("ports") { taps.report(into: &$0) }
+            writer.array("proxies") { proxy.report(into: &$0) }
+        }
+        return writer.text
     }
 }

@@ -1,5 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetWire
 
 /// Ethernet switches whose ports are TAP devices with a link in each direction.
 ///
@@ -136,11 +137,14 @@ final class TapSwitch {
 
     // MARK: Report
 
-    /// For each port a JSON object.
-    var report: [String] {
-        ports.map { port in
-            "{\"name\":\"\(port.name)\",\"up\":\(EmulationReport.link(port.up, links)),"
-                + "\"down\":\(EmulationReport.link(port.down, links))}"
+    /// Writes a JSON object for each port.
+    func report(into writer: inout JSONWriter) {
+        for port in ports {
+            writer.object { writer in
+                writer.member("name", port.name)
+                writer.object("up") { links.writeFigures(of: port.up, into: &$0) }
+                writer.object("down") { links.writeFigures(of: port.down, into: &$0) }
+            }
         }
     }
 }

@@ -1,4 +1,5 @@
 import FreshetCore
+import FreshetWire
 import Glibc
 
 /// A list of a recording's files, one JSON object a line, each line written when its file is complete:
@@ -53,9 +54,14 @@ final class RecordingIndex {
         if isTable {
             return try file.write(text: "\(RecordingIndex.cell(path)),\(start),\(duration),\(byteCount)\n")
         }
-        try file.write(
-            text: "{\"file\":\(RecordingIndex.quoted(path)),\"start\":\(start),"
-                + "\"duration\":\(duration),\"bytes\":\(byteCount)}\n")
+        var writer = JSONWriter()
+        writer.object { writer in
+            writer.member("file", path)
+            writer.member(named: "start", decimal: start)
+            writer.member(named: "duration", decimal: duration)
+            writer.member("bytes", byteCount)
+        }
+        try file.write(text: writer.text + "\n")
     }
 
     // MARK: Appending
@@ -163,20 +169,5 @@ final class RecordingIndex {
         let milliseconds = (max(0, microseconds) + 500) / 1000
         let rest = String(milliseconds % 1000)
         return "\(milliseconds / 1000)." + String(repeating: "0", count: 3 - rest.count) + rest
-    }
-
-    private static func quoted(_ text: String) -> String {
-        var quoted = "\""
-        for scalar in text.unicodeScalars {
-            switch scalar {
-            case "\"": quoted += "\\\""
-            case "\\": quoted += "\\\\"
-            case _ where scalar.value < 0x20:
-                let hex = String(scalar.value, radix: 16)
-                quoted += "\\u" + String(repeating: "0", count: 4 - hex.count) + hex
-            default: quoted.unicodeScalars.append(scalar)
-            }
-        }
-        return quoted + "\""
     }
 }

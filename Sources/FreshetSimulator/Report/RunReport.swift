@@ -1,4 +1,5 @@
 import FreshetCore
+import FreshetWire
 
 /// What is told of a run, of receivers or of a tree: the same table and the same JSON around different figures.
 public struct RunReport: Sendable {
@@ -41,25 +42,25 @@ public struct RunReport: Sendable {
     /// One JSON object. What the run took in real time is the caller's to know: `realNanoseconds` when it was
     /// measured.
     public func json(realNanoseconds: Int64? = nil) -> String {
-        var members = ["\"scenario\": \"\(Self.escaped(scenario))\"", "\"seed\": \(seed)"]
-        members += figures.map { "\"\($0.name)\": \($0.text)" }
-        members.append("\"digest\": \"\(digest)\"")
-        if let realNanoseconds {
-            members.append("\"realSeconds\": \(Self.decimal(realNanoseconds, 1_000_000_000, 3))")
-            members.append("\"speed\": \(Self.decimal(span.count, realNanoseconds, 2))")
+        var writer = JSONWriter()
+        writer.object { writer in
+            writer.member("scenario", scenario)
+            writer.member(named: "seed", decimal: "\(seed)")
+            for figure in figures { writer.member(named: figure.name, decimal: figure.text) }
+            writer.member("digest", digest.description)
+            if let realNanoseconds {
+                writer.member(named: "realSeconds", decimal: Self.decimal(realNanoseconds, 1_000_000_000, 3))
+                writer.member(named: "speed", decimal: Self.decimal(span.count, realNanoseconds, 2))
+            }
+            if let violation {
+                let seconds = Self.decimal(violation.time.nanoseconds, 1_000_000_000, 6)
+                writer.member("violation", violation.invariant.rawValue)
+                writer.member(named: "violationAt", decimal: seconds)
+                writer.member("violationHost", violation.host)
+                writer.member("violationDetail", violation.detail)
+            }
         }
-        if let violation {
-            members.append("\"violation\": \"\(violation.invariant.rawValue)\"")
-            members.append("\"violationAt\": \(Self.decimal(violation.time.nanoseconds, 1_000_000_000, 6))")
-            members.append("\"violationHost\": \"\(Self.escaped(violation.host))\"")
-            members.append("\"violationDetail\": \"\(Self.escaped(violation.detail))\"")
-        }
-        return "{" + members.joined(separator: ", ") + "}"
-    }
-
-    /// `text` without the characters that would end a JSON string.
-    static func escaped(_ text: String) -> String {
-        String(text.map { $0 == "\"" || $0 == "\\" ? "'" : $0 })
+        return writer.text
     }
 
     /// `part` / `whole` with `digits` digits after the point, rounded down; 0 when `whole` is.

@@ -1,4 +1,5 @@
 package import FreshetCore
+internal import FreshetWire
 
 /// How far, how fast and at what cost each method spread the message of a ``SpreadScenario``.
 package struct SpreadResult: Equatable, Sendable {
@@ -71,12 +72,22 @@ package struct SpreadResult: Equatable, Sendable {
 
     /// One JSON object.
     package var json: String {
-        let methods = rows.map { row in
-            let members = figures(row).map { ", \"\($0.name)\": \($0.text)" }
-            return "{\"method\": \"\(row.method)\", \"reached\": \(row.reachedCount)\(members.joined())}"
+        var writer = JSONWriter()
+        writer.object { writer in
+            writer.member("scenario", scenario)
+            writer.member(named: "seed", decimal: "\(seed)")
+            writer.member("members", nodeCount)
+            writer.member("receivers", rows[0].receiverCount)
+            writer.array("methods") { writer in
+                for row in rows {
+                    writer.object { writer in
+                        writer.member("method", row.method)
+                        writer.member("reached", row.reachedCount)
+                        for figure in figures(row) { writer.member(named: figure.name, decimal: figure.text) }
+                    }
+                }
+            }
         }
-        return
-            "{\"scenario\": \"\(RunReport.escaped(scenario))\", \"seed\": \(seed), \"members\": \(nodeCount), "
-            + "\"receivers\": \(rows[0].receiverCount), \"methods\": [\(methods.joined(separator: ", "))]}"
+        return writer.text
     }
 }

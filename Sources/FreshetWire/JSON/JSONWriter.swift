@@ -5,6 +5,9 @@ public struct JSONWriter: ~Copyable {
     public private(set) var bytes: [UInt8] = []
     private var needsComma = false
 
+    /// The text so far.
+    package var text: String { String(decoding: bytes, as: UTF8.self) }
+
     /// A writer that has written nothing.
     public init() { bytes.reserveCapacity(512) }
 
@@ -70,6 +73,14 @@ public struct JSONWriter: ~Copyable {
         close("}")
     }
 
+    /// An array as an element, or as the whole text; `body` writes its elements.
+    package mutating func list(_ body: (inout JSONWriter) -> Void) {
+        separate()
+        open("[")
+        body(&self)
+        close("]")
+    }
+
     /// The member `name`, an array; `body` writes its elements.
     public mutating func array(_ name: StaticString, _ body: (inout JSONWriter) -> Void) {
         separate()
@@ -98,6 +109,13 @@ public struct JSONWriter: ~Copyable {
         separate()
         self.name(text: name)
         append(Int64(number))
+    }
+
+    /// A number that is already written in decimal, under a name that is known only at run time.
+    package mutating func member(named name: String, decimal: String) {
+        separate()
+        self.name(text: name)
+        bytes.append(contentsOf: decimal.utf8)
     }
 
     /// The member `name`, a number with three decimal places.

@@ -65,19 +65,20 @@ enum ListCommand {
     }
 
     private static func json(_ streams: [AnnouncedStream]) -> [String] {
-        let objects = streams.map { stream in
-            var writer = JSONWriter()
-            writer.object {
-                $0.member("title", stream.title)
-                $0.member("url", stream.url)
-                if let url = stream.playerURL { $0.member("playerURL", url) }
-                $0.member("format", stream.format)
-                $0.member("from", stream.announcer)
-                $0.member("interface", stream.interface)
+        var writer = JSONWriter()
+        writer.list { writer in
+            for stream in streams {
+                writer.object {
+                    $0.member("title", stream.title)
+                    $0.member("url", stream.url)
+                    if let url = stream.playerURL { $0.member("playerURL", url) }
+                    $0.member("format", stream.format)
+                    $0.member("from", stream.announcer)
+                    $0.member("interface", stream.interface)
+                }
             }
-            return String(decoding: writer.bytes, as: UTF8.self)
         }
-        return ["[" + objects.joined(separator: ",") + "]"]
+        return [writer.text]
     }
 
     private static func playlist(_ streams: [AnnouncedStream]) -> [String] {
