@@ -23,6 +23,7 @@ enum CommandLineTool {
     static let environment: [(term: String, text: String)] = [
         ("COLUMNS", "the width of help, in place of the terminal's"),
         ("FRESHET_API_TOKEN", "the token for changes through the API of serve, where its file gives none"),
+        ("FRESHET_ETCD_PASSWORD", "the password for etcd, where no option or URL gives one"),
         ("FRESHET_TOKEN", "a relay tree's access token, where no option or URL gives one"),
         ("FRESHET_SOURCE_TOKEN", "the second token of a stream's sender, where no option or URL gives one"),
         (

@@ -13,7 +13,7 @@ package enum Token {
         "token-file", .text, default: "",
         "read the token from this file; without a token or a file, FRESHET_TOKEN is used if it is set")
 
-    /// The token called `name` ("token" or "source-token"); empty when there is none.
+    /// The token called `name` ("token", "source-token" or "etcd-password"); empty when there is none.
     /// - Parameters:
     ///   - given: The values of options and URLs; empty where left out.
     ///   - file: The path of a token file; empty where left out.
@@ -23,9 +23,10 @@ package enum Token {
         environment: (String) -> String? = { getenv($0).map { String(cString: $0) } }
     ) throws(StageError) -> String {
         var tokens = given.filter { !$0.isEmpty }.map { (text: $0, origin: "the \(name)") }
+        let kind = name.hasSuffix("password") ? "password" : "token"
         if !file.isEmpty {
-            guard let text = try read(file, kind: "token") else {
-                throw .usage("the token file \(file) is not UTF-8 text")
+            guard let text = try read(file, kind: kind) else {
+                throw .usage("the \(kind) file \(file) is not UTF-8 text")
             }
             tokens.append((text, "the \(name) in \(file)"))
         }
@@ -33,7 +34,9 @@ package enum Token {
         if tokens.isEmpty, let text = environment(variable) { tokens.append((trimmed(text), variable)) }
         for (text, origin) in tokens {
             SafeText.learn(secret: text)
-            if text.allSatisfy(\.isWhitespace) { throw empty(origin) }
+            if text.allSatisfy(\.isWhitespace) {
+                throw kind == "token" ? empty(origin) : .usage("\(origin) is empty")
+            }
             guard text.utf8.count <= ControlURL.tokenByteCountLimit,
                 !text.utf8.contains(where: { $0 < 0x20 || $0 == 0x7F })
             else {

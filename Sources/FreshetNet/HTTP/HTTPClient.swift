@@ -43,9 +43,9 @@ package final class HTTPClient {
 
     deinit { ccurl_close(client) }
 
-    /// Posts `json` to `url`, or gets `url` without it.
+    /// Posts `json` to `url`, or gets `url` without it. `authorization` is the value of that header.
     package func request(
-        _ url: String, json: String? = nil, timeout: Nanoseconds
+        _ url: String, json: String? = nil, authorization: String? = nil, timeout: Nanoseconds
     ) throws(ControlError) -> (status: Int, body: [UInt8]) {
         defer { body = [] }
         let receiver: ccurl_receiver = { owner, bytes, count in
@@ -54,7 +54,8 @@ package final class HTTPClient {
             return client.body.count <= HTTPClient.responseByteCountLimit ? 1 : 0
         }
         let owner = Unmanaged.passUnretained(self).toOpaque()
-        let status = ccurl_request(client, url, json, Int(timeout.count / 1_000_000), receiver, owner)
+        let header = authorization.map { "Authorization: " + $0 }
+        let status = ccurl_request(client, url, json, header, Int(timeout.count / 1_000_000), receiver, owner)
         guard status >= 0 else { throw .failure(String(cString: ccurl_error(client))) }
         return (Int(status), body)
     }

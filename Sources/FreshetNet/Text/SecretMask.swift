@@ -38,7 +38,9 @@ struct SecretMask {
 
     mutating func learn(arguments: [String]) {
         for (previous, argument) in zip([""] + arguments, arguments) {
-            if previous.hasPrefix("--"), previous.hasSuffix("token") { learn(secret: argument) }
+            if previous.hasPrefix("--"), previous.hasSuffix("token") || previous.hasSuffix("password") {
+                learn(secret: argument)
+            }
             let bytes = Array(argument.utf8)
             // In a pipeline a space ends a value; in any other argument it does not.
             var scanner = Scanner(bytes: bytes, isOneWord: !argument.contains(" ! "))

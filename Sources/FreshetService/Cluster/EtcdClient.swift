@@ -2,7 +2,7 @@ internal import FreshetCore
 internal import FreshetNet
 internal import FreshetWire
 
-/// Leases, reads and transactions by etcd's v3 JSON gateway. A failed request makes the next go to the next endpoint.
+/// Leases, reads and transactions by etcd's v3 JSON gateway.
 ///
 /// The gateway writes keys and values in base64 and 64-bit numbers as strings, and leaves out what is zero or false.
 final class EtcdClient {
@@ -15,37 +15,30 @@ final class EtcdClient {
         let revision: Int64
     }
 
-    /// An election keeps a request waiting; another member may answer sooner than this one.
-    private static let timeout = Nanoseconds.milliseconds(1000)
+    private let gateway: EtcdGateway
 
-    private let http: HTTPClient
-    private var endpoints: [String]
-
-    init(_ options: EtcdOptions) throws(ControlError) {
-        http = try HTTPClient(options.tls)
-        endpoints = options.endpoints
-    }
+    init(_ gateway: EtcdGateway) { self.gateway = gateway }
 
     /// A new lease.
-    func grant(_ interval: Nanoseconds) throws(ControlError) -> Int64 {
-        let reply = try post("lease/grant") { $0.member("TTL", interval.count / 1_000_000_000) }
+    func grant(_ interval: Nanoseconds) throws(EtcdError) -> Int64 {
+        let reply = try gateway.post("lease/grant") { $0.member("TTL", interval.count / 1_000_000_000) }
         return EtcdClient.number(reply["ID"])
     }
 
     /// Renews `lease`; false when it has expired.
-    func renew(_ lease: Int64) throws(ControlError) -> Bool {
-        let reply = try post("lease/keepalive") { $0.member("ID", "\(lease)") }
+    func renew(_ lease: Int64) throws(EtcdError) -> Bool {
+        let reply = try gateway.post("lease/keepalive") { $0.member("ID", "\(lease)") }
         return EtcdClient.number(reply["result"]?["TTL"]) > 0
     }
 
     /// Ends `lease`, and deletes its keys.
-    func revoke(_ lease: Int64) throws(ControlError) {
-        _ = try post("lease/revoke") { $0.member("ID", "\(lease)") }
+    func revoke(_ lease: Int64) throws(EtcdError) {
+        _ = try gateway.post("lease/revoke") { $0.member("ID", "\(lease)") }
     }
 
     /// All keys that begin with `prefix`, which ends in a slash. The read is linearizable.
-    func entries(under prefix: String) throws(ControlError) -> [Entry] {
-        let reply = try post("kv/range") { writer in
+    func entries(under prefix: String) throws(EtcdError) -> [Entry] {
+        let reply = try gateway.post("kv/range") { writer in
             writer.member("key", EtcdClient.encode(prefix))
             writer.member("range_end", EtcdClient.encode(prefix.dropLast() + "0"))
         }
@@ -58,8 +51,8 @@ final class EtcdClient {
     }
 
     /// Writes `key` under `lease` unless the key exists. With a `witness`, that key must still be under the same lease.
-    func create(_ key: String, value: String, lease: Int64, witness: String? = nil) throws(ControlError) {
-        _ = try post("kv/txn") { writer in
+    func create(_ key: String, value: String, lease: Int64, witness: String? = nil) throws(EtcdError) {
+        _ = try gateway.post("kv/txn") { writer in
             writer.array("compare") { writer in
                 EtcdClient.compare(key, "CREATE", "create_revision", 0, &writer)
                 if let witness { EtcdClient.compare(witness, "LEASE", "lease", lease, &writer) }
@@ -77,37 +70,14 @@ final class EtcdClient {
     }
 
     /// Deletes `key` if it is under `lease`.
-    func delete(_ key: String, under lease: Int64) throws(ControlError) {
-        _ = try post("kv/txn") { writer in
+    func delete(_ key: String, under lease: Int64) throws(EtcdError) {
+        _ = try gateway.post("kv/txn") { writer in
             writer.array("compare") { EtcdClient.compare(key, "LEASE", "lease", lease, &$0) }
             writer.array("success") { writer in
                 writer.object { writer in
                     writer.object("request_delete_range") { $0.member("key", EtcdClient.encode(key)) }
                 }
             }
-        }
-    }
-
-    private func post(_ path: String, _ members: (inout JSONWriter) -> Void) throws(ControlError) -> JSONValue
-    {
-        var writer = JSONWriter()
-        writer.object(members)
-        let endpoint = endpoints[0]
-        do throws(ControlError) {
-            let json = String(decoding: writer.bytes, as: UTF8.self)
-            let (status, body) = try http.request(
-                "\(endpoint)/v3/\(path)", json: json, timeout: EtcdClient.timeout)
-            let reply = try? JSONParser.parse(
-                body.span.bytes, byteCountLimit: HTTPClient.responseByteCountLimit, valueCountLimit: .max)
-            if status == 200, let reply, reply["header"] ?? reply["result"] != nil { return reply }
-            // A stream's error is an object of its own.
-            if case .string(let message)? = reply?["message"] ?? reply?["error"]?["message"] {
-                throw .failure(message)
-            }
-            throw .failure("its answer (HTTP \(status)) is not that of etcd 3.4 or later")
-        } catch {
-            endpoints.append(endpoints.removeFirst())
-            throw .failure("\(endpoint): \(error.message)")
         }
     }
 

@@ -19,9 +19,9 @@ final class EtcdDirectory {
     /// A running coordinator whose settings differ from this one's.
     private(set) var mismatch: (address: String, settings: String)?
 
-    init(_ options: EtcdOptions, address: String, settings: String, streamLimit: Int) throws(ControlError) {
-        etcd = try EtcdClient(options)
-        prefix = options.prefix
+    init(_ etcd: EtcdClient, prefix: String, address: String, settings: String, streamLimit: Int) {
+        self.etcd = etcd
+        self.prefix = prefix
         self.address = address
         self.settings = settings
         self.streamLimit = streamLimit
@@ -31,7 +31,7 @@ final class EtcdDirectory {
     var isRegistered: Bool { directory.coordinators.contains(.init(address: address, lease: lease)) }
 
     /// Renews the lease; false when there was one and it has expired.
-    func renew() throws(ControlError) -> Bool {
+    func renew() throws(EtcdError) -> Bool {
         if lease == 0 { return true }
         if try etcd.renew(lease) { return true }
         lease = 0
@@ -39,7 +39,7 @@ final class EtcdDirectory {
     }
 
     /// Reads the directory, and registers this coordinator if its address is free and its settings fit.
-    func register() throws(ControlError) {
+    func register() throws(EtcdError) {
         try read()
         guard mismatch == nil, !directory.coordinators.contains(where: { $0.address == address }) else {
             return
@@ -50,7 +50,7 @@ final class EtcdDirectory {
     }
 
     /// Gives each of `streams` that has no coordinator to the one with the fewest.
-    func assign(_ streams: some Sequence<String>) throws(ControlError) {
+    func assign(_ streams: some Sequence<String>) throws(EtcdError) {
         for name in streams where directory.streams[name] == nil {
             guard let chosen = directory.leastLoaded(for: name, limit: streamLimit) else { return }
             try etcd.create(
@@ -61,16 +61,16 @@ final class EtcdDirectory {
     }
 
     /// Deletes this coordinator's assignment of `stream`.
-    func release(_ stream: String) throws(ControlError) { try etcd.delete(streamKey(stream), under: lease) }
+    func release(_ stream: String) throws(EtcdError) { try etcd.delete(streamKey(stream), under: lease) }
 
     /// Ends the lease, and with it the registration and all assignments.
-    func resign() throws(ControlError) {
+    func resign() throws(EtcdError) {
         if try renew(), lease != 0 { try etcd.revoke(lease) }
         lease = 0
         try read()
     }
 
-    private func read() throws(ControlError) {
+    private func read() throws(EtcdError) {
         var found = StreamDirectory()
         let entries = try etcd.entries(under: prefix)
         mismatch = nil

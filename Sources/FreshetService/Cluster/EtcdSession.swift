@@ -27,6 +27,8 @@ final class EtcdSession {
     private var failureCount = 0
     /// What the log was last told is wrong.
     private var trouble: String?
+    /// The refusals that were logged since etcd last answered.
+    private var refusals: Set<String> = []
 
     init(
         _ options: EtcdOptions, _ seat: ClusterSeat, _ coordinator: CoordinatorOptions, _ board: ClusterBoard,
@@ -35,8 +37,9 @@ final class EtcdSession {
         let tree = coordinator.tree
         let settings =
             "pin=\(Base64URL.encode(seat.pin)) stripes=\(tree.stripeCount) parity=\(tree.hasParity)"
-        let directory = try EtcdDirectory(
-            options, address: board.shared.withLock { $0.state.own.address }, settings: settings,
+        let directory = EtcdDirectory(
+            EtcdClient(try EtcdGateway(options, log: log)), prefix: options.prefix,
+            address: board.shared.withLock { $0.state.own.address }, settings: settings,
             streamLimit: coordinator.streamLimit)
         var tls = HTTPClient.TLS()
         tls.pin = seat.pin
@@ -54,12 +57,15 @@ final class EtcdSession {
     /// Registers. The lease of a run that was killed at this address is waited out.
     func begin() throws(ControlError) {
         let deadline = MonotonicClock.now + ClusterState.leaseInterval * 2
+        var refusal: String?
         while true {
             do { try round() } catch {
                 failureCount += 1
+                if error.isRefusal { refusal = error.message }
                 // Each endpoint twice, since etcd may be in an election.
                 if failureCount < 2 * endpointCount { continue }
-                throw .failure("cannot use etcd at \(error.message); check --etcd and that etcd has a quorum")
+                let cause = refusal ?? "\(error.message); check --etcd and that etcd has a quorum"
+                throw .failure("cannot use etcd at \(cause)")
             }
             failureCount = 0
             guard let obstacle else { return }
@@ -76,7 +82,7 @@ final class EtcdSession {
             let began = MonotonicClock.now
             do {
                 try round()
-                failureCount = 0
+                (failureCount, refusals) = (0, [])
                 report(obstacle)
             } catch { fail(error) }
             seat.wake()
@@ -88,7 +94,7 @@ final class EtcdSession {
         }
     }
 
-    private func round() throws(ControlError) {
+    private func round() throws(EtcdError) {
         let (lookupCount, wanted, released) = board.shared.withLock { shared in
             (shared.lookupCount, shared.wanted, shared.released)
         }
@@ -122,8 +128,11 @@ final class EtcdSession {
             + "give all the same --certificate, --key, --stripes and --parity"
     }
 
-    private func fail(_ error: ControlError) {
+    private func fail(_ error: EtcdError) {
         failureCount += 1
+        if error.isRefusal, refusals.insert(error.message).inserted {
+            log("cannot use etcd at \(error.message)")
+        }
         let state = board.shared.withLock { shared in
             shared.state.loseEtcd()
             // Clients are turned away only when every endpoint has failed.
@@ -136,7 +145,7 @@ final class EtcdSession {
         let objector = state.peers.first { !hasPromised($0, to: state.own.lease) }
         if objector == nil { board.shared.withLock { $0.state.notePromises(sent: sent) } }
         guard failureCount >= 2 * endpointCount else { return }
-        if trouble == nil { log("cannot reach etcd at \(error.message)") }
+        if trouble == nil, !error.isRefusal { log("cannot reach etcd at \(error.message)") }
         if let objector, sent >= state.deadline {
             report(
                 "without etcd, and with \(objector.address) able to take streams or not answering, this coordinator "

@@ -14,14 +14,13 @@
     F(curl_easy_setopt) \
     F(curl_easy_strerror) \
     F(curl_global_init) \
-    F(curl_slist_append)
+    F(curl_slist_append) \
+    F(curl_slist_free_all)
 
 #define FIELD(name) __typeof__(name) *name;
 static struct {
     FUNCTIONS(FIELD)
 } library;
-
-static struct curl_slist *headers;
 
 struct ccurl {
     CURL *handle;
@@ -30,11 +29,7 @@ struct ccurl {
     char error[CURL_ERROR_SIZE];
 };
 
-static int start(void) {
-    if (library.curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) return -1;
-    headers = library.curl_slist_append(NULL, "Content-Type: application/json");
-    return 0;
-}
+static int start(void) { return library.curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK ? 0 : -1; }
 
 #define SYMBOL(name) {#name, &library.name},
 static const struct cloader_symbol symbols[] = {FUNCTIONS(SYMBOL) {0}};
@@ -63,7 +58,6 @@ struct ccurl *ccurl_open(struct ccurl_tls tls, char *message, size_t capacity) {
     // etcd serves its JSON gateway over HTTP/1.1 only; HTTP/2 is for gRPC.
     SET(CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     SET(CURLOPT_MAXCONNECTS, 64L);
-    SET(CURLOPT_HTTPHEADER, headers);
     SET(CURLOPT_ERRORBUFFER, client->error);
     SET(CURLOPT_WRITEFUNCTION, receive);
     SET(CURLOPT_WRITEDATA, client);
@@ -81,8 +75,8 @@ struct ccurl *ccurl_open(struct ccurl_tls tls, char *message, size_t capacity) {
     return client;
 }
 
-int ccurl_request(struct ccurl *client, const char *url, const char *body, long timeout_milliseconds,
-                  ccurl_receiver receiver, void *owner) {
+int ccurl_request(struct ccurl *client, const char *url, const char *body, const char *header,
+                  long timeout_milliseconds, ccurl_receiver receiver, void *owner) {
     client->receiver = receiver;
     client->owner = owner;
     client->error[0] = 0;
@@ -93,7 +87,12 @@ int ccurl_request(struct ccurl *client, const char *url, const char *body, long 
     } else {
         SET(CURLOPT_HTTPGET, 1L);
     }
+    struct curl_slist *headers = library.curl_slist_append(NULL, "Content-Type: application/json");
+    if (headers != NULL && header != NULL) library.curl_slist_append(headers, header);
+    SET(CURLOPT_HTTPHEADER, headers);
     CURLcode code = library.curl_easy_perform(client->handle);
+    SET(CURLOPT_HTTPHEADER, NULL);
+    library.curl_slist_free_all(headers);
     long status = 0;
     if (code == CURLE_OK) code = (library.curl_easy_getinfo)(client->handle, CURLINFO_RESPONSE_CODE, &status);
     if (code == CURLE_OK) return (int)status;

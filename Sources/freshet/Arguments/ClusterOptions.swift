@@ -15,6 +15,11 @@ enum ClusterOptions {
             Option(
                 "advertise", .text, value: "HOST:PORT",
                 "where viewers and other coordinators reach this one (default: an address of this host)"),
+            Option("etcd-user", .text, value: "NAME", "user, for an etcd with authentication"),
+            Option(
+                "etcd-password", .text, value: "PASSWORD",
+                "password of --etcd-user (default: $FRESHET_ETCD_PASSWORD)"),
+            Option("etcd-password-file", .text, value: "FILE", "read --etcd-password from this file"),
             Option("etcd-ca", .text, value: "FILE", "verify etcd with these CA certificates (PEM)"),
             Option("etcd-certificate", .text, value: "FILE", "client certificate for etcd, in PEM"),
             Option("etcd-key", .text, value: "FILE", "private key of --etcd-certificate, in PEM"),
@@ -39,9 +44,13 @@ enum ClusterOptions {
         tls.authoritiesPath = given.text("etcd-ca") ?? ""
         tls.certificatePath = given.text("etcd-certificate") ?? ""
         tls.keyPath = given.text("etcd-key") ?? ""
+        var login = EtcdLogin.Given()
+        login.user = given.text("etcd-user") ?? ""
+        login.password = given.text("etcd-password") ?? ""
+        login.passwordFile = given.text("etcd-password-file") ?? ""
         do {
             return try EtcdOptions(
-                endpoints: endpoints.joined(separator: ","), tls: tls,
+                endpoints: endpoints.joined(separator: ","), tls: tls, login: login,
                 prefix: given.text("etcd-prefix") ?? "freshet/", advertise: given.text("advertise") ?? "")
         } catch { throw PipelineError(error) }
     }

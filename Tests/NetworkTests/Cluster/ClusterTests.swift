@@ -135,7 +135,11 @@ struct ClusterTests {
         for (words, told) in [
             (["--advertise", "a:7400"], "--advertise needs --etcd"),
             (["--etcd", "ftp://a"], "write http://HOST:PORT"),
-            (["--etcd", "http://me:sesame@a"], "takes no user name"),
+            (["--etcd", "http://me@a"], "needs a password"),
+            (["--etcd", "http://a", "--etcd-password", "sesame"], "needs a user"),
+            (["--etcd", "http://me:sesame@a", "--etcd-user", "you"], "two different users"),
+            (["--etcd", "http://me:sesame@a", "--etcd-password", "other"], "two different values"),
+            (["--etcd", "http://me:sesame,open@a"], "escape a password's commas"),
             (["--etcd", "http://a", "--advertise", "0.0.0.0:7400"], "by which viewers reach"),
             (["--etcd", "https://a", "--etcd-key", "k"], "go together"),
             (["--etcd", "http://a", "--etcd-ca", "c"], "must begin with https://"),
@@ -143,6 +147,7 @@ struct ClusterTests {
             let shown = try await Running(Freshet.path, ["coordinate"] + words).end()
             #expect(
                 shown.status == 2 && shown.errorLines.count == 1 && shown.errors.contains(told), "\(shown)")
+            #expect(!shown.errors.contains("sesame"))
         }
     }
 }

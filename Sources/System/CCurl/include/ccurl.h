@@ -22,9 +22,11 @@ typedef int (*ccurl_receiver)(void *_Nonnull owner, const char *_Nonnull bytes, 
 /// A client; NULL, with the reason in `message`, when the library cannot be loaded.
 struct ccurl *_Nullable ccurl_open(struct ccurl_tls tls, char *_Nonnull message, size_t capacity);
 
-/// Posts the JSON `body` to `url`, or gets `url` when `body` is NULL. Returns the HTTP status, or -1.
+/// Posts the JSON `body` to `url`, or gets `url` when `body` is NULL. `header` is one more header line, or NULL.
+/// Returns the HTTP status, or -1.
 int ccurl_request(struct ccurl *_Nonnull client, const char *_Nonnull url, const char *_Nullable body,
-                  long timeout_milliseconds, ccurl_receiver _Nonnull receiver, void *_Nonnull owner);
+                  const char *_Nullable header, long timeout_milliseconds, ccurl_receiver _Nonnull receiver,
+                  void *_Nonnull owner);
 
 /// Why the last request returned -1.
 const char *_Nonnull ccurl_error(const struct ccurl *_Nonnull client);
