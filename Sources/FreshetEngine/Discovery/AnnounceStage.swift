@@ -91,30 +91,55 @@ struct AnnounceStage: Stage, ~Copyable {
                 name: title, origin: "", address: url.address.host, port: url.address.port)
             description.transport = url.scheme == .udp ? .udp : .rtp
             description.freshetURL =
-                tree?.description ?? (signer ?? url.signer).map { "rtp://\(url.address)?signer=\($0)" }
+                tree.map { reachable($0, beside: url.address, interface: url.interface).description }
+                ?? (signer ?? url.signer).map { "rtp://\(url.address)?signer=\($0)" }
             if !arguments.text("secret-file").isEmpty {
                 description.payloadType = SignatureExtension.encryptedPayloadType
                 description.encodingName = AnnouncedStream.encryptedFormat
             }
-            try add(description, ttl: url.ttl, interface: url.interface, context: &context)
+            try add(
+                description, stream: url.address, ttl: url.ttl, interface: url.interface, context: &context)
         }
-        if groups.isEmpty, let tree {
+        if groups.isEmpty, var tree {
+            tree = reachable(tree, beside: Announcer.group(for: tree.host), interface: nil)
             var description = SessionDescription(name: title, origin: "", address: tree.host, port: tree.port)
             description.transport = .tree
             description.freshetURL = tree.description
-            try add(description, ttl: nil, interface: nil, context: &context)
+            try add(description, stream: nil, ttl: nil, interface: nil, context: &context)
         }
         nextDeadline = context.now
     }
 
     private mutating func add(
-        _ description: SessionDescription, ttl: Int?, interface: String?, context: inout StageContext
+        _ description: SessionDescription, stream: SocketAddress?, ttl: Int?, interface: String?,
+        context: inout StageContext
     ) throws(StageError) {
-        let named = arguments.text("interface")
         announcers.append(
             try Announcer(
-                description, ttl: ttl ?? arguments.integer("ttl") ?? 1,
-                interface: interface ?? (named.isEmpty ? nil : named), random: &context.random))
+                description, stream: stream, ttl: ttl ?? arguments.integer("ttl") ?? 1,
+                interface: interface ?? defaultInterface, random: &context.random))
+    }
+
+    private var defaultInterface: String? {
+        arguments.text("interface").isEmpty ? nil : arguments.text("interface")
+    }
+
+    /// `tree` with this host's address on the network that `group` is sent to, if its coordinator runs here and listens on
+    /// all addresses. Viewers on that network may have no route to the host's other addresses.
+    private func reachable(_ tree: ControlURL, beside group: SocketAddress, interface: String?) -> ControlURL
+    {
+        let listen = arguments.text("listen")
+        guard !arguments.text("name").isEmpty,
+            let listened = try? TreeOptions.address(
+                listen.isEmpty ? ":7400" : listen, "listen", of: "announce"),
+            listened.isAny, listened.family == group.family
+        else { return tree }
+        let named = (interface ?? defaultInterface).flatMap { try? NetworkInterface.named($0) }
+        guard let own = Route.source(towards: group, by: named), !own.isAny, !own.isLoopback, !own.needsScope
+        else { return tree }
+        var tree = tree
+        tree.host = own.host
+        return tree
     }
 
     /// A URL never gives the title, since any part of it may be secret.

@@ -72,7 +72,7 @@ package struct AnnouncedStream: Sendable {
         var all =
             try URLParts(url).options().filter { own in !options.contains { $0.key == own.key } } + options
         if joinURL == nil, let group, !all.contains(where: { $0.key == "interface" }),
-            NetworkInterface.sending(to: group)?.name != interface
+            group.family == .ipv6 || NetworkInterface.routing(to: group)?.name != interface
         {
             all.append(("interface", interface[...]))
         }

@@ -30,7 +30,7 @@ package final class SAPListener {
 
     private func open(_ family: SocketAddress.Family, on interface: String) throws(SystemCallError) {
         let socket = try MessageSocket(.any(family, port: SAPPacket.port), isShared: true)
-        // Linux gives an IPv6 socket a group's datagrams from every interface; they then count for the last one.
+        socket.readOnlyJoinedInterfaces()
         for group in SAPPacket.groups.map({ SocketAddress($0) }) where group.family == family {
             try socket.join(group, interface: interface)
         }

@@ -220,9 +220,12 @@ final class StreamSender {
             throw .usage("sdp describes an rtp:// destination, and there is none")
         }
         let address = request.url.address
-        let interface =
-            request.interface.map { try? NetworkInterface.named($0) } ?? NetworkInterface.sending(to: address)
-        let origin = interface?.address(of: address.family)?.host
+        let named = request.interface.map { try? NetworkInterface.named($0) }
+        let interface = named ?? NetworkInterface.sending(to: address)
+        // Of an interface's several addresses, the kernel chooses one for the group.
+        let source =
+            address.isMulticast && interface != nil ? Route.source(towards: address, by: named ?? nil) : nil
+        let origin = (source ?? interface?.address(of: address.family))?.host
         let description = SessionDescription(
             name: "Freshet", origin: origin ?? (address.family == .ipv4 ? "127.0.0.1" : "::1"),
             address: address.host,

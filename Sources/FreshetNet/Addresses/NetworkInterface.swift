@@ -77,10 +77,15 @@ public struct NetworkInterface: Sendable {
     /// The interface by which the kernel sends to `address` where nobody names one; `nil` when it knows no way there, or no
     /// one interface has the address that it would send from.
     public static func sending(to address: SocketAddress) -> NetworkInterface? {
-        if address.needsScope { return (try? Route(to: address)).flatMap { numbered($0.interfaceIndex) } }
+        if address.needsScope { return routing(to: address) }
         guard let own = Route.source(towards: address), let all = try? list() else { return nil }
         let owners = all.filter { $0.addresses.contains(own) }
         return owners.count == 1 ? owners[0] : nil
+    }
+
+    /// The interface of the route to `address`; `nil` without a route, or with several next hops.
+    package static func routing(to address: SocketAddress) -> NetworkInterface? {
+        (try? Route(to: address)).flatMap { numbered($0.interfaceIndex) }
     }
 
     /// The interface with the kernel's number `index`.

@@ -26,10 +26,14 @@ package struct Route: Equatable, Sendable {
         mtu = entry.mtu > 0 ? Int(entry.mtu) : nil
     }
 
-    /// The address, with port 0, that this host sends from to `address`; `nil` without a route. Nothing is sent.
-    package static func source(towards address: SocketAddress) -> SocketAddress? {
+    /// The address, with port 0, that this host sends from to `address`; `nil` without a route. Multicast leaves by
+    /// `interface` if that is given. Nothing is sent.
+    package static func source(towards address: SocketAddress, by interface: NetworkInterface? = nil)
+        -> SocketAddress?
+    {
         do {
             let socket = try UDPSocket(address.family)
+            if let interface { try socket.setMulticastInterface(interface) }
             try socket.connect(address)
             return socket.localAddress?.with(port: 0)
         } catch { return nil }

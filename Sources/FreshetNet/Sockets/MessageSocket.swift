@@ -1,5 +1,4 @@
 import CLinux
-import Glibc
 
 /// A UDP socket for rare messages, read one at a time and without a packet pool, and its group memberships.
 package final class MessageSocket {
@@ -41,6 +40,11 @@ package final class MessageSocket {
         memberships.append(membership)
     }
 
+    /// Makes ``read(_:)`` skip multicast that arrives by an interface on which this socket has not joined.
+    package func readOnlyJoinedInterfaces() {
+        if socket.family == .ipv6 { socket.reportDestination() }
+    }
+
     /// Joins again where a membership went with its interface.
     package func confirmMemberships() {
         for index in memberships.indices { _ = memberships[index].confirm(socket) }
@@ -48,18 +52,18 @@ package final class MessageSocket {
 
     /// Passes at most 256 waiting datagrams to `take`. One of more than 8192 bytes is cut to that length.
     package func read(_ take: (RawSpan, SocketAddress) -> Void) {
+        let capacity = buffer.count
         for _ in 0..<256 {
-            var storage = sockaddr_storage()
-            var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
-            let (number, capacity) = (socket.number, buffer.count)
-            let (byteCount, sender) = withUnsafeMutablePointer(to: &storage) { storage in
-                let address = UnsafeMutableRawPointer(storage).assumingMemoryBound(to: sockaddr.self)
-                return (
-                    recvfrom(number, &buffer, capacity, 0, address, &length), SocketAddress(copying: storage)
-                )
+            var (from, to, index) = (clinux_address(), clinux_address(), UInt32(0))
+            let byteCount = clinux_receive_one(socket.number, &buffer, capacity, &from, &to, &index)
+            guard byteCount >= 0 else { return }
+            // Linux gives an IPv6 socket a group's datagrams from every interface on which any socket has joined it.
+            if index != 0, SocketAddress(raw: to).isMulticast,
+                !memberships.contains(where: { $0.interfaceIndex == index })
+            {
+                continue
             }
-            guard byteCount >= 0, let sender else { return }
-            let datagram = Array(buffer[..<byteCount])
+            let (datagram, sender) = (Array(buffer[..<Int(byteCount)]), SocketAddress(raw: from))
             // Multicast that is routed by loopback has no source address.
             take(datagram.span.bytes, sender.isAny ? .loopback(sender.family, port: sender.port) : sender)
         }

@@ -13,7 +13,12 @@ package struct SessionDirectory: Sendable {
         /// The network interface that it came by.
         package let interface: String
         fileprivate let hash: UInt16
-        fileprivate let expiryDeadline: Instant
+        fileprivate let heard: Instant
+        /// The longest time between two of its announcements; zero after the first.
+        fileprivate let period: Nanoseconds
+
+        /// RFC 2974 §4: ten periods or one hour, whichever is longer.
+        fileprivate var expiryDeadline: Instant { heard + max(period * 10, .seconds(3600)) }
 
         /// A restarted sender has a new hash and session ID, and FFmpeg gives all sessions one ID. So a stream is
         /// identified by its destination, and a tree also by its name.
@@ -28,8 +33,6 @@ package struct SessionDirectory: Sendable {
 
     /// Entries at most.
     package static let entryLimit = 1024
-    /// An entry that is not announced again for this long is forgotten.
-    package static let expiryTimeout = Nanoseconds.seconds(60)
 
     private var all: [Entry] = []
     /// Packets that were malformed, encrypted or compressed, or described no stream.
@@ -65,12 +68,12 @@ package struct SessionDirectory: Sendable {
             unreadableCount += 1
             return nil
         }
-        let entry = Entry(
-            description: description, announcer: sender, interface: interface, hash: packet.hash,
-            expiryDeadline: now + SessionDirectory.expiryTimeout)
         let known = all.firstIndex {
             $0.announcer.isSameHost(as: sender) && $0.isOfSameStream(as: description)
         }
+        let entry = Entry(
+            description: description, announcer: sender, interface: interface, hash: packet.hash, heard: now,
+            period: known.map { max(all[$0].period, now - all[$0].heard) } ?? .zero)
         if known == nil, all.count == SessionDirectory.entryLimit {
             all.removeAll { $0.expiryDeadline <= now }
         }

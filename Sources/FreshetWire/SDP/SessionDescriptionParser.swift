@@ -53,6 +53,9 @@ extension SessionDescription {
 
 /// What has been read of a description so far.
 private struct SDPParser {
+    /// One a=source-filter line that includes sources (RFC 4570).
+    private typealias Filter = (destination: String, sources: [String])
+
     /// One m= section.
     private struct Medium {
         var port: UInt16
@@ -60,14 +63,14 @@ private struct SDPParser {
         var connection: (address: SessionDescription.Address, timeToLive: UInt8?)?
         var controlPort: UInt16?
         var mappings: [(payloadType: UInt8, name: Substring, clockRate: UInt32)] = []
-        var sources: [String] = []
+        var filters: [Filter] = []
         var transport: SessionDescription.Transport?
     }
 
     private var name = ""
     private var origin = (id: UInt64(0), version: UInt64(0), address: SessionDescription.Address("0.0.0.0"))
     private var connection: (address: SessionDescription.Address, timeToLive: UInt8?)?
-    private var sources: [String] = []
+    private var filters: [Filter] = []
     private var media: [Medium] = []
     private var freshetURL: String?
 
@@ -158,7 +161,8 @@ private struct SDPParser {
             let found = fields[4...].prefix(SDPParser.sourceLimit).filter { SDPParser.isAddress($0) }.map {
                 String($0)
             }
-            if media.isEmpty { sources = found } else { media[media.count - 1].sources = found }
+            let filter = (fields[3].prefix { $0 != "/" }.lowercased(), found)
+            if media.isEmpty { filters.append(filter) } else { media[media.count - 1].filters.append(filter) }
         } else if name == "rtpmap", !media.isEmpty, fields.count == 2 {
             let parts = fields[1].split(separator: "/")
             guard let type = UInt8(fields[0]), parts.count >= 2,
@@ -172,6 +176,20 @@ private struct SDPParser {
         }
     }
 
+    /// The sources that `filters` give for `address`, without those of the other IP version. A filter that names the
+    /// address comes first. One that names another medium's address does not apply.
+    private func sources(in filters: [Filter], for address: SessionDescription.Address) -> [String] {
+        let named = Set(([connection] + media.map(\.connection)).compactMap { $0?.address.text.lowercased() })
+        let own = filters.filter { $0.destination == address.text.lowercased() }
+        let found = (own.isEmpty ? filters.filter { !named.contains($0.destination) } : own).flatMap(
+            \.sources)
+        let fitting = found.filter { source in
+            let isIPv4 = source.allSatisfy { $0.isNumber || $0 == "." }
+            return address.isIPv6 ? !isIPv4 : !source.contains(":")
+        }
+        return Array(fitting.prefix(SDPParser.sourceLimit))
+    }
+
     /// The first medium of MPEG-TS in RTP; without any, the first of RTP; without any, the first of another transport.
     var best: SessionDescription? {
         var other: SessionDescription?
@@ -180,6 +198,8 @@ private struct SDPParser {
             guard let transport = medium.transport, let connection = medium.connection ?? connection else {
                 continue
             }
+            let own = sources(in: medium.filters, for: connection.address)
+            let senders = own.isEmpty ? sources(in: filters, for: connection.address) : own
             for type in medium.payloadTypes {
                 let mapping = medium.mappings.first { $0.payloadType == type }
                 // Type 33 is MPEG-TS without a word (RFC 3551 §6).
@@ -188,7 +208,7 @@ private struct SDPParser {
                     name: name, origin: origin.address.text, address: connection.address.text,
                     port: medium.port,
                     timeToLive: connection.timeToLive ?? 1,
-                    sources: medium.sources.isEmpty ? sources : medium.sources,
+                    sources: senders,
                     sessionID: origin.id, sessionVersion: origin.version)
                 found.transport = transport
                 found.freshetURL = freshetURL

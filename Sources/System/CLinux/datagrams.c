@@ -239,6 +239,30 @@ int clinux_send_one(
     return sendmsg(descriptor, &header, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 ? -errno : 0;
 }
 
+int clinux_receive_one(
+    int descriptor, void *bytes, size_t capacity, struct clinux_address *from, struct clinux_address *to,
+    uint32_t *interface_index) {
+    union {
+        struct cmsghdr align;
+        char bytes[CMSG_SPACE(sizeof(struct in6_pktinfo))];
+    } control;
+    *from = *to = (struct clinux_address){0};
+    *interface_index = 0;
+    struct iovec part = {bytes, capacity};
+    struct msghdr header = {.msg_name = from->bytes, .msg_namelen = sizeof from->bytes, .msg_iov = &part, .msg_iovlen = 1,
+                            .msg_control = control.bytes, .msg_controllen = sizeof control.bytes};
+    ssize_t count = recvmsg(descriptor, &header, MSG_DONTWAIT);
+    if (count < 0) return -errno;
+    from->length = header.msg_namelen;
+    const struct cmsghdr *first = CMSG_FIRSTHDR(&header);
+    if (first != NULL && first->cmsg_level == IPPROTO_IPV6 && first->cmsg_type == IPV6_PKTINFO) {
+        const struct in6_pktinfo *info = (const void *)CMSG_DATA(first);
+        *to = clinux_address_make(AF_INET6, info->ipi6_addr.s6_addr, 0, 0);
+        *interface_index = info->ipi6_ifindex;
+    }
+    return (int)count;
+}
+
 struct clinux_sender {
     int capacity;
     struct mmsghdr *messages;

@@ -23,13 +23,20 @@ struct SessionDirectoryTests {
         directory.entries(at: .zero + .seconds(second)).map(\.description.name)
     }
 
-    @Test("A restarted sender replaces its entry, and a silent one is forgotten after a minute")
+    @Test("A restarted sender replaces its entry, and a silent one is forgotten after an hour")
     mutating func renewal() {
         hear("old")
         hear("other", port: 5006)
         hear("new", hash: 2, second: 30)
-        #expect(titles(second: 59) == ["new", "other"])
-        #expect(titles(second: 60) == ["new"])
+        #expect(titles(second: 3599) == ["new", "other"])
+        #expect(titles(second: 3600) == ["new"])
+    }
+
+    @Test("A slow announcer is kept for ten of its periods, also when a copy of an announcement comes")
+    mutating func slowAnnouncer() {
+        for second: Int64 in [0, 900, 900] { hear("slow", second: second) }
+        #expect(titles(second: 9899) == ["slow"])
+        #expect(titles(second: 9900) == [])
     }
 
     @Test("A deletion needs the announcer's address, hash and stream")
@@ -47,8 +54,8 @@ struct SessionDirectoryTests {
     mutating func bounds() {
         for port in 0..<UInt16(SessionDirectory.entryLimit + 3) { hear("a", port: port) }
         #expect(titles().count == SessionDirectory.entryLimit && directory.overflowCount == 3)
-        hear("late", port: 9999, second: 61)
-        #expect(titles(second: 61) == ["late"])
+        hear("late", port: 9999, second: 3601)
+        #expect(titles(second: 3601) == ["late"])
         let noise: [UInt8] = [1, 2, 3]
         directory.receive(noise.span.bytes, from: PeerAddress(v4: 1, port: 1), interface: "lo", now: .zero)
         #expect(directory.unreadableCount == 1)

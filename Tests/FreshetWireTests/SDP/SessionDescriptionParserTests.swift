@@ -50,6 +50,19 @@ import Testing
         #expect(description.sources == ["192.0.2.7", "192.0.2.8"] && description.clockRate == 90_000)
     }
 
+    @Test(
+        "A source filter applies to its own group and IP version",
+        arguments: [
+            (["IP4 232.1.1.1 192.0.2.1", "IP4 232.2.2.2 192.0.2.2"], ["192.0.2.1"]),
+            (["IP4 232.2.2.2 192.0.2.2"], []),
+            (["* * 2001:db8::1 192.0.2.1"], ["192.0.2.1"]), (["IP4 232.1.1.1/16 192.0.2.1"], ["192.0.2.1"]),
+        ])
+    func sourceFilters(filters: [String], sources: [String]) {
+        let media = ["232.1.1.1", "232.2.2.2"].map { "m=video 5004 RTP/AVP 33\nc=IN IP4 \($0)/16\n" }
+        let text = (["v=0\n"] + filters.map { "a=source-filter: incl IN \($0)\n" } + media).joined()
+        #expect(SessionDescription(parsing: text)?.sources == sources)
+    }
+
     @Test func type33NeedsNoMapping() throws {
         let text = "v=0\r\nc=IN IP4 239.1.1.1/3\r\nm=video 5004 RTP/AVP 33\r\n"
         let description = try #require(SessionDescription(parsing: text))

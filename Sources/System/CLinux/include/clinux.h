@@ -91,6 +91,11 @@ int clinux_local_address(int descriptor, struct clinux_address *address);
 int clinux_send_one(
     int descriptor, const struct clinux_address *to, const struct clinux_address *from, const void *bytes,
     size_t byte_count);
+// Receives one datagram: its length, or a negative errno. After clinux_report_destination on an IPv6 socket, `to` is its
+// destination and `interface_index` where it arrived; otherwise they are empty and 0.
+int clinux_receive_one(
+    int descriptor, void *bytes, size_t capacity, struct clinux_address *from, struct clinux_address *to,
+    uint32_t *interface_index);
 
 // Options, each zero or a negative errno.
 int clinux_share_port(int descriptor, int is_shared);
