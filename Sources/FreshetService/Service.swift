@@ -82,7 +82,7 @@ package final class Service {
                 resources.waker.wake()
             }
             var deadline = earliest(sampleDeadline, channels.advance(to: now))
-            resources.hooks.advance()
+            resources.hooks.advance(to: now)
             if !resources.hooks.isIdle { deadline = earliest(deadline, now + Service.hookInterval) }
             if let stopStart {
                 if channels.isEmpty, resources.hooks.isIdle { return }
@@ -96,6 +96,7 @@ package final class Service {
         (resources.log.format, resources.log.level) = (configuration.logFormat, configuration.logLevel)
         resources.defaultHook = configuration.hook
         resources.files.apply(configuration.folders.limits)
+        resources.hooks.timeout = configuration.hookTimeout
         return channels.apply(configuration)
     }
 

@@ -29,6 +29,8 @@ package struct ServiceConfiguration: Sendable {
     let logLevel: ServiceLog.Level
     /// The command for events of channels that have none of their own.
     let hook: String?
+    /// How long a hook may run; zero for no limit, `nil` for the defaults.
+    let hookTimeout: Nanoseconds?
     /// The token that the API needs for changes; empty when it allows none.
     private(set) var token = ""
     /// What the API may read and write.
@@ -59,6 +61,10 @@ package struct ServiceConfiguration: Sendable {
         logFormat = try settings.choice("log") ?? .text
         logLevel = try settings.choice("log-level") ?? .info
         hook = try settings.text("hook")?.text
+        hookTimeout =
+            if case .duration(let span)? = try settings.value("hook-timeout", as: .seconds) { span } else {
+                nil
+            }
         let (api, proxy, list) = (settings.take("api"), settings.take("udpxy"), settings.take("channels"))
         try settings.finish()
         try readAPI(api)
