@@ -77,6 +77,7 @@ struct SAPTests {
                 s = socket.socket(type=socket.SOCK_DGRAM)
                 for _ in range(400):
                     s.sendto(b"\\x20\\0\\0\\1\\0\\0\\0\\0" + text, ("224.2.127.254", 9875))
+                    print("sent", flush=True)
                     time.sleep(0.25)
                 """
             let tree = ["--name", "show", "--token", "open-sesame", "--announce"]
@@ -94,6 +95,7 @@ struct SAPTests {
             #expect(scratch.bytes("a.ts").count > 10_000 && scratch.bytes("b.ts").count > 10_000)
             let refusal = try await refused.end(within: 60)
             #expect(refusal.status == 1 && refusal.errors.contains("not MPEG-TS"), "\(refusal)")
+            try await wait(for: "the hostile announcement", within: 60) { senders[3].output.contains("sent") }
             try await check(
                 table: lists[0].stop().output, json: lists[1].stop().output, playlist: lists[2].stop().output)
             for sender in senders { sender.signal(SIGTERM) }
