@@ -91,7 +91,9 @@ struct TimestampLine {
             let isInPlace = place - expected >= -back && place - expected <= forwardLimit
             let isWithOthers = place >= expected && abs(place - furthest) <= TimestampLine.jumpLimit
             guard isInPlace || isWithOthers else { continue }
-            let distance = min(abs(place - expected), abs(place - furthest))
+            // A track that was away belongs where the others are, not where it stopped.
+            let wasAway = furthest - expected > TimestampLine.startLimit
+            let distance = min(wasAway ? .max : abs(place - expected), abs(place - furthest))
             if best.map({ distance < $0.distance }) ?? true { best = (candidate, distance) }
         }
         return best?.index
