@@ -5,7 +5,7 @@ import Testing
 @testable import FreshetMedia
 
 /// Gives the packets of a stream at once, and keeps what is made of them.
-private final class StoredEnds: LiveRemuxerEnds {
+final class StoredEnds: LiveRemuxerEnds {
     private let stream: [UInt8]
     private var place = 0
     private(set) var output: [UInt8] = []

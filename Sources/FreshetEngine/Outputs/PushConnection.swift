@@ -112,7 +112,7 @@ final class PushConnection: LiveRemuxerEnds, @unchecked Sendable {
             defer { buffer.deallocate() }
             while case let count = read(into: buffer), count > 0, write(.init(rebasing: buffer[..<count])) {}
         } else {
-            try LiveRemuxer.run(self, as: .flv)
+            try FLVRemuxer.run(self) { _ in }
         }
         if let writeFailure { throw writeFailure }
         // An SRT receiver discards what it has not played when the connection closes.

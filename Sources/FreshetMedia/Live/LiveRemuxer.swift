@@ -25,14 +25,15 @@ public enum LiveRemuxer {
     package enum Format: Sendable {
         /// Fragmented MP4, which browsers play. A fragment begins at each keyframe and at least every quarter of a second.
         case mp4
-        /// FLV, for RTMP.
-        case flv
         /// HLS: `index.m3u8` and `segment-N.ts`, numbered from `firstNumber`. A number above 0 marks a discontinuity.
         case hls(firstNumber: Int)
     }
 
     /// How many segments the playlist of HLS lists.
     package static let listedSegmentCount = 5
+
+    /// What to do about a track that a live output cannot carry.
+    static let advice = "re-encode the stream with --transcode all"
 
     private static func options(_ format: Format) -> MediaMuxer.Options {
         var options: MediaMuxer.Options
@@ -43,8 +44,6 @@ public enum LiveRemuxer {
                 ("movflags", "+delay_moov+default_base_moof+frag_keyframe+skip_trailer"),
                 ("frag_duration", "250000"),
             ]
-        case .flv:
-            options = MediaMuxer.Options(container: .flv)
         case .hls(let firstNumber):
             options = MediaMuxer.Options(container: .hls)
             options.settings = [
@@ -54,7 +53,7 @@ public enum LiveRemuxer {
                 ("hls_flags", firstNumber > 0 ? "omit_endlist+discont_start" : "omit_endlist"),
             ]
         }
-        options.advice = "re-encode the stream with --transcode all"
+        options.advice = advice
         return options
     }
 
@@ -112,7 +111,8 @@ public enum LiveRemuxer {
         }
     }
 
-    private final class EndsOutput: MuxedBytes {
+    /// Passes a muxer's bytes to the ends.
+    final class EndsOutput: MuxedBytes {
         private let ends: LiveRemuxerEnds
         private(set) var isUnwanted = false
         init(_ ends: LiveRemuxerEnds) { self.ends = ends }

@@ -54,7 +54,8 @@ struct MediaContainer {
     static let hls = MediaContainer(name: "HLS", muxerName: "hls", settings: [], needsSeeking: false)
     /// FLV as RTMP carries it.
     static let flv = MediaContainer(
-        name: "RTMP", muxerName: "flv", settings: [("flvflags", "no_duration_filesize")], needsSeeking: false)
+        name: "RTMP", muxerName: "flv", settings: [("flvflags", "no_duration_filesize+no_sequence_end")],
+        needsSeeking: false)
 
     /// The names that `format=` takes.
     static var names: [String] { table.map(\.container.name) }
@@ -110,6 +111,9 @@ struct MediaContainer {
         if muxerName == "mp4", codec == AV_CODEC_ID_MP3, track.parameters.pointee.sample_rate < 16000 {
             return false
         }
+        if muxerName == "flv", codec == AV_CODEC_ID_MP3 {
+            return [11025, 22050, 44100, 48000].contains(track.parameters.pointee.sample_rate)
+        }
         let muxer = track.ffmpeg.calls.av_guess_format(muxerName, nil, nil)
         return track.ffmpeg.calls.avformat_query_codec(muxer, codec, -1) == 1
     }
@@ -117,6 +121,7 @@ struct MediaContainer {
     /// What `avformat_query_codec` accepts, and the muxer then refuses.
     private static let refusedCodecs: [String: Set<UInt32>] = [
         "mp4": [AV_CODEC_ID_TRUEHD.rawValue],
+        "flv": [AV_CODEC_ID_MPEG4.rawValue, AV_CODEC_ID_H263.rawValue],
         "matroska": Set(
             [
                 AV_CODEC_ID_RAWVIDEO, AV_CODEC_ID_ATRAC3, AV_CODEC_ID_COOK, AV_CODEC_ID_RA_288,
