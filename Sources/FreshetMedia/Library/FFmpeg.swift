@@ -15,8 +15,11 @@ struct FFmpeg: @unchecked Sendable {
         guard let table = cffmpeg_load(&message, message.count) else {
             throw .failure(text(message))
         }
+        _ = srtLogInstallation
         return FFmpeg(table: table)
     }
+
+    private static let srtLogInstallation: Void = SRTLog.install()
 
     /// The functions.
     var calls: cffmpeg_functions {

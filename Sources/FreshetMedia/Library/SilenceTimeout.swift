@@ -11,6 +11,10 @@ final class SilenceTimeout {
     var allowance: Int64 = 0
     /// True once FFmpeg was told to give up. It stays so.
     private(set) var hasExpired = false
+    /// Called once, when FFmpeg first asks whether to give up.
+    var onFirstPoll: (() -> Void)?
+    /// The log of the SRT connection that this thread is opening.
+    private let srtLog = SRTLog.ofThisThread.last
     private let span: Nanoseconds
     private var deadline: Int64 = 0
     private var seenByteCount: Int64 = 0
@@ -53,7 +57,8 @@ final class SilenceTimeout {
     }
 
     private func mustEnd() -> Bool {
-        if MediaInterrupt.isRequested || hasExpired { return true }
+        onFirstPoll.take()?()
+        if MediaInterrupt.isRequested || hasExpired || srtLog?.endsWait == true { return true }
         if span.count == 0 { return false }
         if takeProgress() { restart() }
         hasExpired = isOver
@@ -82,6 +87,7 @@ final class SilenceTimeout {
     /// Why a call failed, in words.
     func explain(_ code: Int32, _ ffmpeg: FFmpeg) -> String {
         if hasExpired { return silence }
+        if let refusal = srtLog?.refusal { return refusal }
         let words = ffmpeg.explain(code)
         guard words.lowercased().contains("certificate") else { return words }
         return "its certificate is not trusted or is for another host; "

@@ -29,6 +29,8 @@ static void remember_log(void *source, int level, const char *format, va_list ar
     length = (int)strcspn(line, "\r\n");
     // A lone line end, or the bare continuation of a line, says nothing.
     if (length < 3) return;
+    // RTMP logs this after the line that has the cause.
+    if (log_line[0] != 0 && strstr(line, "Cannot open connection ") == line) return;
     memcpy(log_line, line, (size_t)length);
     log_line[length] = 0;
 }

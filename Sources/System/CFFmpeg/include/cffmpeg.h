@@ -23,6 +23,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "csrt_log.h"
+
 #if LIBAVFORMAT_VERSION_INT < AV_VERSION_INT(59, 27, 100)
 #error "Freshet needs FFmpeg 5.1 or later"
 #endif
