@@ -1,3 +1,4 @@
+import FreshetMedia
 import FreshetNet
 import Glibc
 
@@ -5,4 +6,10 @@ import Glibc
 signal(SIGPIPE, SIG_IGN)
 StandardStreams.complete()
 SafeText.learn(arguments: CommandLine.arguments)
-exit(CommandLineTool.run())
+let exitStatus = CommandLineTool.run()
+// An output's thread may still be in a name lookup or in libsrt, whose destructors must not run under it.
+if ProtocolOutput.isInUse {
+    fflush(nil)
+    _exit(exitStatus)
+}
+exit(exitStatus)

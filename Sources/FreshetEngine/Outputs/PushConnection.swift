@@ -7,39 +7,40 @@ internal import Synchronization
 /// Sends a stream to an SRT or RTMP peer on a thread of its own, and connects again when the connection breaks.
 ///
 /// It reads a ring, so a peer that is slow or away never slows the pipeline. After a break it goes on at a keyframe.
+/// FFmpeg looks the host name up at each attempt. Nothing can interrupt that, so nobody waits for the thread.
 final class PushConnection: LiveRemuxerEnds, @unchecked Sendable {
-    // Safe to share: `cursor`, `output` and `writeFailure` are the thread's own; the rest is atomic or locked.
-
-    /// What the stage reads of it.
-    struct Status {
-        var notices: [String] = []
-        var sentByteCount = 0
-        var skippedByteCount = 0
-        /// Why it is not connected.
-        var failure: String?
-        var hasEnded = false
-    }
+    // Safe to share: the variables but `thread` are the thread's own; the rest is atomic or locked.
 
     private static let peerTimeout = Nanoseconds.seconds(10)
     /// A peer that connects before the stream is this long gets all of it.
     private static let earlyByteCount = 512 << 10
 
     let ring = BroadcastRing(capacity: (4 << 20) / 188 * 188, joints: .every(188))
-    let status = Mutex(Status())
+    let status: Mutex<Status>
     /// Bytes put into the ring; written by the stage.
     let byteCount = Atomic<Int>(0)
     private let url: String
+    private let trust: TLSTrust
+    /// A listener waits for its peer without a limit.
+    private let isListener: Bool
+    private let srtLog: SRTLog?
     private let scope: InterruptScope
     private let isClosed = Atomic<Bool>(false)
     private var thread: LoopThread?
     private var cursor = BroadcastRing.Cursor()
     private var output: ProtocolOutput?
     private var writeFailure: StageError?
+    /// True once this attempt of a listener has bound its port.
+    private var isBound = false
 
     /// Starts to connect to `url`. The thread keeps this object until ``stop()``.
-    init(url: String, random: PRNG) throws(StageError) {
+    init(url: String, trust: TLSTrust, random: PRNG) throws(StageError) {
         try ProtocolOutput.checkProtocol(of: url)
         self.url = url
+        self.trust = trust
+        status = Mutex(Status(url: url))
+        isListener = URLParts.isListener(url)
+        srtLog = FFmpegURL.log(for: url)
         scope = try InterruptScope()
         super.init()
         // A TLS library writes without MSG_NOSIGNAL.
@@ -60,26 +61,36 @@ final class PushConnection: LiveRemuxerEnds, @unchecked Sendable {
         scope.request()
     }
 
-    /// Ends the thread, and waits for it.
+    /// Ends the thread, without waiting for it.
     func stop() {
         interrupt()
-        thread.take()?.join()
+        if let thread = thread.take() { _ = BackgroundJob(name: "freshet-stop") { thread.join() } }
+    }
+
+    /// The status, with the notices since the last call.
+    func takeStatus() -> Status {
+        let logged = srtLog?.takeNotices().map { "\(url): \($0)" } ?? []
+        return status.withLock { status in
+            defer { status.notices = [] }
+            status.notices += logged
+            return status
+        }
     }
 
     private var isSRT: Bool { url.hasPrefix("srt:") }
-
-    /// A listener waits for its peer without a limit.
-    private var isListener: Bool { url.contains("mode=listener") || url.contains("listen=1") }
 
     private func run(_ random: PRNG) {
         var (random, backOff) = (random, BackOff())
         repeat {
             let start = MonotonicClock.now
-            do throws(StageError) { try connectAndSend() } catch { note(error) }
+            isBound = false
+            do throws(StageError) {
+                try connect()
+                try send()
+            } catch { note(error) }
             output = nil
-            if MonotonicClock.now - start > PushConnection.peerTimeout * 2 { backOff.reset() }
-            // An SRT listener must be there when its next caller comes.
-            if isListener, status.withLock({ $0.sentByteCount }) > 0 { backOff.reset() }
+            // A listener must be there when its next caller comes.
+            if isBound || MonotonicClock.now - start > PushConnection.peerTimeout * 2 { backOff.reset() }
             sleep(backOff.next(&random)) { isClosed.load(ordering: .acquiring) }
         } while !isClosed.load(ordering: .acquiring) && !MediaInterrupt.isRequested
         status.withLock { $0.hasEnded = true }
@@ -93,16 +104,24 @@ final class PushConnection: LiveRemuxerEnds, @unchecked Sendable {
     private func note(_ error: StageError) {
         if MediaInterrupt.isRequested { return }
         status.withLock { status in
-            if status.failure == nil {
-                let next = isListener ? "listening again" : "trying again"
-                status.notices.append("cannot send to \(url): \(error.message); \(next)")
-            }
-            status.failure = error.message
+            guard isBound else { return status.fail(error.message, next: "trying again") }
+            if output != nil { status.note("\(error.message); listening again") }
+            status.listen()
         }
     }
 
-    private func connectAndSend() throws(StageError) {
-        output = try ProtocolOutput(url: url, timeout: isListener ? .zero : PushConnection.peerTimeout)
+    private func connect() throws(StageError) {
+        let timeout = isListener ? .zero : PushConnection.peerTimeout
+        try SRTLog.capture(in: srtLog) { () throws(StageError) in
+            output = try ProtocolOutput(url: url, trust: trust, timeout: timeout) { [self] in
+                isBound = isListener
+                if isBound { status.withLock { $0.listen() } }
+            }
+        }
+        status.withLock { $0.connectionCount += 1 }
+    }
+
+    private func send() throws(StageError) {
         writeFailure = nil
         let isFirst = status.withLock { $0.sentByteCount == 0 }
         let isEarly = isFirst && byteCount.load(ordering: .relaxed) < PushConnection.earlyByteCount
@@ -112,7 +131,12 @@ final class PushConnection: LiveRemuxerEnds, @unchecked Sendable {
             defer { buffer.deallocate() }
             while case let count = read(into: buffer), count > 0, write(.init(rebasing: buffer[..<count])) {}
         } else {
-            try FLVRemuxer.run(self) { _ in }
+            try FLVRemuxer.run(self) { [self] report in
+                switch report {
+                case .notice(let text): status.withLock { $0.note(text) }
+                case .failure(let reason): status.withLock { $0.fail(reason, next: nil) }
+                }
+            }
         }
         if let writeFailure { throw writeFailure }
         // An SRT receiver discards what it has not played when the connection closes.
@@ -138,10 +162,7 @@ final class PushConnection: LiveRemuxerEnds, @unchecked Sendable {
             writeFailure = error
             return false
         }
-        status.withLock { status in
-            status.sentByteCount += bytes.count
-            if status.failure.take() != nil { status.notices.append("sending to \(url)") }
-        }
+        status.withLock { $0.send(bytes.count, now: MonotonicClock.now) }
         return true
     }
 }

@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetNet
 internal import FreshetStages
 internal import FreshetWire
@@ -16,7 +17,7 @@ struct PushStage: Stage, ~Copyable {
                     "srt://HOST:PORT, srt://ADDRESS:PORT?mode=listener, or rtmp:// or rtmps:// with HOST/APP/KEY"
                 ),
                 StageParameter("pass", .flag, default: "false", "pass the packets to the next stage too"),
-            ],
+            ] + TLSTrust.parameters,
             example:
                 "demux input=media/clip.ts ! packetize ! pace ! push to=srt://192.0.2.7:9000")
     }
@@ -29,32 +30,43 @@ struct PushStage: Stage, ~Copyable {
     private static let finishInterval = Nanoseconds.milliseconds(20)
     /// How long the rest of the stream may take to leave.
     private static let drainTimeout = Nanoseconds.seconds(5)
+    /// How long an interrupted connection may take to close. Only a name lookup takes longer.
+    private static let closeTimeout = Nanoseconds.milliseconds(500)
 
     private let url: String
     private let passes: Bool
+    private let trust: TLSTrust
+    /// Keeps outputs off the file of the authorities.
+    private let files: InputFiles
     private var connection: PushConnection?
     private var feed: StreamFeed?
     private var drainDeadline: Instant?
+    private var closeDeadline: Instant?
     private(set) var nextDeadline: Instant?
 
     init(arguments: StageArguments) throws(StageError) {
+        try FFmpegURL.check(arguments.text("to"))
         let parts = try URLParts(URLParts.lowercasingScheme(arguments.text("to")))
         guard let scheme = parts.scheme, URLParts.isPushed(parts.text) else {
             throw .usage("push: to must begin with srt://, rtmp:// or rtmps://, not '\(parts.text)'")
         }
-        // The last part of an RTMP path is the key that allows publishing.
+        // The last part of an RTMP path is the key that allows publishing. The query is part of it.
         if scheme != "srt", let slash = parts.path.lastIndex(of: "/") {
             SafeText.learn(secret: String(parts.path[slash...].dropFirst()))
+            SafeText.learn(secret: String(parts.query))
         }
         if try parts.port(from: 1) == nil, scheme == "srt" { throw parts.error("the port is missing") }
+        let trust = try TLSTrust(arguments: arguments)
         url = parts.text
         passes = arguments.flag("pass")
+        self.trust = trust
+        files = InputFiles(trust.caFile)
     }
 
     deinit { connection?.stop() }
 
     mutating func start(context: inout StageContext) throws(StageError) {
-        connection = try PushConnection(url: url, random: context.random.split(by: 1))
+        connection = try PushConnection(url: url, trust: trust, random: context.random.split(by: 1))
         nextDeadline = context.now
     }
 
@@ -90,11 +102,7 @@ struct PushStage: Stage, ~Copyable {
     }
 
     private func report(context: inout StageContext) -> PushConnection.Status? {
-        let status = connection?.status.withLock { status in
-            defer { status.notices = [] }
-            return status
-        }
-        guard let status else { return nil }
+        guard let status = connection?.takeStatus() else { return nil }
         for notice in status.notices { context.report(.notice(notice)) }
         context.counters[.bytesOut] = status.sentByteCount
         context.counters[.queueDrops] = status.skippedByteCount / 1316
@@ -109,14 +117,16 @@ struct PushStage: Stage, ~Copyable {
         drainDeadline = deadline
         if context.isStopping || context.now >= deadline {
             connection.interrupt()
+            closeDeadline = closeDeadline ?? context.now + PushStage.closeTimeout
         } else {
             connection.close()
         }
-        nextDeadline = status.hasEnded ? nil : context.now + PushStage.finishInterval
-        if status.hasEnded, status.sentByteCount == 0, feed != nil, !context.isStopping {
+        let hasEnded = status.hasEnded || closeDeadline.map { context.now >= $0 } == true
+        nextDeadline = hasEnded ? nil : context.now + PushStage.finishInterval
+        if hasEnded, status.sentByteCount == 0, feed != nil, !context.isStopping {
             throw .failure("nothing was sent to \(url): \(status.failure ?? "no peer has connected")")
         }
-        return status.hasEnded
+        return hasEnded
     }
 }
 

@@ -36,15 +36,11 @@ public struct DemuxStage: Stage, ~Copyable {
                 StageParameter(
                     "mapped", .flag, default: "false",
                     "deprecated: the file is read the same way with or without it"),
-                StageParameter(
-                    "ca-file", .text, default: "",
-                    "verify TLS certificates against the authorities in this PEM file; left out: the system's"
-                ),
-                StageParameter("insecure", .flag, default: "false", "accept any TLS certificate"),
+            ] + TLSTrust.parameters + [
                 StageParameter(
                     "options", .text, default: "",
                     "FFmpeg's options for protocol and container: name=value,name=value"
-                ),
+                )
             ],
             mayBlock: true,
             example: "demux input=media/clip.mp4 loop=forever ! packetize ! stats ! pace ! udp-send to=…")
@@ -70,11 +66,8 @@ public struct DemuxStage: Stage, ~Copyable {
         }
         options.fileRule = .current
         options.furtherLocations = Array(locations.dropFirst())
-        options.caFile = arguments.text("ca-file")
-        options.verifiesTLS = !arguments.flag("insecure")
-        if !options.verifiesTLS, !options.caFile.isEmpty {
-            throw .usage("demux: insecure checks no certificate, so ca-file has no use; give one of them")
-        }
+        for location in locations { try FFmpegURL.check(location) }
+        options.trust = try TLSTrust(arguments: arguments)
         options.formatName = arguments.text("format")
         options.streams = arguments.text("streams")
         options.rounds = try DemuxStage.rounds(arguments.text("loop"))

@@ -6,9 +6,11 @@ internal import FreshetMedia
 struct ReturningInput: ~Copyable {
     private static let firstWait = Nanoseconds.milliseconds(250)
     private static let longestWait = Nanoseconds.seconds(5)
+    private static let noticeInterval = Nanoseconds.milliseconds(20)
 
     private let options: MediaInput.Options
     private let returns: Bool
+    private let srtLog: SRTLog?
     private var medium: MediaInput?
     /// True when the last read gave nothing because nothing came within its short wait: read again.
     private(set) var isIdle = false
@@ -22,22 +24,41 @@ struct ReturningInput: ~Copyable {
     init(_ options: MediaInput.Options, returns: Bool) {
         self.options = options
         self.returns = returns
+        srtLog = FFmpegURL.log(for: options.location)
     }
 
     /// Opens the medium; waits for a server.
     mutating func open(context: inout StageContext) throws(StageError) {
         do throws(StageError) {
-            medium = try MediaInput(options)
+            try SRTLog.capture(in: srtLog, endingWaits: true) { () throws(StageError) in
+                medium = try MediaInput(options)
+            }
             retryTime = nil
-        } catch { try miss(error, context: &context) }
+        } catch {
+            // The wait was ended to report why no stream arrives. It then begins again.
+            guard srtLog?.hasUrgentNotice == true else { return try miss(error, context: &context) }
+            reportSRTNotices(context: &context)
+            retryTime = context.now
+        }
+    }
+
+    private func reportSRTNotices(context: inout StageContext) {
+        guard let srtLog, srtLog.hasNotices else { return }
+        for notice in srtLog.takeNotices() { context.report(.notice("\(options.location): \(notice)")) }
     }
 
     /// The same as ``MediaInput/read(into:context:)``; gives nothing while the medium is not there.
     mutating func read(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
+        reportSRTNotices(context: &context)
         if let retryTime {
-            if context.now >= retryTime { try open(context: &context) }
+            if srtLog != nil, !context.events.isEmpty {
+                // A listener may wait for ever, so the loop must take its notices first.
+                self.retryTime = max(retryTime, context.now + ReturningInput.noticeInterval)
+            } else if context.now >= retryTime {
+                try open(context: &context)
+            }
             if self.retryTime != nil { return true }
         }
         do throws(StageError) {

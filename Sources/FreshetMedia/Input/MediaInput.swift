@@ -36,6 +36,12 @@ public struct MediaInput: ~Copyable {
         /// Which files may be read.
         package var fileRule = FileRule.unrestricted
 
+        /// ``caFile`` and ``verifiesTLS`` together.
+        package var trust: TLSTrust {
+            get { TLSTrust(caFile: caFile, verifies: verifiesTLS) }
+            set { (caFile, verifiesTLS) = (newValue.caFile, newValue.verifies) }
+        }
+
         /// Options for what is at `location`; everything else as it is by default.
         public init(location: String) { self.location = location }
     }

@@ -54,9 +54,7 @@ struct MediaOpener {
         for location in locations {
             try MediaOpener(options, location: location, mayPassWhole: false).checkRule()
         }
-        if !options.caFile.isEmpty, access(options.caFile, R_OK) != 0 {
-            throw .failure("cannot read \(options.caFile): \(FileBytes.errorText())")
-        }
+        try options.trust.checkFile()
         if locations.count == 1 { return try open(options.location, options, within: []) }
         if locations.contains("-") { throw .usage("standard input cannot be one of several inputs") }
         // A typing error is told now, not when its turn has come.
@@ -128,7 +126,7 @@ struct MediaOpener {
     /// Throws unless the file rule allows the location and the CA file.
     private func checkRule() throws(StageError) {
         let rule = options.fileRule
-        if !options.caFile.isEmpty { try rule.check(options.caFile, for: .input) }
+        if !options.trust.caFile.isEmpty { try rule.check(options.trust.caFile, for: .input) }
         if let localPath { return try rule.check(localPath, for: .input) }
         if rule.isConfined, let scheme, !Playlist.remoteSchemes.contains(scheme) {
             throw .usage("\(name) is neither a file nor a network stream, so the API cannot use it")
@@ -260,10 +258,7 @@ struct MediaOpener {
 
     private var serverTimeout: Nanoseconds { options.timeout ?? .seconds(10) }
 
-    private var tls: NamedValues {
-        [("tls_verify", options.verifiesTLS ? "1" : "0")]
-            + (options.caFile.isEmpty ? [] : [("ca_file", options.caFile)])
-    }
+    private var tls: NamedValues { options.trust.settings }
 
     /// The packets of the transport stream in `bytes`, which begin with `head`, and how many bytes stand in front of the
     /// first; `nil` when they are none, or must be sought in.
