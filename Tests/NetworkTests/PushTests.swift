@@ -102,6 +102,24 @@ import Testing
             _ = try await server.end()
             #expect(try await receivedPictureCount() == 25)
         }
+
+        // A command passes its ca-file on. That may be its input's, so the system's authorities are still trusted.
+        let other = scratch.file("other.pem")
+        try await tool(
+            "openssl",
+            "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=other -keyout \(other).key -out \(other)"
+        )
+        let send = [Freshet.path, "send", input, "--to", "\(outer.url("rtmps"))/live/key", "--ca-file"]
+        let script = "mount --bind \(certificate) /etc/ssl/certs/ca-certificates.crt && exec \"$@\""
+        for words in [
+            send + [certificate],
+            ["unshare", "--map-root-user", "--mount", "sh", "-c", script, "sh"] + send + [other],
+        ] {
+            let server = try await startServer(at: inner)
+            let sent = try await run(words[0], Array(words.dropFirst()), within: 60)
+            #expect(sent.status == 0, "\(sent)")
+            _ = try await server.end()
+        }
         try await proxy.stop(SIGTERM)
     }
 

@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetNet
 internal import Glibc
 
@@ -29,7 +30,7 @@ package struct PipelineWarnings {
                 missingFiles(of: stage) + unknownNames(of: stage) + [shortKeep(of: stage)].compactMap { $0 }
             let folder = stage.text(ifAny: "cache")
             if !folder.isEmpty,
-                let other = caches.updateValue(owner, forKey: PipelineWarnings.normalized(folder))
+                let other = caches.updateValue(owner, forKey: RealPath.of(folder))
             {
                 found.append("the cache \(folder) is also that of \(other); give each its own folder")
             }
@@ -102,7 +103,7 @@ package struct PipelineWarnings {
     ) -> Bool {
         guard URLParts.scheme(of: source) != nil, URLParts.scheme(of: target) != nil else {
             return ["record", "file"].contains(sender.name)
-                && PipelineWarnings.normalized(source) == PipelineWarnings.normalized(target)
+                && RealPath.of(source) == RealPath.of(target)
         }
         guard let from = try? URLParts(source), let to = try? URLParts(target),
             (try? from.port(from: 0)) == (try? to.port(from: 0))
@@ -121,20 +122,5 @@ package struct PipelineWarnings {
 
     private static func interface(of parts: URLParts) -> String? {
         (try? StreamURLOptions.read(parts))?.first { $0.0 == "interface" }?.1
-    }
-
-    /// `path` with links and dots resolved, as far as it exists.
-    private static func normalized(_ path: String) -> String {
-        var names = path.split(separator: "/").filter { $0 != "." }
-        var rest: [Substring] = []
-        while true {
-            let start = (path.first == "/" ? "/" : "./") + names.joined(separator: "/")
-            if let real = realpath(start, nil) {
-                defer { free(real) }
-                return ([Substring(String(cString: real))] + rest).joined(separator: "/")
-            }
-            guard let last = names.popLast() else { return path }
-            rest.insert(last, at: 0)
-        }
     }
 }

@@ -111,6 +111,15 @@ final class PushConnection: LiveRemuxerEnds, @unchecked Sendable {
     }
 
     private func connect() throws(StageError) {
+        do { try connect(trusting: trust) } catch {
+            // A command's one ca-file may be meant for its input, so the system's authorities stay trusted.
+            guard !trust.caFile.isEmpty, error.message.contains(TLSTrust.untrusted),
+                (try? connect(trusting: .system)) != nil
+            else { throw error }
+        }
+    }
+
+    private func connect(trusting trust: TLSTrust) throws(StageError) {
         let timeout = isListener ? .zero : PushConnection.peerTimeout
         try SRTLog.capture(in: srtLog) { () throws(StageError) in
             output = try ProtocolOutput(url: url, trust: trust, timeout: timeout) { [self] in

@@ -38,6 +38,8 @@ struct PushStage: Stage, ~Copyable {
     private let trust: TLSTrust
     /// Keeps outputs off the file of the authorities.
     private let files: InputFiles
+    private let rule = FileRule.current
+    private let health = StageHealth.current.value
     private var connection: PushConnection?
     private var feed: StreamFeed?
     private var drainDeadline: Instant?
@@ -60,13 +62,15 @@ struct PushStage: Stage, ~Copyable {
         url = parts.text
         passes = arguments.flag("pass")
         self.trust = trust
-        files = InputFiles(trust.caFile)
+        files = InputFiles(trust.caFile, rule: .current)
     }
 
     deinit { connection?.stop() }
 
     mutating func start(context: inout StageContext) throws(StageError) {
+        if !trust.caFile.isEmpty { try rule.check(trust.caFile, for: .input) }
         connection = try PushConnection(url: url, trust: trust, random: context.random.split(by: 1))
+        health?.report(StageHealth.Status(state: .starting))
         nextDeadline = context.now
     }
 
@@ -106,6 +110,15 @@ struct PushStage: Stage, ~Copyable {
         for notice in status.notices { context.report(.notice(notice)) }
         context.counters[.bytesOut] = status.sentByteCount
         context.counters[.queueDrops] = status.skippedByteCount / 1316
+        let state: OutputReport.State =
+            switch status.phase {
+            case .connecting: .starting
+            case .listening: .listening
+            case .sending: .running
+            case .failed: .failed
+            }
+        let error = status.failure.map { "cannot send to \(url): \($0)" } ?? ""
+        health?.report(StageHealth.Status(state: state, error: error, failureCount: status.failureCount))
         return status
     }
 

@@ -1,9 +1,9 @@
 import Glibc
 
 /// Resolves symbolic links, also in the path of a file that does not exist yet.
-enum RealPath {
+package enum RealPath {
     /// The absolute form of `path` without links. A `..` after a missing folder stays in it.
-    static func of(_ path: String, linksLeft: Int = 40) -> String {
+    package static func of(_ path: String, linksLeft: Int = 40) -> String {
         if let real = realpath(path, nil) {
             defer { free(real) }
             return String(cString: real)

@@ -90,7 +90,7 @@ final class SilenceTimeout {
         if let refusal = srtLog?.refusal { return refusal }
         let words = ffmpeg.explain(code)
         guard words.lowercased().contains("certificate") else { return words }
-        return "its certificate is not trusted or is for another host; "
-            + "name its authority with --ca-file FILE, or skip the check with --insecure"
+        return TLSTrust.untrusted
+            + "; name its authority with --ca-file FILE, or skip the check with --insecure"
     }
 }

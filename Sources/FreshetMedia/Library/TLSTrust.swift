@@ -8,6 +8,9 @@ package struct TLSTrust: Sendable {
     /// False to accept any certificate.
     package var verifies = true
 
+    /// How a message says that a server was not accepted.
+    package static let untrusted = "its certificate is not trusted or is for another host"
+
     /// The stage parameters `ca-file` and `insecure`.
     package static var parameters: [StageParameter] {
         [
@@ -17,6 +20,9 @@ package struct TLSTrust: Sendable {
             StageParameter("insecure", .flag, default: "false", "accept any TLS certificate"),
         ]
     }
+
+    /// The system's authorities.
+    package static let system = TLSTrust()
 
     /// FFmpeg's options for it.
     var settings: NamedValues {

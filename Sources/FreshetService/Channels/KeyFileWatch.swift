@@ -15,7 +15,7 @@ struct KeyFileWatch {
         var paths = plan.keyFiles
         if plan.allStages.contains(where: { $0.name == "tree-send" && $0.text(ifAny: "coordinator").isEmpty })
         {
-            paths.append(ControlCertificate.stateDirectory + "/coordinator.pem")
+            paths.append(ControlCertificate.keptPath(in: ControlCertificate.stateDirectory))
         }
         for path in paths { hashes[path] = KeyFileWatch.hash(of: path) }
     }

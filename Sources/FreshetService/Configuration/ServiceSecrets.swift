@@ -13,12 +13,7 @@ extension FileLimits {
             if case .string(let file)? = channel.value["pipeline"]?.content, !file.contains(" ! ") {
                 secrets.insert(file)
             }
-            for stage in channel.plan.allStages {
-                for name in ["key-file", "secret-file", "token-file"]
-                where stage.kind.descriptor.parameter(name)?.kind == .text {
-                    secrets.formUnion(stage.arguments.list(name).filter { !$0.isEmpty })
-                }
-            }
+            secrets.formUnion(channel.plan.keyFiles)
         }
     }
 }
