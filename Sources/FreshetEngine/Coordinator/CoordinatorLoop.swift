@@ -239,8 +239,9 @@ final class CoordinatorLoop {
     private func newStream(named name: String) -> CoordinatedStream? {
         let options = start.options
         let isKnown = options.streamNames.isEmpty || options.streamNames.contains(name)
+        let token = options.endsAdmissionWithToken && !options.token.isEmpty ? " for \(options.token)" : ""
         guard isKnown, !name.isEmpty,
-            let key = try? start.certificate.derivedKey(label: "tickets of \(name)"),
+            let key = try? start.certificate.derivedKey(label: "tickets of \(name)\(token)"),
             let sourceToken = try? options.sourceToken(of: name, start.certificate)
         else { return nil }
         var configuration = options.tree

@@ -8,6 +8,9 @@ public struct CoordinatorOptions: Sendable {
     public var listen = ":\(ControlURL.defaultPort)"
     /// What members must show; empty lets everybody in.
     public var token = ""
+    /// Members that were admitted under another `token` must show this one. Not for a coordinator that outlives its
+    /// streams, whose members' links would then break at an upgrade.
+    var endsAdmissionWithToken = false
     /// Without ``token`` too, members must show one of `freshet token`.
     package var requiresToken = false
     /// What sources must show beside it; empty: a token per stream name that follows from the certificate's key, or one for

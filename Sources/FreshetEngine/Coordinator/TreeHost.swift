@@ -70,7 +70,7 @@ final class TreeHost {
             let outside = NetworkInterface.outside(.ipv6) ?? .loopback(.ipv6, port: 0)
             options.publicHost = outside.host
         }
-        options.token = url.token
+        (options.token, options.endsAdmissionWithToken) = (url.token, true)
         options.requiresToken = arguments.flag("require-token")
         options.streamNames = [url.name]
         options.seed = context.random.next()
