@@ -86,7 +86,9 @@ import Testing
                 }
             }
         }
-        #expect(resolvedCounts.plain >= Self.sources.count && resolvedCounts.protected >= 4)
+        // A relay has a secret only to send plain.
+        #expect(
+            resolvedCounts.plain >= Self.sources.count && (resolvedCounts.protected > 0) == (form != "relay"))
     }
 
     @Test func `a channel takes each source with each output that a command takes`() throws {
@@ -122,7 +124,8 @@ import Testing
         }
         let error = #expect(throws: PipelineError.self) { try Pipeline(text: text("")) }
         #expect(
-            error?.message.contains("'rtp://127.0.0.1:6000' would get it unencrypted; give plain=true")
+            error?.message.contains(
+                "'rtp://127.0.0.1:6000' would get it unencrypted; give decrypt plain=true")
                 == true)
         #expect(try Pipeline(text: text(" plain=true")).stages.count == 3)
         #expect(throws: PipelineError.self) { try channelStages("{ pipeline: '\(text(""))' }") }

@@ -72,7 +72,7 @@ enum ParameterFileReader {
     ) throws(PipelineError) -> [ParameterRule] {
         let own = declarations.first { $0.inclusion == nil }
         let isReplaced = declarations.count == 1 || ruleFields.contains { own?.value[$0] != nil }
-        var rules: [ParameterRule] = []
+        var (rules, mainCount): ([ParameterRule], Int) = ([], 0)
         for declaration in isReplaced ? [declarations[0]] : declarations.filter({ $0.inclusion != nil }) {
             let (value, inclusion) = (declaration.value, declaration.inclusion)
             let reader = inclusion.map { conditions.scoped(parts[$0].scope) } ?? conditions
@@ -82,7 +82,9 @@ enum ParameterFileReader {
                 neutralValues: try value["neutral"].map { value throws(PipelineError) in
                     try reader.values(value, of: parameter)
                 } ?? [], inclusion: inclusion)
-            rules.append(rule)
+            // A message names the option's main use first.
+            rules.insert(rule, at: value["help"] == nil ? rules.count : mainCount)
+            if value["help"] != nil { mainCount += 1 }
             guard let inclusion, !isReplaced else { continue }
             let text = own?.value["default"] == nil ? value["default"]?.scalarText : nil
             parts[inclusion].sharedOptions.append(

@@ -59,7 +59,8 @@ public enum PipelineFile {
             case "parameters", "groups": break
             default:
                 throw .usage(
-                    "'\(member.name)' is not part of a pipeline; it has summary, examples, groups, parameters, oneOf and stages",
+                    "'\(member.name)' is not part of a pipeline; "
+                        + "it has summary, examples, groups, parameters, oneOf and stages",
                     at: member.location)
             }
         }

@@ -14,40 +14,46 @@ enum ProtectionCheck {
             return
         }
         // What is decrypted has entered encrypted.
-        try check(stages, isEncrypted: holders[0].name == "decrypt")
+        let hasEnteredEncrypted = holders[0].name == "decrypt"
+        guard let (target, stage) = leak(in: stages, isEncrypted: hasEnteredEncrypted) else { return }
+        let scheme = URLParts.scheme(of: target)
+        let output = stage.name == "tree-send" ? "the relay tree" : scheme == nil ? stage.name : "'\(target)'"
+        // A place in a file is in the user's own pipeline.
+        let isBuiltIn = holders[0].location.file.isEmpty
+        let cause =
+            hasEnteredEncrypted
+            ? "\(isBuiltIn ? "--secret" : "the pipeline") decrypts the stream, so \(output) would get it unencrypted"
+            : "\(isBuiltIn ? "--encrypt" : "encryption") does not reach \(output), which would get the stream unencrypted"
+        let remedy =
+            (scheme == "srt" ? "that URL a passphrase, or " : "")
+            + (isBuiltIn ? "--plain" : "\(holders[0].name) plain=true")
+        throw .usage("\(cause); give \(remedy) if that is meant", at: stage.location)
     }
 
     private static func hasSecret(_ stage: PlannedStage) -> Bool {
         ["sign", "decrypt"].contains(stage.name) && !stage.text(ifAny: "secret-file").isEmpty
     }
 
-    private static func check(_ line: [PlannedStage], isEncrypted: Bool) throws(PipelineError) {
+    /// The first destination in `line` that would get the plain stream, and its stage.
+    private static func leak(in line: [PlannedStage], isEncrypted: Bool) -> (String, PlannedStage)? {
         var isEncrypted = isEncrypted
         for stage in line {
             if hasSecret(stage) { isEncrypted = stage.name == "sign" }
-            if !isEncrypted, let output = OutputKind(of: stage), !output.isLocal {
-                if let target = output.targets(of: stage).first(where: { !hasPassphrase($0) }) {
-                    throw refusal(of: target, by: stage)
-                }
+            if !isEncrypted, let output = OutputKind(of: stage), !output.isLocal,
+                let target = output.targets(of: stage).first(where: { !hasPassphrase($0) })
+            {
+                return (target, stage)
             }
-            for branch in stage.branches { try check(branch, isEncrypted: isEncrypted) }
+            for branch in stage.branches {
+                if let found = leak(in: branch, isEncrypted: isEncrypted) { return found }
+            }
         }
+        return nil
     }
 
     /// SRT encrypts by itself.
     private static func hasPassphrase(_ target: String) -> Bool {
         guard let parts = try? URLParts(target), parts.scheme == "srt" else { return false }
         return parts.query.split(separator: "&").contains { $0.hasPrefix("passphrase=") && $0.last != "=" }
-    }
-
-    private static func refusal(of target: String, by stage: PlannedStage) -> PipelineError {
-        let scheme = URLParts.scheme(of: target)
-        let output = stage.name == "tree-send" ? "the relay tree" : scheme == nil ? stage.name : "'\(target)'"
-        // A place in a file is in the user's own pipeline.
-        let plain = stage.location.file.isEmpty ? "--plain" : "plain=true on the stage that has the secret"
-        return .usage(
-            "the stream is encrypted, but \(output) would get it unencrypted; "
-                + "give \(scheme == "srt" ? "that URL a passphrase, or " : "")\(plain) if that is meant",
-            at: stage.location)
     }
 }
