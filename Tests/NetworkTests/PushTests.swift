@@ -107,7 +107,8 @@ import Testing
         let other = scratch.file("other.pem")
         try await tool(
             "openssl",
-            "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=other -keyout \(other).key -out \(other)"
+            "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=other "
+                + "-keyout \(other).key -out \(other)"
         )
         let send = [Freshet.path, "send", input, "--to", "\(outer.url("rtmps"))/live/key", "--ca-file"]
         let script = "mount --bind \(certificate) /etc/ssl/certs/ca-certificates.crt && exec \"$@\""

@@ -29,7 +29,8 @@ import Testing
         let served = try await Served(
             """
             channels: { a: { source: "\(source.url())", latency: 1000, record: "\(scratch.file("folder/a.ts"))",
-              to: ["\(sink.url())", "rtp://239.77.9.9:5004?interface=missing0", "rtmp://127.0.0.1:\(dead.port)/live/HIDE"] } }
+              to: ["\(sink.url())", "rtp://239.77.9.9:5004?interface=missing0", "rtmp://127.0.0.1:\(dead.port)/live/HIDE"],
+            } }
             """, in: scratch)
         let receiver = try Freshet.start("record", sink.url(), scratch.file("got.ts"), "--latency", "1000")
         try await sink.isHeard(by: receiver)
@@ -104,6 +105,27 @@ import Testing
         #expect(try await served.process.stop().status == 0)
     }
 
+    @Test func `a destination without a route and a tree without its coordinator have failed`() async throws {
+        let network = try await Namespace()
+        let tree = "freshet://127.0.0.1:7400/a?pin=\(String(repeating: "A", count: 43))"
+        try write(
+            "{ channels: { a: { source: '\(clip)', loop: true, "
+                + "to: ['rtp://127.0.0.1:6000', 'udp://192.0.2.7:6000', '\(tree)'] } } }",
+            to: "service.json5")
+        let service = try network.start(Freshet.path, ["serve", scratch.file("service.json5")])
+        // Nobody listens at the first, which is no failure.
+        let expected = [("rtp", "running"), ("udp", "failed"), ("tree", "failed")].map {
+            "freshet_output_state{channel=\"a\",output=\"\($0)\",state=\"\($1)\"} 1"
+        }
+        var metrics = ""
+        for _ in 0..<150 where !expected.allSatisfy(metrics.contains) {
+            try await Task.sleep(for: .milliseconds(200))
+            metrics = try await network.start("curl", ["-s", "http://127.0.0.1:8080/metrics"]).end().output
+        }
+        #expect(expected.filter { !metrics.contains($0) } == [], "\(service.errors)")
+        #expect(try await service.stop().status == 0)
+    }
+
     @Test func `relays without the secret are healthy, and pass the stream on encrypted`() async throws {
         let (keys, sink) = (try await StreamKeys(), Place.local())
         let tree = try await TreeSource(clip, ["--loop", "--sign", keys.key, "--encrypt", keys.secret])
@@ -164,6 +186,9 @@ import Testing
         let served = try await Served(file, in: scratch)
         let join = try #require(try await served.channel("a", is: "running")["join"] as? String)
         try await served.channel("b", is: "running")
+        let earlier = try Freshet.start(
+            "record", join.replacing("***", with: "first-token"), scratch.file("a.ts"), "--stay")
+        try await wait(for: "the first viewer", within: 30) { fileSize(scratch.file("a.ts")) > 0 }
         try write("second-token", to: "token")
         try write("other-token", to: "other")
         try await served.reload(file, until: "0 added, 1 changed")
@@ -175,6 +200,8 @@ import Testing
             let viewer = try await Freshet.run("record", url, scratch.file("\(token).ts"), "--duration", "1")
             #expect(viewer.status == status, "\(viewer)")
         }
+        try await wait(for: "its refusal: \(earlier.errors)", within: 30) { earlier.errors.contains("token") }
+        try await earlier.stop()
         #expect(try await served.process.stop().status == 0)
     }
 
@@ -183,7 +210,8 @@ import Testing
         let served = try await Served(
             """
             api: { token: "api-token" }, channels: {
-              a: { source: "http://127.0.0.1:\(port)/ann/HIDE1/a.ts?x=HIDE2", to: "rtmp://127.0.0.1:\(port)/HIDE3/k3y-k3y" } }
+              a: { source: "http://127.0.0.1:\(port)/ann/HIDE1/a.ts?x=HIDE2",
+                to: "rtmp://127.0.0.1:\(port)/HIDE3/k3y-k3y" } }
             """, in: scratch)
         let channel = try await served.channel("a", is: "failed")
         #expect(

@@ -47,20 +47,28 @@ struct AnnounceStage: Stage, ~Copyable {
     private let fileRule = FileRule.current
     private var announcers: [Announcer] = []
     private var trouble: String?
+    private var monitor = OutputMonitor()
     private(set) var nextDeadline: Instant?
 
     /// Reads the parameters; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
         var groups: [StreamURL] = []
         var tree: ControlURL?
+        // A destination that cannot be used, as with an unknown host name, is its sender's failure.
+        var unusable: StageError?
         for text in StreamURL.split(list: arguments.text("to")) where !URLParts.isPushed(text) {
             if URLParts.scheme(of: text) == "freshet" {
                 do { if tree == nil { tree = try ControlURL(text) } } catch { throw .usage(error.message) }
-            } else if !["srt", "rtmp", "rtmps"].contains(URLParts.scheme(of: text)) {
-                groups.append(try StreamURL(text))
+            } else {
+                do { groups.append(try StreamURL(text)) } catch { unusable = unusable ?? error }
             }
         }
         groups.removeAll { !$0.address.isMulticast }
+        if let unusable,
+            groups.isEmpty && tree == nil && arguments.text("name").isEmpty || RunHost.current == nil
+        {
+            throw unusable
+        }
         if groups.isEmpty, tree == nil, arguments.text("name").isEmpty {
             throw .usage(
                 "--announce needs a multicast group or a relay tree; others cannot join a unicast stream")
@@ -169,6 +177,7 @@ struct AnnounceStage: Stage, ~Copyable {
         let found = announcers.compactMap { $0.send() }.first
         if let found, found != trouble { context.report(.notice(found)) }
         trouble = found
+        monitor?.note(failure: found ?? "", if: found != nil)
     }
 
     /// Deletes the announcements.

@@ -14,7 +14,8 @@ final class CoordinatorChannel: MemberChannel {
     private var random: PRNG
     /// Why there is no connection now; taken by ``takeNotice()``.
     private var notice: String?
-    private var hasNotice = false
+    /// The first reason of the present outage.
+    private(set) var outage: String?
 
     /// Connects to `url` from now on, on the thread `shared` or one of its own. One that `isEager` tries more often, so as
     /// not to miss the start of a stream.
@@ -50,12 +51,11 @@ final class CoordinatorChannel: MemberChannel {
         case .connected: return .connected
         case .message(let text):
             // Not on connecting: in a takeover the others redirect to the dead one, again and again.
-            hasNotice = false
+            outage = nil
             return .message(text)
         case .disconnected(let reason):
             // Told once, not at every try.
-            if !hasNotice { notice = reason }
-            hasNotice = true
+            if outage == nil { (notice, outage) = (reason, reason) }
             return .disconnected
         case .refused(let reason): return .refused(reason)
         }

@@ -213,7 +213,9 @@ struct DestinationSet: ~Copyable {
 
     /// See ``StreamSender/unsent``.
     var unsent: (count: Int, cause: Errno?) {
-        (queue.refusedCount + queue.droppedCount, queue.destinations.lazy.compactMap(\.firstError).first)
+        queue.destinations.reduce((queue.droppedCount, nil)) {
+            ($0.0 + $1.blocked.count, $0.1 ?? $1.blocked.cause)
+        }
     }
 
     /// Datagrams that the kernel refused so far, of all destinations.

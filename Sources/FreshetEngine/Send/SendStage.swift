@@ -60,7 +60,7 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
     private let history: HistoryOptions
     private var sender: StreamSender?
     private var destinations: DestinationCheck
-    private var health = StageHealth.current.value.map(SendHealth.init)
+    private var monitor = OutputMonitor()
 
     /// Reads the destinations; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
@@ -117,7 +117,11 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
 
     mutating func advance(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
         sender?.advance(context: &context)
-        if let sender { health?.update(from: sender, to: requests, context: context) }
+        guard monitor != nil, let unsent = sender?.unsent else { return }
+        let (url, congestion) = (requests[0].url, "the host is down, or the link to it is too slow")
+        monitor?.note(
+            offered: context.counters[.packetsOut] * requests.count, dropped: unsent.count, now: context.now,
+            failure: "cannot send to \(url): \(unsent.cause?.description ?? congestion)")
     }
 
     /// Says goodbye.

@@ -60,7 +60,7 @@ final class StreamSender {
     /// Why somebody's requests are not heard; `nil` when all are.
     var trouble: String? { repair?.trouble }
 
-    /// Datagrams of the stream that the kernel refused or that found no space, and one cause of refusals.
+    /// Datagrams of the stream that could not leave this host, and one cause unless that is a full queue.
     var unsent: (count: Int, cause: Errno?) { destinations.unsent }
 
     /// What becomes readable with requests, and when interfaces change.

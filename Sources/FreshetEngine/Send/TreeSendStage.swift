@@ -58,6 +58,8 @@ struct TreeSendStage: Stage, ~Copyable {
     private let host: TreeHost
     private let groups: AnnouncedGroups
     private var driver: NodeDriver?
+    private var channel: CoordinatorChannel?
+    private var monitor = OutputMonitor()
     /// Of the connections to the coordinator. It ends with the stage, so that the loop never waits for it.
     private var thread: ControlThread?
     private var destination: DestinationCheck
@@ -135,9 +137,12 @@ struct TreeSendStage: Stage, ~Copyable {
 
     private var isAdmitted: Bool { driver?.node.tree?.isAdmitted ?? false }
 
-    private func run(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
+    private mutating func run(into output: inout PacketBatch, context: inout StageContext) throws(StageError)
+    {
         if context.isReadable { context.isControlReadable = true }
         try driver?.run(into: &output, context: &context)
+        let channel = channel
+        monitor?.note(failure: channel?.outage ?? "", if: channel?.outage != nil)
     }
 
     private mutating func hasEnough(_ now: Instant) -> Bool {
@@ -165,7 +170,7 @@ struct TreeSendStage: Stage, ~Copyable {
                 try poller?.add(number, tag: 0)
             }
         } catch { throw .failure(error.message) }
-        self.driver = driver
+        (self.driver, self.channel) = (driver, channel)
         entryDeadline = context.now + TreeSendStage.entryPatience
         context.isControlReadable = true
     }
@@ -182,7 +187,7 @@ struct TreeSendStage: Stage, ~Copyable {
         driver.node.tree?.end()
         if context.isReadable { context.isControlReadable = true }
         guard try driver.finish(into: &output, context: &context) else { return false }
-        (self.driver, waitDeadline, entryDeadline) = (nil, nil, nil)
+        (self.driver, channel, waitDeadline, entryDeadline) = (nil, nil, nil, nil)
         return close(context: &context)
     }
 

@@ -1,31 +1,34 @@
 internal import FreshetCore
 internal import FreshetNet
 
-/// Tells a channel whether the datagrams of a sending stage leave the host.
-struct SendHealth {
+/// Tells a channel of the failures that an output goes on through by itself, and reports in notices.
+struct OutputMonitor {
+    /// Drops are judged over this time.
     private static let interval = Nanoseconds.seconds(1)
 
     private let health: StageHealth
     private var status = StageHealth.Status(state: .running)
-    private var last = (time: Instant.zero, offered: 0, unsent: 0)
+    private var last = (time: Instant.zero, offered: 0, dropped: 0)
 
-    init(_ health: StageHealth) { self.health = health }
+    /// A monitor for the stage that this thread is making; `nil` outside a channel.
+    init?() {
+        guard let health = StageHealth.current.value else { return nil }
+        self.health = health
+    }
 
-    /// The stage has failed if nine in ten datagrams of the last interval were not sent.
-    mutating func update(
-        from sender: StreamSender, to requests: [DestinationRequest], context: borrowing StageContext
-    ) {
-        let offered = context.counters[.packetsOut] * requests.count
-        guard context.now - last.time >= SendHealth.interval, offered > last.offered else { return }
-        let unsent = sender.unsent
-        let hasFailed = (unsent.count - last.unsent) * 10 >= (offered - last.offered) * 9
-        last = (context.now, offered, unsent.count)
+    /// The output has this `failure` now, or none.
+    mutating func note(failure: @autoclosure () -> String, if hasFailed: Bool) {
         guard hasFailed != (status.state == .failed) else { return }
-        let cause = unsent.cause.map { "\($0)" } ?? "the host is down, or the link to it is too slow"
         status = StageHealth.Status(
-            state: hasFailed ? .failed : .running,
-            error: hasFailed ? "cannot send to \(requests[0].url): \(cause)" : "",
+            state: hasFailed ? .failed : .running, error: hasFailed ? failure() : "",
             failureCount: status.failureCount + (hasFailed ? 1 : 0))
         health.report(status)
+    }
+
+    /// The output has `failure` if it has dropped nine in ten of the packets that were offered in the last interval.
+    mutating func note(offered: Int, dropped: Int, now: Instant, failure: @autoclosure () -> String) {
+        guard now - last.time >= OutputMonitor.interval, offered > last.offered else { return }
+        note(failure: failure(), if: (dropped - last.dropped) * 10 >= (offered - last.offered) * 9)
+        last = (now, offered, dropped)
     }
 }

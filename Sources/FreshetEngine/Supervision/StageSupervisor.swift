@@ -164,6 +164,9 @@ final class StageSupervisor {
             isDone = try stage.finish(into: &output)
         }
         if let failure { fail(failure, context: &context) }
+        if attempt != nil, !isFailing, !context.isStopping {
+            health.fail(.failure("\(planned.name) had not opened when the stream ended"))
+        }
         if isDone, stage != nil { health.set(.stopped) }
         (attempt, nextDeadline) = (nil, stage?.nextDeadline)
         return isDone

@@ -145,6 +145,9 @@ final class DatagramFanOut {
 
     private func noteRefusal(_ errno: Errno, _ index: Int, count: Int) {
         destinations[index].refusedCount &+= count
+        if errno != .connectionRefused {
+            destinations[index].blocked = (destinations[index].blocked.count &+ count, errno)
+        }
         if destinations[index].firstError != nil { return }
         destinations[index].firstError = errno
         hasFailure = true

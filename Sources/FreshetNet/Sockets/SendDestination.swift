@@ -22,7 +22,9 @@ package struct SendDestination: Sendable {
     /// Refused datagrams that were reported with their cause.
     var reportedRefusedCount = 0
     /// The first refusal by the current socket.
-    package var firstError: Errno?
+    var firstError: Errno?
+    /// Refusals other than for a closed port, which only says that nobody listens now, and the last one's cause.
+    package internal(set) var blocked: (count: Int, cause: Errno?) = (0, nil)
     var hasReportedError = false
     var hasReportedDrop = false
 

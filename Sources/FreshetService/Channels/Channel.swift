@@ -38,7 +38,7 @@ final class Channel {
     private let created = MonotonicClock.now
     private var outputs: ChannelOutputs
     private var losses = LossLog()
-    /// Whether packets came when last it was looked; `nil` until the first.
+    /// Whether packets come; `nil` until the first.
     private var hasSource: Bool?
     private var lastSample: (time: Instant, byteCount: Int)
 
@@ -78,7 +78,7 @@ final class Channel {
             if run == nil { resetOutputs() } else { run?.isOutdated = true }
         }
         // A channel that has ended stays so, unless something new is asked of it.
-        if isChanged || run == nil && !status.error.isEmpty {
+        if isChanged || run == nil && status.state == .failed {
             (startDeadline, isRestart) = (.zero, false)
             backOff.reset()
         }

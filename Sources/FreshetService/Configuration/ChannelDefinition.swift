@@ -86,7 +86,7 @@ struct ChannelDefinition: Sendable {
         }
         self.restart = restart ?? (plan.readsFiles && linger == nil ? .onFailure : .always)
         stagesText = PipelineDiagram.text(plan.pipeline.stages)
-        redaction = Redaction(plan.allStages)
+        redaction = Redaction(plan.pipeline.stages)
     }
 
     /// A channel may be written as its source alone.

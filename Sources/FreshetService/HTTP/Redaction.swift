@@ -13,18 +13,16 @@ struct Redaction: Sendable {
     /// The parts of the URLs, which a server's message may quote; the longest first.
     private var parts: [String] = []
 
-    /// For the sources and destinations of `stages`.
+    /// For the sources and destinations of `stages` and their branches.
     init(_ stages: [PlannedStage]) {
         var locations: Set<String> = []
-        for stage in stages {
+        for stage in stages.flattened {
             if stage.name == "demux" { locations.formUnion(stage.arguments.list("input")) }
             locations.formUnion(OutputKind(of: stage)?.targets(of: stage) ?? [])
             locations.formUnion(stage.argumentTexts.map(\.text).filter { URLParts.scheme(of: $0) != nil })
         }
         for location in locations where Redaction.location(location) != location {
-            replacements += Set([location, SafeText.line(location)]).map {
-                ($0, Redaction.location(location))
-            }
+            replacements.append((location, Redaction.location(location)))
             guard let scheme = URLParts.scheme(of: location) else { continue }
             let host = Redaction.location(location).dropFirst(scheme.count + 3)
             let words = location.dropFirst(scheme.count + 3).split { ":@/?&=#;,| ".contains($0) }
@@ -44,7 +42,10 @@ struct Redaction: Sendable {
         let scheme = text[..<start.lowerBound].reversed().prefix { $0.isLetter || $0.isNumber }.reversed()
         var rest = text[start.upperBound...]
         let authority = rest.prefix { !"/?#".contains($0) }
-        if let sign = (hasValidPort(authority) ? authority : rest).lastIndex(of: "@") {
+        let mayBeCut =
+            !hasValidPort(authority)
+            || authority.contains("@") && rest.dropFirst(authority.count).first != "/"
+        if let sign = (mayBeCut ? rest : authority).lastIndex(of: "@") {
             rest = rest[rest.index(after: sign)...]
         }
         let host =
@@ -64,7 +65,10 @@ struct Redaction: Sendable {
     /// What may be shown of `text`, a message that may quote the sources and destinations, or other URLs.
     func message(_ text: String) -> String {
         var text = text
-        for replacement in replacements { text.replace(replacement.text, with: replacement.shown) }
+        for (location, shown) in replacements {
+            // The message may be masked already.
+            text = text.replacing(location, with: shown).replacing(SafeText.line(location), with: shown)
+        }
         let words = text.split(separator: " ", omittingEmptySubsequences: false).map { word -> String in
             guard word.contains("://") else {
                 return parts.reduce(String(word)) { $0.replacing($1, with: "***") }
