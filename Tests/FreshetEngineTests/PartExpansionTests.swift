@@ -22,8 +22,8 @@ import Testing
             """
         let description = try read(text)
         #expect(
-            description.parameters.map(\.name) == ["timeout", "file", "reconnect", "ca-file", "insecure"])
-        #expect(description.parameters[0].help == "own" && description.parameters[0].kind == .seconds)
+            description.parameters.map(\.name) == ["file", "timeout", "reconnect", "ca-file", "insecure"])
+        #expect(description.parameters[1].help == "own" && description.parameters[1].kind == .seconds)
         #expect(
             try resolve(text, ["file": "a$b.ts"])
                 == "demux input=a$$b.ts loop=forever timeout=7 reconnect=false insecure=false ! stdout")

@@ -17,7 +17,7 @@ import Testing
     private static let group = ("to", "rtp://239.77.2.2:5004")
     private static let outputs: [Values] = [
         [], [group], [("to", "rist://127.0.0.1:6000")], [("to", "udp://127.0.0.1:6000")],
-        [("to", "srt://127.0.0.1:9000")], [("to", "srt://127.0.0.1:9000?passphrase=correct-horse")],
+        [("to", "srt://127.0.0.1:9000")], [("to", "srt://127.0.0.1:9000?passphrase=c2VjcmV0c2VjcmV0MTI=")],
         [("to", "rtmp://127.0.0.1/live/key")], [("to", "rtmps://127.0.0.1/live/key")],
         [("to", "freshet://127.0.0.1:7400/b?\(pin)")], [("name", "b")], [("output", "a.ts")],
         [group, ("to", "srt://127.0.0.1:9000?mode=listener")], [group, ("name", "b")],
@@ -116,6 +116,29 @@ import Testing
         }
         #expect(try stages(form, source, values) == nil)
         #expect(try stages(form, source, values + [("plain", "true")]) != nil)
+    }
+
+    @Test
+    func `SRT with a passphrase needs no plain, and plain for one without leaves unverified RTP encrypted`()
+        throws
+    {
+        let secret = [("secret", "a.secret")]
+        #expect(try stages("channel", Self.sources[0], Self.outputs[5] + secret) != nil)
+        #expect(try stages("channel", Self.sources[1], Self.outputs[3] + secret + [("http", "false")]) == nil)
+        let mixed = try #require(
+            try stages("channel", Self.sources[0], Self.outputs[11] + secret + [("plain", "true")]))
+        #expect(plainOutputs(mixed, isEncrypted: true) == ["push"])
+    }
+
+    @Test func `plain on one branch does not allow another`() {
+        let (plain, unasked) = ("decrypt secret-file=a plain=true", "decrypt secret-file=a")
+        let send = "udp-send to=rtp://127.0.0.1:6000"
+        #expect(throws: PipelineError.self) {
+            try Pipeline(
+                text:
+                    "udp-receive url=rtp://127.0.0.1:5004 ! tee [ \(plain) ! \(send) ] [ \(unasked) ! \(send) ]"
+            )
+        }
     }
 
     @Test func `a pipeline that is written by hand is checked too`() throws {

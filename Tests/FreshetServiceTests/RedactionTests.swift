@@ -7,9 +7,9 @@ import Testing
     @Test(arguments: [
         ("http://127.0.0.1:8099/live/ann/HIDE/1.ts", "http://127.0.0.1"),
         ("https://HIDE@example.org/a.m3u8", "https://example.org"),
-        ("rtsp://ann:HI/DE@example.org:554/a", "rtsp://example.org"),
-        ("rtsp://ann:HI@DE#@example.org/a", "rtsp://example.org"),
-        ("http://example.org/a?mail=ann@HIDE.org", "http://example.org"),
+        ("rtsp://ann:HI@DE@example.org:554/a", "rtsp://example.org"),
+        ("rtsp://ann:1234/56@example.org/a", "rtsp://***"),
+        ("http://ann:HIDE@example.org?auth=a@HIDE", "http://***"),
         ("srt://[2001:db8::1]:9000?streamid=#!::u=HIDE", "srt://[2001:db8::1]"),
         ("async:http://example.org?HIDE", "http://example.org"),
         ("/srv/HIDE/film.mp4", "film.mp4"),

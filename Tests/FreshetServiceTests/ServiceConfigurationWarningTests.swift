@@ -32,7 +32,7 @@ import Testing
             "the destination 'udp://239.77.1.1:5004' is its own source"
         ),
         ("a: { source: 'rtp://0.0.0.0:5004', to: 'rtp://127.0.0.1:5004' }", "is its own source"),
-        ("a: { source: 'rtmp://127.0.0.1/live/a', to: 'rtmp://127.0.0.1/live/a' }", "is its own source"),
+        ("a: { source: 'rtmp://127.0.0.1/live/a', to: 'rtmp://localhost/live/a' }", "is its own source"),
         (
             "a: { \(group), record: '%05d.ts', segment: '10min', keep: '5min' }",
             "keep is shorter than a segment"

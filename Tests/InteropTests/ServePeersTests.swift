@@ -43,7 +43,7 @@ import Testing
                 "--config.file", scratch.file("prometheus.yml"), "--storage.tsdb.path", scratch.file("data"),
                 "--web.listen-address", address,
             ])
-        try await served.channel("news", is: "running")
+        try await served.channel("news", is: "degraded")
         // The peers come late, so the service has to connect again.
         async let hls: Void = plays("-i", served.url("/news/index.m3u8"))
         async let called: Void = plays("-analyzeduration", "500000", "-i", caller + "?mode=listener")

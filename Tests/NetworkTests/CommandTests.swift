@@ -25,7 +25,7 @@ struct CommandTests {
 
     @Test("Every ready-made pipeline passes its check and is what its command shows")
     func pipelines() async throws {
-        for path in Repository.files(below: "Pipelines", named: ".json5") {
+        for path in Repository.files(below: "Pipelines", named: ".json5") where !path.contains("/parts/") {
             let checked = try await Freshet.run("check", Repository.path(path))
             #expect(checked.status == 0, "\(checked)")
             // The pipeline of `seed` is that one stage.

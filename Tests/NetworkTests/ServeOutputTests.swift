@@ -126,6 +126,27 @@ import Testing
         #expect(try await service.stop().status == 0)
     }
 
+    @Test func `a file ends once, with the error of its output, and its group is announced without its tree`()
+        async throws
+    {
+        let network = try await Namespace()
+        try write(
+            """
+            { hook: 'echo "$FRESHET_CHANNEL $FRESHET_EVENT $FRESHET_ERROR" >> \(scratch.file("events"))', channels: {
+              a: { source: '\(clip)', speed: 3, to: 'udp://192.0.2.7:6000' },
+              b: { source: '\(clip)', loop: true, to: 'rtp://239.255.1.1:5004', tree: true, listen: '127.0.0.1:8080', announce: true } } }
+            """, to: "service.json5")
+        let service = try network.start(
+            "env", ["XDG_STATE_HOME=\(scratch.path)", Freshet.path, "serve", scratch.file("service.json5")])
+        let viewer = try network.start(
+            Freshet.path, ["record", "sap:b", scratch.file("b.ts"), "--duration", "1", "--timeout", "30"])
+        #expect(try await viewer.end(within: 60).status == 0 && fileSize(scratch.file("b.ts")) > 0)
+        try await wait(for: "the end: \(service.errors)", within: 60) { service.errors.contains("[a] ended") }
+        let log = try await service.stop().errors
+        #expect(log.contains("[b] output tree has failed") && !log.contains("restarting"), "\(log)")
+        #expect(scratch.text("events").contains("a stop cannot send to udp://192.0.2.7:6000"))
+    }
+
     @Test func `relays without the secret are healthy, and pass the stream on encrypted`() async throws {
         let (keys, sink) = (try await StreamKeys(), Place.local())
         let tree = try await TreeSource(clip, ["--loop", "--sign", keys.key, "--encrypt", keys.secret])

@@ -47,6 +47,7 @@ struct AnnounceStage: Stage, ~Copyable {
     private let fileRule = FileRule.current
     private var announcers: [Announcer] = []
     private var trouble: String?
+    private var isAwaitingTree = false
     private var monitor = OutputMonitor()
     private(set) var nextDeadline: Instant?
 
@@ -85,9 +86,15 @@ struct AnnounceStage: Stage, ~Copyable {
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
-        let name = arguments.text("name")
-        var tree = name.isEmpty ? remoteTree : LocalTrees[name: name, listen: arguments.text("listen")]
-        if tree == nil, !name.isEmpty { throw .usage("announce: no tree-send before it has name=\(name)") }
+        var tree = tree
+        // In a channel the tree may have failed. Its groups are announced without it meanwhile.
+        isAwaitingTree = tree == nil && !arguments.text("name").isEmpty
+        if isAwaitingTree, monitor == nil {
+            throw .usage("announce: no tree-send before it has name=\(arguments.text("name"))")
+        }
+        if isAwaitingTree, groups.isEmpty {
+            throw .failure("the tree that is to be announced has not started")
+        }
         tree?.token = ""
         tree?.sourceToken = ""
         let title = title(tree: tree)
@@ -116,6 +123,11 @@ struct AnnounceStage: Stage, ~Copyable {
             try add(description, stream: nil, ttl: nil, interface: nil, context: &context)
         }
         nextDeadline = context.now
+    }
+
+    private var tree: ControlURL? {
+        let name = arguments.text("name")
+        return name.isEmpty ? remoteTree : LocalTrees[name: name, listen: arguments.text("listen")]
     }
 
     private mutating func add(
@@ -170,6 +182,10 @@ struct AnnounceStage: Stage, ~Copyable {
     }
 
     mutating func advance(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
+        if isAwaitingTree, tree != nil {
+            announcers = []
+            try start(context: &context)
+        }
         // RFC 2974 §3.1: the interval varies by a third either way.
         let third = AnnounceStage.interval / 3
         nextDeadline =

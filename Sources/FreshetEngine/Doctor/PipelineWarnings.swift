@@ -108,7 +108,9 @@ package struct PipelineWarnings {
         guard let from = try? URLParts(source), let to = try? URLParts(target),
             (try? from.port(from: 0)) == (try? to.port(from: 0))
         else { return false }
-        let isSameHost = from.host == to.host || PortClaim.isAny(from.host) && PortClaim.isLoopback(to.host)
+        let isSameHost =
+            PortClaim.numeric(from.host) == PortClaim.numeric(to.host)
+            || PortClaim.isAny(from.host) && PortClaim.isLoopback(to.host)
         guard URLParts.Schemes.datagram.contains(source), URLParts.Schemes.datagram.contains(target) else {
             // One SRT server has many streams, which the stream ID tells apart.
             let isSameStream = from.scheme != "srt" || from.query == to.query || URLParts.isListener(source)

@@ -52,10 +52,13 @@ struct PortClaim {
     /// True when both cannot be bound at once.
     func clashes(with other: PortClaim) -> Bool {
         guard transport == other.transport, port == other.port else { return false }
-        let hosts = [host, other.host].map { $0 == "localhost" ? "127.0.0.1" : $0 }
+        let hosts = [host, other.host].map(PortClaim.numeric)
         let isOneFamily = hosts[0].contains(":") == hosts[1].contains(":")
         return hosts[0] == hosts[1] || isOneFamily && hosts.contains(where: PortClaim.isAny)
     }
+
+    /// `host`, with an address in place of `localhost`.
+    static func numeric(_ host: String) -> String { host == "localhost" ? "127.0.0.1" : host }
 
     /// True for a host that stands for every local address.
     static func isAny(_ host: String) -> Bool {
@@ -64,6 +67,6 @@ struct PortClaim {
 
     /// True for a host that is this machine's loopback.
     static func isLoopback(_ host: String) -> Bool {
-        host == "localhost" || SocketAddress(host, port: 0)?.isLoopback == true
+        SocketAddress(numeric(host), port: 0)?.isLoopback == true
     }
 }

@@ -127,7 +127,6 @@ final class PushConnection: LiveRemuxerEnds, @unchecked Sendable {
                 if isBound { status.withLock { $0.listen() } }
             }
         }
-        status.withLock { $0.connectionCount += 1 }
     }
 
     private func send() throws(StageError) {

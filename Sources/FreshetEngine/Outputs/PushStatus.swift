@@ -24,8 +24,6 @@ extension PushConnection {
         private(set) var phase = Phase.connecting
         /// The reason while the phase is `failed`, else `nil`.
         private(set) var failure: String?
-        /// Connections that were established.
-        var connectionCount = 0
         /// Failed attempts, broken connections and refused formats. A peer that leaves a listener does not count.
         private(set) var failureCount = 0
         private(set) var sentByteCount = 0

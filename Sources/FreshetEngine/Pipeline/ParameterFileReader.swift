@@ -24,11 +24,12 @@ enum ParameterFileReader {
     {
         var declared: [String: [PartExpansion.Declaration]] = [:]
         var names: [String] = []
-        for declaration in expansion.declarations {
+        // An option stands where it is declared last, so a pipeline's own fields do not move it.
+        for declaration in expansion.declarations.reversed() {
             if declared[declaration.name] == nil { names.append(declaration.name) }
-            declared[declaration.name, default: []].append(declaration)
+            declared[declaration.name, default: []].insert(declaration, at: 0)
         }
-        var definitions = names.compactMap { declared[$0].map(definition) }
+        var definitions = names.reversed().compactMap { declared[$0].map(definition) }
         func rank(_ definition: PartExpansion.Declaration) -> Int {
             definition.value["group"]?.scalarText.flatMap(groups.firstIndex) ?? groups.count
         }

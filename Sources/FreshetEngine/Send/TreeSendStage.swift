@@ -89,6 +89,13 @@ struct TreeSendStage: Stage, ~Copyable {
         self.groups = groups
     }
 
+    deinit {
+        // A channel's loop releases a stage that has failed, and must not wait for its threads.
+        guard monitor != nil, driver != nil else { return }
+        thread?.detach()
+        _ = host.close()
+    }
+
     mutating func start(context: inout StageContext) throws(StageError) {
         do { poller = try Poller() } catch { throw .failure(error.message) }
         let store = cacheOptions.isStoring ? try PacketCache(cacheOptions, stream: host.url.name) : nil

@@ -39,13 +39,16 @@ final class StageHealth: Sendable {
     /// What the stage says of itself while it runs. It reports its own failures as notices.
     func report(_ status: Status) { shared.withLock { $0.own = status } }
 
-    /// The stage and those before it in time have output so many bytes.
+    /// All attempts together have output so many bytes.
     func note(byteCount: Int) { shared.withLock { $0.byteCount = byteCount } }
 
     /// Fills in what `report` says of this stage.
     func describe(into report: inout OutputReport) {
         shared.withLock { shared in
-            let own = shared.supervised.state == .running ? shared.own : nil
+            // A failure that lasted to the end stays in sight.
+            let state = shared.supervised.state
+            let own =
+                state == .running || state == .stopped && shared.own?.state == .failed ? shared.own : nil
             let status = own ?? shared.supervised
             (report.state, report.error, report.byteCount) = (status.state, status.error, shared.byteCount)
             report.failureCount = shared.supervised.failureCount + (shared.own?.failureCount ?? 0)

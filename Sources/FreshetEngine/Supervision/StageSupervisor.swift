@@ -163,11 +163,12 @@ final class StageSupervisor {
         let failure = call(context: &context) { stage throws(StageError) in
             isDone = try stage.finish(into: &output)
         }
-        if let failure { fail(failure, context: &context) }
+        // The stage stays until the run is released, which is not on the loop. An earlier failure is the better reason.
+        if let failure, !isFailing { health.fail(failure) }
         if attempt != nil, !isFailing, !context.isStopping {
             health.fail(.failure("\(planned.name) had not opened when the stream ended"))
         }
-        if isDone, stage != nil { health.set(.stopped) }
+        if isDone, failure == nil, stage != nil { health.set(.stopped) }
         (attempt, nextDeadline) = (nil, stage?.nextDeadline)
         return isDone
     }

@@ -229,6 +229,7 @@ final class ControlHub: @unchecked Sendable {
 /// A thread of libwebsockets that several ``ControlClient``s share. Ends when it and they are let go.
 public final class ControlThread: Sendable {
     let hub: ControlHub
+    private let isDetached = Atomic<Bool>(false)
 
     /// A thread for at most `connectionLimit` connections; messages are at most `messageLimit` bytes long.
     public init(connectionLimit: Int = 4, messageLimit: Int = 65_536) throws(ControlError) {
@@ -242,5 +243,15 @@ public final class ControlThread: Sendable {
         try hub.start()
     }
 
-    deinit { hub.stop() }
+    /// Nobody will wait for the thread to end, so an event loop may release this object.
+    package func detach() { isDetached.store(true, ordering: .relaxed) }
+
+    deinit {
+        let hub = hub
+        if isDetached.load(ordering: .relaxed) {
+            _ = BackgroundJob(name: "freshet-stop") { hub.stop() }
+        } else {
+            hub.stop()
+        }
+    }
 }

@@ -96,7 +96,7 @@ final class Channel {
 
     private func resetOutputs() {
         outputs = ChannelOutputs(definition.plan)
-        status.outputs = outputs.reports
+        updateOutputs([])
     }
 
     /// Does what is due; returns when to call again if nothing happens.
@@ -185,15 +185,15 @@ final class Channel {
                 return output
             })
         // One output that has failed does not make a finished file play again.
-        let outputFailure = ended.isStopping ? outputs.failure : outputs.totalFailure
-        let failure = ended.hosted.failure ?? outputFailure.map { PipelineError(.failure, $0) }
+        let failure = ended.hosted.failure ?? outputs.totalFailure.map { PipelineError(.failure, $0) }
+        let reason = SafeText.line(failure?.message ?? outputs.failure ?? "")
         outputs.endRun()
         status.outputs = outputs.reports
         if ended.isOutdated { resetOutputs() }
         if !ended.isStopping, failure != nil || definition.restart == .always, !definition.plan.readsFiles {
             noteSource(isPresent: false, ["ERROR": SafeText.line(failure?.message ?? "")])
         }
-        resources.runHook(of: definition, event: "stop", ["ERROR": SafeText.line(failure?.message ?? "")])
+        resources.runHook(of: definition, event: "stop", ["ERROR": reason])
         if now - ended.start >= Channel.stableInterval { backOff.reset() }
         guard ended.isStopping else { return planRestart(after: failure, at: now) }
         log(

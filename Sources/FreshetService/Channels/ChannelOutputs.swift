@@ -25,10 +25,10 @@ struct ChannelOutputs {
     /// The error of the first output that has failed.
     var failure: String? { reports.first { $0.state == .failed }?.error }
 
-    /// The same if every output has failed, beside HTTP.
+    /// The same if every output beside HTTP has failed, and was not going on by itself.
     var totalFailure: String? {
         let own = reports.filter { $0.kind != "http" }
-        return own.allSatisfy { $0.state == .failed } ? failure : nil
+        return own.allSatisfy { $0.state == .failed && !$0.hasOwnNotices } ? failure : nil
     }
 
     /// Why HTTP clients cannot have the stream.

@@ -112,7 +112,9 @@ struct ChannelOptions {
         var message = error.message
         message.trimPrefix("channel: ")
         if message.hasPrefix("channel needs") { message = "it" + message.dropFirst("channel".count) }
-        for prefix in ["record", "push", "source"] { message.replace("--\(prefix).", with: "--") }
+        message.replace("as --push.to", with: "as --to")
+        message.replace("--push.to", with: "an SRT or RTMP destination")
+        for prefix in ["record", "source"] { message.replace("--\(prefix).", with: "--") }
         let mentioned = all.compactMap { setting in
             let byValue = setting.text.count > 3 ? message.firstRange(of: setting.text) : nil
             let range =

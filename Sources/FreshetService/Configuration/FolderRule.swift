@@ -12,9 +12,8 @@ import Glibc
 /// here. So a new option is safe without a change to this file.
 struct FolderRule: Sendable {
     /// FFmpeg's other schemes, such as `file:`, `concat:` and `unix:`, reach local files.
-    private static let schemes: Set<String> = [
-        "rtp", "rist", "udp", "freshet", "http", "https", "srt", "rtmp", "rtmps", "rtsp", "rtsps",
-    ]
+    private static let schemes = Set(
+        URLParts.Schemes.stream.names + URLParts.Schemes.push.names + ["http", "https", "rtsp", "rtsps"])
     /// What help calls values that name no file and no program.
     private static let plainValues: Set<String> = [
         "ADDRESS:PORT", "FACTOR", "LIST", "N", "NAME", "SCHEME", "SIZE", "-TIME|start", "TITLE", "TOKEN",

@@ -38,28 +38,18 @@ struct Redaction: Sendable {
         guard let start = text.firstRange(of: "://") else {
             return text.split(separator: "/").last.map(String.init) ?? text
         }
-        // FFmpeg has prefixes such as async:. A password may contain any character, so the host follows the last @.
-        let scheme = text[..<start.lowerBound].reversed().prefix { $0.isLetter || $0.isNumber }.reversed()
-        var rest = text[start.upperBound...]
-        let authority = rest.prefix { !"/?#".contains($0) }
-        let mayBeCut =
-            !hasValidPort(authority)
-            || authority.contains("@") && rest.dropFirst(authority.count).first != "/"
-        if let sign = (mayBeCut ? rest : authority).lastIndex(of: "@") {
-            rest = rest[rest.index(after: sign)...]
-        }
+        // FFmpeg has prefixes such as async:.
+        let scheme = String(
+            text[..<start.lowerBound].reversed().prefix { $0.isLetter || $0.isNumber }.reversed())
+        let authority = text[start.upperBound...].prefix { !"/?#".contains($0) }
+        // A later @ may end a password that has one of those characters, so the host is not known.
+        if text[authority.endIndex...].contains("@") { return "\(scheme)://***" }
+        let rest = authority.split(separator: "@", omittingEmptySubsequences: false).last ?? ""
         let host =
             rest.first == "["
             ? rest.prefix { $0 != "]" } + "]"
             : rest.prefix { $0.isLetter || $0.isNumber || "-._*".contains($0) }
-        return "\(String(scheme))://\(host)"
-    }
-
-    /// False for `user:pass`, cut off at a slash in the password.
-    private static func hasValidPort(_ authority: Substring) -> Bool {
-        guard let parts = try? URLParts(String(authority)) else { return false }
-        do { _ = try parts.port(from: 0) } catch { return false }
-        return true
+        return "\(scheme)://\(host)"
     }
 
     /// What may be shown of `text`, a message that may quote the sources and destinations, or other URLs.

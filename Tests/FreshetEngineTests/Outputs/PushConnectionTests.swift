@@ -38,7 +38,7 @@ struct PushConnectionTests {
         try await feed(until: .sending)
         try await caller.stop(SIGTERM, within: 30)
         try await feed(until: .listening)
-        #expect(status.failure == nil && status.failureCount == failureCount && status.connectionCount == 1)
+        #expect(status.failure == nil && status.failureCount == failureCount)
     }
 
     @Test func `each of two listeners and their callers learns only of its own refusal`() async throws {
