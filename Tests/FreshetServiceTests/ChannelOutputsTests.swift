@@ -17,6 +17,18 @@ import Testing
         #expect(ids == ["http", "record", "srt", "tree", "rtp", "rtp-2", "udp"])
     }
 
+    @Test func `a recording that lacks the secret is an error, and HTTP is not`() throws {
+        var outputs = try outputs("record: 'a.ts'")
+        var reports = outputs.reports
+        for index in reports.indices {
+            reports[index].state = .failed
+            reports[index].error =
+                "the stream is encrypted; give its secret with --secret FILE, or to a decrypt stage"
+        }
+        #expect(outputs.update(reports, httpByteCount: 0).map(\.level) == [.info, .error])
+        #expect(outputs.reports.map(\.state) == [.unavailable, .failed])
+    }
+
     @Test func `a failure that repeats is logged once, also over restarts, and counts go on`() throws {
         var outputs = try outputs("record: 'a.ts', http: false")
         var report = outputs.reports[0]

@@ -32,6 +32,9 @@ import Testing
         }
         #expect(
             redaction.message("the server says: no key HIDE4?a=HIDE5") == "the server says: no key ***?a=***")
+        let plain = Redaction(
+            try channelStages("{ source: 'a.ts', to: 'rtp://127.0.0.1:6000?interface=missing0' }"))
+        #expect(plain.message("no interface 'missing0'") == "no interface 'missing0'")
         #expect(redaction.message("cannot write /HIDE6/a.ts: full") == "cannot write a.ts: full")
     }
 }

@@ -26,7 +26,7 @@ import Testing
             "channel b: the cache ./c/ is also that of channel a"
         ),
         ("a: 'missing.mp4'", "channel a: cannot read missing.mp4: No such file"),
-        ("a: { \(group), tree: true, sign: 'missing.key' }", "cannot read missing.key"),
+        ("a: { \(group), tree: true, sign: 'missing.key' }", "cannot read the key file missing.key"),
         (
             "a: { \(group), to: 'udp://239.77.1.1:5004' }",
             "the destination 'udp://239.77.1.1:5004' is its own source"

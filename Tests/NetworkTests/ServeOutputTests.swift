@@ -130,11 +130,16 @@ import Testing
         async throws
     {
         let network = try await Namespace()
+        let rules =
+            "add table inet t; add chain inet t c { type filter hook output priority 0; }; "
+            + "add rule inet t c udp dport 6000 drop"
+        #expect(try await network.start("nft", [rules]).end().status == 0)
         try write(
             """
             { hook: 'echo "$FRESHET_CHANNEL $FRESHET_EVENT $FRESHET_ERROR" >> \(scratch.file("events"))', channels: {
-              a: { source: '\(clip)', speed: 3, to: 'udp://192.0.2.7:6000' },
-              b: { source: '\(clip)', loop: true, to: 'rtp://239.255.1.1:5004', tree: true, listen: '127.0.0.1:8080', announce: true } } }
+              a: { source: '\(clip)', speed: 2, to: 'udp://127.0.0.1:6000' },
+              b: { source: '\(clip)', loop: true, to: 'rtp://239.255.1.1:5004', tree: true,
+                listen: '127.0.0.1:8080', announce: true } } }
             """, to: "service.json5")
         let service = try network.start(
             "env", ["XDG_STATE_HOME=\(scratch.path)", Freshet.path, "serve", scratch.file("service.json5")])
@@ -144,7 +149,35 @@ import Testing
         try await wait(for: "the end: \(service.errors)", within: 60) { service.errors.contains("[a] ended") }
         let log = try await service.stop().errors
         #expect(log.contains("[b] output tree has failed") && !log.contains("restarting"), "\(log)")
-        #expect(scratch.text("events").contains("a stop cannot send to udp://192.0.2.7:6000"))
+        #expect(scratch.text("events").contains("a stop cannot send to udp://127.0.0.1:6000"))
+    }
+
+    @Test func `a full cache, a missing key and a broken playlist show, each with one line`() async throws {
+        try FileManager.default.createDirectory(
+            atPath: scratch.file("disk"), withIntermediateDirectories: true)
+        try FileManager.default.createDirectory(
+            atPath: scratch.file("api"), withIntermediateDirectories: true)
+        try Data(contentsOf: URL(fileURLWithPath: clip)).prefix(188 * 1200).write(
+            to: URL(fileURLWithPath: scratch.file("api/a.ts")))
+        try write("a.ts\n\(clip)\n", to: "api/list.m3u")
+        let script = "mount -t tmpfs -o size=64k tmpfs \(scratch.file("disk")) && exec \"$@\""
+        let served = try await Served(
+            """
+            api: { token: "api-token", folders: "\(scratch.file("api"))" }, channels: {
+              a: { source: "\(clip)", loop: true, tree: true, listen: "127.0.0.1:\(Place.local().port)",
+                cache: "\(scratch.file("disk/c"))" },
+              b: { source: "\(clip)", loop: true, to: "\(Place.local().url())", sign: "\(scratch.file("missing.key"))" } }
+            """, in: scratch, launcher: ["unshare", "--map-root-user", "--mount", "sh", "-c", script, "sh"])
+        let put = try await served.request(
+            "/api/channels/c", "-X", "PUT", "-H", "Authorization: Bearer api-token", "-d",
+            "{ source: 'list.m3u' }")
+        #expect(put.status == 201)
+        let full = try await served.channel("a", is: "degraded")
+        #expect(state("cache", of: full) == "failed" && state("tree", of: full) == "running")
+        #expect(state("rtp", of: try await served.channel("b", is: "degraded")) == "failed")
+        try await served.channel("c") { $0["restarts"] as? Int ?? 0 >= 2 }
+        let log = try await served.process.stop().errors
+        #expect(["error [b]", "error [c]"].map { log.ranges(of: $0).count } == [1, 1], "\(log)")
     }
 
     @Test func `relays without the secret are healthy, and pass the stream on encrypted`() async throws {
@@ -223,6 +256,9 @@ import Testing
         }
         try await wait(for: "its refusal: \(earlier.errors)", within: 30) { earlier.errors.contains("token") }
         try await earlier.stop()
+        try FileManager.default.removeItem(atPath: scratch.file("other"))
+        try await served.reload(file, until: "[b] its keys are not reloaded")
+        #expect(served.process.errors.ranges(of: "has changed; restarting").count == 1)
         #expect(try await served.process.stop().status == 0)
     }
 

@@ -14,6 +14,8 @@ struct CacheOptions {
     var folder = ""
     /// That of the stage which reads the parameters.
     let fileRule = FileRule.current
+    /// Where a channel learns how the cache is doing.
+    private(set) var health: StageHealth?
     var limits = PacketStore.Limits()
     /// Where the feed listens.
     var address: SocketAddress?
@@ -49,6 +51,9 @@ struct CacheOptions {
     init(_ arguments: StageArguments) throws(StageError) {
         let stage = arguments.descriptor
         folder = arguments.text("cache")
+        health =
+            stage.name == "cache"
+            ? StageHealth.current.value : folder.isEmpty ? nil : RunHost.current?.treeCacheHealth
         if stage.parameter("serve") != nil, !arguments.text("serve").isEmpty {
             address = try TreeOptions.address(arguments.text("serve"), "serve", of: stage.name)
             servesBothVersions = SocketAddress.split(arguments.text("serve"))?.0.isEmpty == true

@@ -27,7 +27,6 @@ struct CacheStage: Stage, ~Copyable {
     private let options: CacheOptions
     private let passes: Bool
     private var cache: PacketCache?
-    private var monitor = OutputMonitor()
     private var stream: StreamIdentity?
     /// What is added to `extendedSequence`; `nil` while unknown.
     private var offset: Int64?
@@ -56,7 +55,6 @@ struct CacheStage: Stage, ~Copyable {
                 throw .failure("a cache needs RTP packets, and this stream is raw MPEG-TS")
             }
             store(packet, now: context.now)
-            context.counters.add(.bytesIn, packet.byteCount - Int(packet.info.headerByteCount))
             if passes { output.append(packet) }
         }
     }
@@ -88,10 +86,6 @@ struct CacheStage: Stage, ~Copyable {
     mutating func advance(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
         if context.now >= numberingDeadline { settle(offset: 0) }
         cache?.refresh(context: &context)
-        let (dropped, folder) = (context.counters[.cacheDrops], options.folder)
-        monitor?.note(
-            offered: context.counters[.cached] + dropped, dropped: dropped, now: context.now,
-            failure: "cannot write to the cache \(folder)")
         nextDeadline = context.now + CacheStage.pollInterval
     }
 

@@ -22,6 +22,9 @@ final class PacketCache: LocalCache {
     private let thread: LoopThread
     /// False for one that only keeps what its own reader has not reached.
     private let isStoring: Bool
+    private let folder: String
+    private var monitor: OutputMonitor?
+    private var unreportedByteCount = 0
     private var serial = 0
     private var overflowCount = 0
     private var hasToldOverflow = false
@@ -55,6 +58,7 @@ final class PacketCache: LocalCache {
             throw .failure("the system gives no more threads")
         }
         isStoring = options.isStoring
+        (self.folder, monitor) = (options.folder, OutputMonitor(options.health))
         self.feed = feed
         self.mailbox = mailbox
         self.thread = thread
@@ -92,6 +96,7 @@ final class PacketCache: LocalCache {
             }
         }
         guard let count else { return overflowCount += 1 }
+        unreportedByteCount &+= packet.byteCount
         if count >= PacketCache.wakeByteCount, count - packet.byteCount <= PacketCache.wakeByteCount + 16 {
             mailbox.wakeup.signal()
         }
@@ -156,5 +161,11 @@ final class PacketCache: LocalCache {
         if isStoring { context.counters[.cached] = status.cachedCount }
         context.counters[.cacheDrops] = status.droppedCount + overflowCount
         context.counters[.served] = status.servedCount
+        let dropped = status.droppedCount + overflowCount
+        monitor?.note(
+            offered: status.cachedCount + dropped, dropped: dropped, now: context.now,
+            failure: "cannot write to the cache \(folder)")
+        monitor?.add(byteCount: unreportedByteCount)
+        unreportedByteCount = 0
     }
 }

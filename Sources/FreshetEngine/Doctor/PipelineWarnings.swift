@@ -64,17 +64,18 @@ package struct PipelineWarnings {
     }
 
     private func missingFiles(of stage: PlannedStage) -> [String] {
-        var paths = ["key-file", "secret-file", "token-file", "ca-file"].map(stage.text(ifAny:))
+        var paths = [stage.text(ifAny: "ca-file")]
         // With a format, an input may be a device's name or a filter graph. A colon may end a protocol.
         if stage.name == "demux", stage.text(ifAny: "format").isEmpty {
             paths += stage.arguments.list("input").filter {
                 $0 != "-" && !$0.contains(":") && !$0.contains("%")
             }
         }
-        return paths.compactMap { path in
-            path.isEmpty || access(path, R_OK) == 0
-                ? nil : "cannot read \(path): \(String(cString: strerror(errno)))"
-        }
+        return KeyFiles.problems(of: stage)
+            + paths.compactMap { path in
+                path.isEmpty || access(path, R_OK) == 0
+                    ? nil : "cannot read \(path): \(String(cString: strerror(errno)))"
+            }
     }
 
     private func unknownNames(of stage: PlannedStage) -> [String] {

@@ -40,7 +40,7 @@ package final class HostedRun {
     ) throws(PipelineError) {
         (self.host, self.slack, self.wakeup, self.sharedLoop) = (host, slack, wakeup, sharedLoop)
         do { scope = try InterruptScope() } catch { throw PipelineError(error, at: nil) }
-        supervision = Supervision(pipeline)
+        supervision = Supervision(pipeline, on: host)
         let environment = StageSupervisor.Environment(
             host: host, scope: scope, openTimeout: HostedRun.openTimeout)
         building = BackgroundJob(

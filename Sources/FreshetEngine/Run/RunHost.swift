@@ -15,6 +15,8 @@ package final class RunHost: Sendable {
     let board: StreamBoard
     /// Which files its stages may use.
     let fileRule: FileRule
+    /// That of a cache which a stage of a tree keeps.
+    let treeCacheHealth = StageHealth(.running)
     private let files = Mutex<[RecordedFile]>([])
     private let opened = Mutex<Tree?>(nil)
 

@@ -11,10 +11,13 @@ struct OutputMonitor {
     private var last = (time: Instant.zero, offered: 0, dropped: 0)
 
     /// A monitor for the stage that this thread is making; `nil` outside a channel.
-    init?() {
-        guard let health = StageHealth.current.value else { return nil }
+    init?(_ health: StageHealth? = StageHealth.current.value) {
+        guard let health else { return nil }
         self.health = health
     }
+
+    /// For an output whose stage does not count its bytes.
+    func add(byteCount: Int) { if status.state != .failed { health.add(byteCount: byteCount) } }
 
     /// The output has this `failure` now, or none.
     mutating func note(failure: @autoclosure () -> String, if hasFailed: Bool) {

@@ -12,7 +12,7 @@ final class StageHealth: Sendable {
     }
 
     private struct Shared {
-        var supervised = Status(state: .starting)
+        var supervised: Status
         var own: Status?
         var byteCount = 0
     }
@@ -20,7 +20,9 @@ final class StageHealth: Sendable {
     /// That of the stage which this thread is making. A stage that retries by itself takes it in its `init`.
     static let current = ThreadLocal<StageHealth>()
 
-    private let shared = Mutex(Shared())
+    private let shared: Mutex<Shared>
+
+    init(_ state: OutputReport.State = .starting) { shared = Mutex(Shared(supervised: Status(state: state))) }
 
     /// The supervisor's stage is in `state`.
     func set(_ state: OutputReport.State) {
@@ -39,8 +41,8 @@ final class StageHealth: Sendable {
     /// What the stage says of itself while it runs. It reports its own failures as notices.
     func report(_ status: Status) { shared.withLock { $0.own = status } }
 
-    /// All attempts together have output so many bytes.
-    func note(byteCount: Int) { shared.withLock { $0.byteCount = byteCount } }
+    /// It has output so many more bytes.
+    func add(byteCount: Int) { shared.withLock { $0.byteCount += byteCount } }
 
     /// Fills in what `report` says of this stage.
     func describe(into report: inout OutputReport) {

@@ -50,6 +50,7 @@ final class StageSupervisor {
     /// The counts of the stages that have failed, and the bytes that came while there was none.
     private var earlier = Counters()
     private var missedByteCount = 0
+    private var reportedByteCount = 0
     private var notices: [StageEvent] = []
 
     init(_ planned: PlannedStage, health: StageHealth, environment: Environment) {
@@ -196,7 +197,9 @@ final class StageSupervisor {
         context.counters.addCounts(of: earlier)
         let (taken, given) = (context.counters[.bytesIn], context.counters[.bytesOut])
         // What a connection takes waits in its ring, also while it is not connected.
-        health.note(byteCount: planned.name == "push" ? given : max(taken, given))
+        let byteCount = planned.name == "push" ? given : max(taken, given)
+        health.add(byteCount: byteCount - reportedByteCount)
+        reportedByteCount = byteCount
         // The channel's statistics count the stream, also while an output fails.
         context.counters[.bytesIn] = max(taken, given) + missedByteCount
         while let event = stage?.context.events.popFirst() {

@@ -22,13 +22,19 @@ package final class Supervision: Sendable {
     let healths: [StageHealth?]
     private let outputs: [Output]
 
-    /// The supervision of one run of `pipeline`.
-    package init(_ pipeline: Pipeline) {
+    /// The supervision of a run of `pipeline` on `host`, or of none.
+    package init(_ pipeline: Pipeline, on host: RunHost? = nil) {
         let isUnpaced =
             pipeline.stages.first?.name == "demux"
             && !pipeline.stages.flattened.contains { $0.name == "pace" }
         stages = Supervision.separated(pipeline.stages, waits: isUnpaced)
         var (healths, outputs, counts): ([StageHealth?], [Output], [String: Int]) = ([], [], [:])
+        func add(_ kind: String, to target: String, _ health: StageHealth?, _ filters: [StageHealth]) {
+            counts[kind, default: 0] += 1
+            let id = counts[kind] == 1 ? kind : "\(kind)-\(counts[kind] ?? 0)"
+            let report = OutputReport(id: id, kind: kind, target: target)
+            outputs.append(Output(report: report, health: health, filters: filters))
+        }
         func visit(_ line: [PlannedStage], isIsolated: Bool, filters: [StageHealth]) {
             var (isIsolated, filters) = (isIsolated, filters)
             for stage in line {
@@ -36,14 +42,16 @@ package final class Supervision: Sendable {
                 let canFail = stage.branches.isEmpty && stage.name != "channel-serve"
                 let health = canFail && (isIsolated || kind != nil) ? StageHealth() : nil
                 healths.append(health)
-                for target in kind?.targets(of: stage) ?? [] {
-                    let name = kind?.name(of: stage, to: target) ?? ""
-                    counts[name, default: 0] += 1
-                    let id = counts[name] == 1 ? name : "\(name)-\(counts[name] ?? 0)"
-                    let report = OutputReport(id: id, kind: name, target: target)
-                    outputs.append(Output(report: report, health: health, filters: filters))
+                if let kind {
+                    for target in kind.targets(of: stage) {
+                        add(kind.name(of: stage, to: target), to: target, health, filters)
+                    }
+                } else if let health {
+                    filters.append(health)
                 }
-                if kind == nil, let health { filters.append(health) }
+                if stage.name.hasPrefix("tree-"), !stage.text(ifAny: "cache").isEmpty {
+                    add("cache", to: stage.text(ifAny: "cache"), host?.treeCacheHealth, filters)
+                }
                 if kind != nil || stage.name == "tree-receive" { isIsolated = true }
                 for branch in stage.branches { visit(branch, isIsolated: true, filters: filters) }
             }

@@ -30,6 +30,23 @@ package enum KeyFiles {
         path.isEmpty ? nil : StreamSecret(try read(.secret, at: path, rule), try Sodium())
     }
 
+    /// Why the key, secret and token files of `stage` cannot be used. Pipes are left unread.
+    package static func problems(of stage: PlannedStage) -> [String] {
+        ["key-file", "secret-file", "token-file"].compactMap { name in
+            let path = stage.text(ifAny: name)
+            var status = stat()
+            if path.isEmpty || stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFREG { return nil }
+            do throws(StageError) {
+                if name == "token-file" {
+                    _ = try Token.find(given: [], file: path)
+                } else {
+                    _ = try read(name == "key-file" ? .key : .secret, at: path, .unrestricted)
+                }
+            } catch { return error.message }
+            return nil
+        }
+    }
+
     /// Writes `name.key` and `name.secret`, readable by this user alone: both or neither, and never over a file.
     package static func make(_ name: String) throws(StageError) {
         let sodium = try Sodium()

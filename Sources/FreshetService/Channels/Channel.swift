@@ -20,6 +20,7 @@ final class Channel {
         /// The channel has other stages now.
         var isOutdated = false
         var lastProgress: Instant?
+        var readByteCount = 0
         var keys: KeyFileWatch
     }
 
@@ -32,6 +33,8 @@ final class Channel {
     /// When it may start next; `nil` when it has ended and stays so.
     private var startDeadline: Instant? = .zero
     private var isRestart = false
+    /// The last failure in the log, until a run is stable.
+    private var loggedFailure: String?
     private var backOff = BackOff(base: .seconds(1))
     private var random = PRNG(seed: SystemRandom.next())
     private var earlierTotals = RunTotals([])
@@ -79,16 +82,20 @@ final class Channel {
         }
         // A channel that has ended stays so, unless something new is asked of it.
         if isChanged || run == nil && status.state == .failed {
-            (startDeadline, isRestart) = (.zero, false)
+            (startDeadline, isRestart, loggedFailure) = (.zero, false, nil)
             backOff.reset()
         }
         handle.status = status
         return isChanged
     }
 
-    /// Restarts it if a key or token file has changed; returns whether one has.
+    /// Restarts it if a key or token file has changed and all can be used; returns whether it does.
     func reloadKeys() -> Bool {
         guard let path = run?.keys.changedPath, run?.isStopping == false else { return false }
+        if let problem = definition.plan.allStages.flatMap(KeyFiles.problems).first {
+            log(.error, "its keys are not reloaded: \(problem)")
+            return false
+        }
         log(.info, "\(path) has changed; restarting")
         stop()
         return true
@@ -131,7 +138,7 @@ final class Channel {
             run = Run(hosted: hosted, start: now, keys: keys)
         } catch { return planRestart(after: error, at: now) }
         status.host = host
-        log(status.error.isEmpty ? .info : .debug, "started")
+        log(loggedFailure == nil ? .info : .debug, "started")
         resources.runHook(of: definition, event: "start")
         set(.starting)
     }
@@ -194,7 +201,10 @@ final class Channel {
             noteSource(isPresent: false, ["ERROR": SafeText.line(failure?.message ?? "")])
         }
         resources.runHook(of: definition, event: "stop", ["ERROR": reason])
-        if now - ended.start >= Channel.stableInterval { backOff.reset() }
+        if now - ended.start >= Channel.stableInterval {
+            backOff.reset()
+            loggedFailure = nil
+        }
         guard ended.isStopping else { return planRestart(after: failure, at: now) }
         log(
             ended.hosted.failure == nil ? .info : .warning,
@@ -228,8 +238,9 @@ final class Channel {
         // A failure that repeats every few seconds is logged once.
         let level: ServiceLog.Level =
             failure == nil
-            ? .info : message == status.error || outputs.failure == failure?.message ? .debug : .error
+            ? .info : message == loggedFailure || outputs.failure == failure?.message ? .debug : .error
         log(level, (failure == nil ? "ended" : message) + (restarts ? "; restarting" : ""))
+        loggedFailure = failure == nil ? nil : message
         status.error = failure == nil ? SafeText.line(outputs.failure ?? "") : message
         set(failure != nil ? .failed : restarts ? .waiting : .ended)
     }
@@ -240,7 +251,8 @@ final class Channel {
         if let linger = definition.linger, status.routes.board.counts.clients > 0 {
             handle.demand(until: now + linger + .seconds(1))
         }
-        if let run { status.totals = RunTotals(run.hosted.counters()).adding(earlierTotals) }
+        let stages = run?.hosted.counters() ?? []
+        if run != nil { status.totals = RunTotals(stages).adding(earlierTotals) }
         let byteCount = status.totals.byteCount - lastSample.byteCount
         status.bitRate = Int(
             Int128(byteCount) * 8_000_000_000 / Int128(max(1, (now - lastSample.time).count)))
@@ -248,6 +260,10 @@ final class Channel {
         lastSample = (now, status.totals.byteCount)
         guard var current = run, !current.isStopping else { return set(status.state) }
         if status.totals.byteCount > earlierTotals.byteCount, byteCount > 0 { current.lastProgress = now }
+        // The totals of a channel that sends stand still while a stage in front of its senders fails.
+        let readByteCount = stages.first { $0.name == "demux" }?.counters[.bytesOut] ?? 0
+        if readByteCount > current.readByteCount, outputs.failure != nil { current.lastProgress = now }
+        current.readByteCount = readByteCount
         current.keys.noteNewFiles()
         run = current
         updateOutputs(current.hosted.outputs)

@@ -59,13 +59,15 @@ struct ChannelOutputs {
         switch report.state {
         case .failed, .unavailable:
             // A stage in front of several outputs fails them all.
-            let isKnown = report.hasOwnNotices || logged.contains(report.error)
-            logged[index] = report.error
+            let reason = "\(report.state): \(report.error)"
+            let isKnown = report.hasOwnNotices || logged.contains(reason)
+            logged[index] = reason
             if isKnown { return nil }
             if report.state == .unavailable { return (.info, "HTTP is off: \(httpRefusal ?? report.error)") }
             return (.error, "output \(report.id) has failed: \(report.error)")
         case .running, .listening:
-            guard logged[index].take() != nil, !report.hasOwnNotices else { return nil }
+            // SRT and RTMP have a notice for it.
+            guard logged[index].take() != nil, !URLParts.isPushed(report.target) else { return nil }
             return (.info, "output \(report.id) works again")
         case .starting, .stopped: return nil
         }

@@ -123,7 +123,11 @@ struct ChannelOptions {
             return range.map { (start: $0.lowerBound, location: setting.location) }
         }
         let place = mentioned.min { $0.start < $1.start }?.location ?? location
-        message = (" " + message).replacing(" --", with: " ").replacing("SOURCE", with: "source")
+        // The options of a command that the message recommends keep their dashes.
+        let advice = message.firstRange(of: " freshet ")?.lowerBound ?? message.endIndex
+        message =
+            (" " + message[..<advice]).replacing(" --", with: " ").replacing("SOURCE", with: "source")
+            + message[advice...]
         return PipelineError(error.kind, "channel \(name):\(message)", at: place)
     }
 }

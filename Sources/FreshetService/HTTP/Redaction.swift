@@ -19,13 +19,19 @@ struct Redaction: Sendable {
         for stage in stages.flattened {
             if stage.name == "demux" { locations.formUnion(stage.arguments.list("input")) }
             locations.formUnion(OutputKind(of: stage)?.targets(of: stage) ?? [])
-            locations.formUnion(stage.argumentTexts.map(\.text).filter { URLParts.scheme(of: $0) != nil })
+            let urls = stage.argumentTexts.map(\.text).filter { URLParts.scheme(of: $0) != nil }
+            locations.formUnion(stage.name == "demux" ? urls : urls.flatMap(StreamURL.split))
         }
         for location in locations where Redaction.location(location) != location {
             replacements.append((location, Redaction.location(location)))
-            guard let scheme = URLParts.scheme(of: location) else { continue }
+            // The options of RTP and UDP are no credentials, nor are the names of other options.
+            guard let scheme = URLParts.scheme(of: location), !URLParts.Schemes.datagram.contains(location)
+            else { continue }
             let host = Redaction.location(location).dropFirst(scheme.count + 3)
-            let words = location.dropFirst(scheme.count + 3).split { ":@/?&=#;,| ".contains($0) }
+            let pieces = location.dropFirst(scheme.count + 3).split { ":@/?&#;,| ".contains($0) }
+            let words = pieces.flatMap {
+                $0.last == "=" || !$0.contains("=") ? [$0] : $0.split(separator: "=").dropFirst()
+            }
             parts += words.filter { $0.count >= Redaction.shortestPart && !host.contains($0) }.map(
                 String.init)
         }
