@@ -8,7 +8,8 @@ import Testing
 
 /// The stages of the command `name` with the `given` values.
 func commandStages(_ name: String, _ given: [(name: String, text: String)]) throws -> [PlannedStage] {
-    let description = try PipelineFile.read(try #require(EmbeddedPipelines.text(of: name)), name: name, file: "")
+    let description = try PipelineFile.read(
+        try #require(EmbeddedPipelines.text(of: name)), name: name, file: "")
     return try Pipeline(description, given: given).stages
 }
 
