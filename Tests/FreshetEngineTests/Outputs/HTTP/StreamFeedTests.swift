@@ -1,15 +1,14 @@
 import Foundation
 import FreshetCore
 import FreshetWire
+import TestSupport
 import Testing
 
 @testable import FreshetEngine
 
 @Suite struct StreamFeedTests {
     private static let clip: [UInt8] = {
-        let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent().deletingLastPathComponent()
-        let data = FileManager.default.contents(atPath: root.appendingPathComponent("media/clip.ts").path)
+        let data = FileManager.default.contents(atPath: TestMedia.clip("clip.ts"))
         return [UInt8](data ?? Data())
     }()
 
