@@ -77,12 +77,13 @@ final class Channel {
         status.definition = next
         isRemoved = false
         if isChanged {
+            loggedFailure = nil
             stop()
             if run == nil { resetOutputs() } else { run?.isOutdated = true }
         }
         // A channel that has ended stays so, unless something new is asked of it.
         if isChanged || run == nil && status.state == .failed {
-            (startDeadline, isRestart, loggedFailure) = (.zero, false, nil)
+            (startDeadline, isRestart) = (.zero, false)
             backOff.reset()
         }
         handle.status = status
