@@ -22,7 +22,10 @@ import Testing
             """
         let description = try read(text)
         #expect(
-            description.parameters.map(\.name) == ["file", "timeout", "reconnect", "ca-file", "insecure"])
+            description.parameters.map(\.name) == [
+                "file", "timeout", "reconnect", "user-agent", "header", "input-options", "ca-file",
+                "insecure",
+            ])
         #expect(description.parameters[1].help == "own" && description.parameters[1].kind == .seconds)
         #expect(
             try resolve(text, ["file": "a$b.ts"])

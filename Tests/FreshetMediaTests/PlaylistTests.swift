@@ -106,6 +106,18 @@ import Testing
             try failure(String(repeating: "x\n", count: 100_001)).hasSuffix("has more than 100000 members"))
     }
 
+    @Test func `headers belong to one member, and a bar without a header is part of the name`() throws {
+        let lines: [Substring] = [
+            "#EXTVLCOPT:http-user-agent=\"A b\"", "http://127.0.0.1/a|Origin=c%26d",
+            "http://127.0.0.1/b?c=d|e=f",
+            "/a|User-Agent=b.ts",
+        ]
+        let members = try #require(try Playlist.members(in: lines, of: .m3u, at: "a.m3u"))
+        #expect(members.map(\.location) == ["http://127.0.0.1/a", String(lines[2]), String(lines[3])])
+        let values = members.map { $0.headers.settings(keeping: []).map(\.value) }
+        #expect(values == [["A b", "Origin: c&d\r\n"], [], []])
+    }
+
     @Test func `a list on a server leads to that server, never to local files`() throws {
         let list = "http://127.0.0.1:8000/radio/list.m3u?key=a/b"
         let names = ["a b.mp3", "/etc/passwd", "//127.0.0.2/x", "https://127.0.0.3/y"]

@@ -55,6 +55,7 @@ import Testing
         ("source: 'a.ts', hook: 'true'", "can start programs"),
         ("source: 'a.ts', player: 'true'", "has no setting"),
         ("source: 'testsrc', format: 'lavfi'", "cannot be set through the API"),
+        ("source: 'a.ts', 'input-options': 'safe=0'", "cannot be set through the API"),
         ("source: 'file://ROOT/a.ts'", "cannot be used through the API"),
         ("source: 'freshet://127.0.0.1/show', serve: ':7410'", "needs cache"),
         ("source: ['a.ts', 'ROOT/b.ts']", "must be a path in"),
@@ -64,16 +65,29 @@ import Testing
         #expect(error?.message.contains(expected) == true, "\(error?.message ?? "")")
     }
 
+    @Test func `a header of the service file is not sent to a source that a request chooses`() throws {
+        let file = try JSON5Parser.parse(
+            "{ source: 'http://127.0.0.1/a', header: 'X-Key: a' }", file: "a.json5")
+        func patch(_ text: String) throws -> String {
+            let value = file.merging(try JSON5Parser.parse(text, file: FolderRule.bodyName))
+            return try ChannelDefinition("a", at: value.location, value, from: .api(rule)).stagesText
+        }
+        #expect(try patch("{ title: 'A' }").contains("X-Key: a"))
+        #expect(try patch("{ source: 'http://127.0.0.1/b', header: 'X-Key: b' }").contains("X-Key: b"))
+        let error = #expect(throws: PipelineError.self) { try patch("{ source: 'http://127.0.0.1/b' }") }
+        #expect(error?.message.contains("another source") == true)
+    }
+
     @Test func `without folders there are no files`() {
         #expect(throws: PipelineError.self) { try channel("source: 'a.ts'", FolderRule(folders: [])) }
     }
 
     /// Fails when a command gains an option with a new kind of value: list it in `FolderRule`, or here.
-    @Test func `every option of the commands can be set`() {
+    @Test func `every option of the commands can be set, except those for FFmpeg`() {
         let place = SourceLocation(file: FolderRule.bodyName, line: 1, column: 1)
         let refused = ChannelForm.settingNames.filter {
             (try? rule.option(Setting(name: $0, text: "a", location: place))) == nil
         }
-        #expect(refused == [])
+        #expect(refused == ["input-options"])
     }
 }

@@ -18,6 +18,19 @@ import Testing
         #expect(Redaction.location(text) == shown)
     }
 
+    @Test func `header values are masked in a channel's stages and messages`() throws {
+        let settings = """
+            { source: 'http://127.0.0.1/a|User-Agent=HIDE1 HIDE2&X-Id=HIDE3',
+              header: ['X-Device: HIDE4,b=HIDE5 "HIDE6"', 'X-Code:HIDE7'] }
+            """
+        let channel = try configuration("{ channels: { a: \(settings) } }").channels[0]
+        let shown = SafeText.line(channel.stagesText)
+        #expect(!shown.contains("HIDE") && shown.contains("header='***' header=*** "), "\(shown)")
+        let source = SafeText.line(channel.plan.sources[0] + " has ended")
+        #expect(source == "http://127.0.0.1/a|User-Agent=*** has ended")
+        #expect(channel.redaction.message("no device HIDE4 or HIDE7") == "no device *** or ***")
+    }
+
     @Test func `a message keeps its reason and loses every part of a URL`() throws {
         let (source, target) = (
             "http://ann:HIDE1@127.0.0.1/a b/HIDE2?x=HIDE3", "rtmp://127.0.0.1/app/HIDE4?a=HIDE5"

@@ -36,7 +36,7 @@ public struct DemuxStage: Stage, ~Copyable {
                 StageParameter(
                     "mapped", .flag, default: "false",
                     "deprecated: the file is read the same way with or without it"),
-            ] + TLSTrust.parameters + [
+            ] + TLSTrust.parameters + RequestHeaders.parameters + [
                 StageParameter(
                     "options", .text, default: "",
                     "FFmpeg's options for protocol and container: name=value,name=value"
@@ -68,6 +68,7 @@ public struct DemuxStage: Stage, ~Copyable {
         options.furtherLocations = Array(locations.dropFirst())
         for location in locations { try FFmpegURL.check(location) }
         options.trust = try TLSTrust(arguments: arguments)
+        options.headers = try RequestHeaders(arguments: arguments)
         options.formatName = arguments.text("format")
         options.streams = arguments.text("streams")
         options.rounds = try DemuxStage.rounds(arguments.text("loop"))
@@ -83,6 +84,11 @@ public struct DemuxStage: Stage, ~Copyable {
                 throw .usage("demux: options must be name=value pairs joined by commas, not '\(pair)'")
             }
             options.settings.append((String(pair[..<equals]), String(pair[pair.index(after: equals)...])))
+        }
+        if !arguments.text("user-agent").isEmpty,
+            options.settings.contains(where: { $0.name == "user_agent" })
+        {
+            throw .usage("the User-Agent is given twice; give it as user-agent only")
         }
         let returns = arguments.flag("reconnect")
         if returns, locations.allSatisfy({ $0 == "-" || MediaInput.isMediaFile($0) }) {

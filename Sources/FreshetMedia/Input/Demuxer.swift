@@ -58,6 +58,8 @@ final class Demuxer: FrameReader {
         pass(first)
     }
 
+    override var usedOptions: Set<String>? { container.usedOptions }
+
     override func next() throws(StageError) -> FrameEvent? {
         while queue.isEmpty {
             if !tracks.events.isEmpty {

@@ -13,8 +13,8 @@ final class InputContainer {
         var formatName: String?
         /// Options for the protocol and the container.
         var settings: NamedValues = []
-        /// Options for every TLS connection.
-        var tls: NamedValues = []
+        /// Options for every connection, also those that the container opens: TLS and request headers.
+        var connection: NamedValues = []
         /// Which files FFmpeg may open.
         var fileRule = FileRule.unrestricted
         /// Which streams.
@@ -42,6 +42,8 @@ final class InputContainer {
     let context: UnsafeMutablePointer<AVFormatContext>
     /// True once a frame was left out because the medium ends, or is damaged, inside it.
     private(set) var isCutShort = false
+    /// The names of the settings that the protocol or the container has taken.
+    let usedOptions: Set<String>
     private let ffmpeg: FFmpeg
     private let options: Options
     private let bridge: InputBridge?
@@ -70,9 +72,9 @@ final class InputContainer {
         context.pointee.flags |= AVFMT_FLAG_GENPTS
         if let span = options.analyzeMicroseconds { context.pointee.max_analyze_duration = span }
         let nested = NestedInputs(
-            ffmpeg, of: context, tls: options.tls, rule: options.fileRule, timeout: timeout)
+            ffmpeg, of: context, connection: options.connection, rule: options.fileRule, timeout: timeout)
         self.nested = nested
-        var settings = OptionDictionary(ffmpeg, options.tls + options.settings + NestedInputs.settings)
+        var settings = OptionDictionary(ffmpeg, options.connection + options.settings + NestedInputs.settings)
         ffmpeg.forgetLog()
         timeout.restart()
         let code = ffmpeg.calls.avformat_open_input(&opened, options.url, inputFormat, &settings.pointer)
@@ -80,6 +82,7 @@ final class InputContainer {
             throw nested.refusal ?? InputContainer.openFailure(code, ffmpeg, options.name, bridge, timeout)
         }
         self.context = context
+        usedOptions = settings.taken(of: options.settings)
         timeout.watched = context
         try probe()
     }

@@ -33,6 +33,8 @@ public struct MediaInput: ~Copyable {
         public var caFile = ""
         /// Options for FFmpeg's protocol and container.
         public var settings: [(name: String, value: String)] = []
+        /// What requests to servers carry.
+        package var headers = RequestHeaders()
         /// Which files may be read.
         package var fileRule = FileRule.unrestricted
 
@@ -57,6 +59,8 @@ public struct MediaInput: ~Copyable {
     private var packer: FramePacker?
     /// True when reading may wait, so that each frame is handed on at once.
     private let isLive: Bool
+    /// What the first read reports.
+    private var notice: String?
 
     /// Opens what `options` say; waits for a server. Interrupted (``MediaInterrupt``), it is a medium at its
     /// end.
@@ -72,6 +76,10 @@ public struct MediaInput: ~Copyable {
         (self.stream, self.frames, self.packer) = (stream, frames, packer)
         isFinite = opened?.isFinite ?? false
         isLive = opened?.isLocal != true
+        if let unused = opened?.unused(options.settings), !unused.isEmpty {
+            notice =
+                "FFmpeg has no option \(unused.joined(separator: " or ")) for this input, so it has no effect"
+        }
     }
 
     /// Puts packets in `output` as far as there is room, waiting for the first one if the medium comes from
@@ -79,6 +87,7 @@ public struct MediaInput: ~Copyable {
     public mutating func read(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
+        if let notice = notice.take() { context.report(.notice(notice)) }
         if let stream { return try stream.read(into: &output, context: &context) }
         guard let frames else { return false }
         while FramePacker.canPut(into: output, context: context) {

@@ -8,8 +8,8 @@ struct OpenedInput {
         /// A transport stream that passes as it is.
         case stream(TransportStreamSource)
         case frames(FrameReader)
-        /// The locations in a playlist.
-        case list([String])
+        /// The members of a playlist.
+        case list([Playlist.Member])
     }
 
     var source: Source
@@ -17,13 +17,24 @@ struct OpenedInput {
     var isFinite = false
     /// True when reading never waits.
     var isLocal = false
+    /// The names of FFmpeg's options that its protocol has taken.
+    var protocolOptions: Set<String> = []
+
+    /// The names of those `options` that have no effect on it.
+    func unused(_ options: NamedValues) -> [String] {
+        var used = protocolOptions
+        if case .frames(let reader) = source {
+            guard let taken = reader.usedOptions else { return [] }
+            used.formUnion(taken)
+        }
+        return options.map(\.name).filter { !used.contains($0) }
+    }
 }
 
 /// Finds out what a location is, and opens it the right way.
 struct MediaOpener {
-    /// Lists within lists are followed so deep, and to so many members.
+    /// Lists within lists are followed so deep.
     private static let depthLimit = 4
-    private static let memberLimit = 100_000
     /// Protocols that are containers at the same time: there are no bytes to look at.
     private static let containerSchemes = [
         "rtsp", "rtsps", "rtmp", "rtmps", "rtmpt", "rtmpe", "rtmpts", "rtp", "sdp", "sap", "mms", "hls",
@@ -55,7 +66,15 @@ struct MediaOpener {
             try MediaOpener(options, location: location, mayPassWhole: false).checkRule()
         }
         try options.trust.checkFile()
-        if locations.count == 1 { return try open(options.location, options, within: []) }
+        var members: [Playlist.Member] = []
+        for location in locations {
+            var member = Playlist.Member(location: location)
+            if ["http", "https", "rtsp", "rtsps"].contains(scheme(of: location) ?? "") {
+                member.location = try member.headers.take(from: location)
+            }
+            members.append(member)
+        }
+        if members.count == 1 { return try open(members[0], options, within: []) }
         if locations.contains("-") { throw .usage("standard input cannot be one of several inputs") }
         // A typing error is told now, not when its turn has come.
         for location in locations where scheme(of: location) == nil && options.formatName.isEmpty {
@@ -63,12 +82,16 @@ struct MediaOpener {
                 throw .failure("cannot open \(location): \(FileBytes.errorText())")
             }
         }
-        return try play(locations, name: "the list of inputs", options, within: [])
+        return try play(members, name: "the list of inputs", options, within: [])
     }
 
     private static func open(
-        _ location: String, _ options: MediaInput.Options, within lists: [String], mayPassWhole: Bool = true
+        _ member: Playlist.Member, _ options: MediaInput.Options, within lists: [String],
+        mayPassWhole: Bool = true
     ) throws(StageError) -> OpenedInput {
+        var options = options
+        options.headers.merge(member.headers)
+        let location = member.location
         let opener = MediaOpener(options, location: location, mayPassWhole: mayPassWhole)
         let opened = try opener.open()
         switch opened.source {
@@ -79,7 +102,6 @@ struct MediaOpener {
             guard lists.count < depthLimit else {
                 throw .failure("\(opener.name) is nested in more than \(depthLimit) playlists")
             }
-            var options = options
             if options.formatName == "concat" { options.formatName = "" }
             guard members.count == 1 else {
                 return try play(members, name: opener.name, options, within: lists + [location])
@@ -90,13 +112,13 @@ struct MediaOpener {
             throw .usage("\(opener.name) cannot be played more than once: only files and playlists can")
         case .stream: return opened
         case .frames(let first):
-            return try play([location], name: opener.name, options, within: lists, first: first)
+            return try play([member], name: opener.name, options, within: lists, first: first)
         }
     }
 
     /// Plays `members` in turn, as often as `options` say.
     private static func play(
-        _ members: [String], name: String, _ options: MediaInput.Options, within lists: [String],
+        _ members: [Playlist.Member], name: String, _ options: MediaInput.Options, within lists: [String],
         first: FrameReader? = nil
     ) throws(StageError) -> OpenedInput {
         // Each member is opened again for each round, not sought in: so every round has the same frames, those before
@@ -114,7 +136,7 @@ struct MediaOpener {
             }
             return reader
         }
-        let isLocal = first != nil || members.allSatisfy(MediaInput.isFile)
+        let isLocal = first != nil || members.allSatisfy { MediaInput.isFile($0.location) }
         return OpenedInput(source: .frames(reader), isFinite: isLocal, isLocal: isLocal)
     }
 
@@ -151,8 +173,10 @@ struct MediaOpener {
             return try frames(bytes: nil, isLocal: false)
         }
         let bytes = try ProtocolBytes(
-            FFmpeg.load(), url: location, options: tls + options.settings, timeout: serverTimeout)
-        return try open(bytes, isLocal: false, path: location)
+            FFmpeg.load(), url: location, options: connection + settings, timeout: serverTimeout)
+        var opened = try open(bytes, isLocal: false, path: bytes.finalURL)
+        opened.protocolOptions = bytes.usedOptions
+        return opened
     }
 
     /// Opens `bytes` by what they begin with.
@@ -172,7 +196,8 @@ struct MediaOpener {
                     source: .frames(try TransportStreamDemuxer(FFmpeg.load(), reading, bytes: packets)))
             }
         } else if let kind = options.formatName == "concat"
-            ? .concat : Playlist.kind(head: head, location: path)
+            ? .concat
+            : Playlist.kind(head: head, location: path) ?? Playlist.kind(head: head, location: location)
         {
             return try openText(ReplayedBytes(head, then: bytes), of: kind, isLocal: isLocal, path: path)
         } else if scheme != nil, !isLocal, TextFile.lines(head).first.map(MediaOpener.isManifest) == true {
@@ -198,13 +223,8 @@ struct MediaOpener {
         _ bytes: MediaBytes, of kind: Playlist.Kind, isLocal: Bool, path: String
     ) throws(StageError) -> OpenedInput {
         var lines = TextFile.lines(try whole(bytes))
-        if let names = Playlist.names(in: lines, of: kind) {
-            if names.isEmpty { throw .failure("\(name) is a playlist without members") }
-            guard names.count <= MediaOpener.memberLimit else {
-                throw .failure("\(name) has more than \(MediaOpener.memberLimit) members")
-            }
-            let members = try names.map { name throws(StageError) in try Playlist.location(of: name, in: path)
-            }
+        if let members = try Playlist.members(in: lines, of: kind, at: path) {
+            if members.isEmpty { throw .failure("\(name) is a playlist without members") }
             return OpenedInput(source: .list(members))
         }
         let isRemote = scheme != nil && scheme != "file"
@@ -258,7 +278,12 @@ struct MediaOpener {
 
     private var serverTimeout: Nanoseconds { options.timeout ?? .seconds(10) }
 
-    private var tls: NamedValues { options.trust.settings }
+    private var connection: NamedValues { options.trust.settings + headers }
+
+    private var headers: NamedValues { options.headers.settings(keeping: options.settings) }
+
+    /// The user's options for FFmpeg. The headers come last, so that they replace the same options.
+    private var settings: NamedValues { options.settings + headers }
 
     /// The packets of the transport stream in `bytes`, which begin with `head`, and how many bytes stand in front of the
     /// first; `nil` when they are none, or must be sought in.
@@ -284,8 +309,8 @@ struct MediaOpener {
         let url = location == "-" ? "/dev/stdin" : MediaInput.isFile(location) ? "file:" + location : location
         var demuxing = Demuxer.Options(url: url, name: name)
         demuxing.formatName = options.formatName.isEmpty ? nil : options.formatName
-        demuxing.settings = options.settings
-        demuxing.tls = tls
+        demuxing.settings = settings
+        demuxing.connection = connection
         demuxing.fileRule = options.fileRule
         demuxing.selection = StreamSelection(options.streams)
         // Bytes have a timeout of their own.

@@ -4,8 +4,8 @@ import Glibc
 
 /// Opens what a demuxer opens by itself, such as HLS playlists, keys and segments.
 ///
-/// libavformat does not pass the TLS options on to these, so they are added here. MPEG-TS segments of HLS are read
-/// through ``StablePIDs``.
+/// libavformat does not pass the TLS options on to these, nor the headers for a local playlist, so they are added here.
+/// MPEG-TS segments of HLS are read through ``StablePIDs``.
 ///
 /// For a channel of the API, local files are checked here. FFmpeg's file protocol is on the context's blacklist at all
 /// other times, so a demuxer that bypasses the callback opens no file.
@@ -20,7 +20,7 @@ final class NestedInputs {
     private(set) var refusal: StageError?
     private let ffmpeg: FFmpeg
     private let rule: FileRule
-    private let tls: NamedValues
+    private let connection: NamedValues
     private let timeout: SilenceTimeout
     /// A copy of the context as it was made, for its own callbacks.
     private let defaults: AVFormatContext
@@ -30,11 +30,11 @@ final class NestedInputs {
 
     /// Takes over the opening of inputs for `context`, which must not outlive this object.
     init(
-        _ ffmpeg: FFmpeg, of context: UnsafeMutablePointer<AVFormatContext>, tls: NamedValues,
+        _ ffmpeg: FFmpeg, of context: UnsafeMutablePointer<AVFormatContext>, connection: NamedValues,
         rule: FileRule, timeout: SilenceTimeout
     ) {
         self.ffmpeg = ffmpeg
-        self.tls = tls
+        self.connection = connection
         self.rule = rule
         self.timeout = timeout
         defaults = context.pointee
@@ -64,7 +64,7 @@ final class NestedInputs {
         defer { context?.pointee.protocol_blacklist = blacklist }
         if rule.isConfined, let url {
             do throws(StageError) {
-                if let file = tls.value("ca_file") { try rule.check(file, for: .input) }
+                if let file = connection.value("ca_file") { try rule.check(file, for: .input) }
                 if let path = localPath(of: String(cString: url)) {
                     try rule.check(path, for: .input)
                     context?.pointee.protocol_blacklist = nil
@@ -74,7 +74,7 @@ final class NestedInputs {
         }
         var own = OptionDictionary(ffmpeg)
         let code = withUnsafeMutablePointer(to: &own.pointer) { own in
-            for (name, value) in tls { _ = ffmpeg.calls.av_dict_set(options ?? own, name, value, 0) }
+            for (name, value) in connection { _ = ffmpeg.calls.av_dict_set(options ?? own, name, value, 0) }
             return defaults.io_open(context, result, url, flags, options ?? own)
         }
         guard code >= 0, let result, let io = result.pointee, let url else { return code }

@@ -11,8 +11,21 @@ enum Playlist {
         case sdp
     }
 
+    /// An input that is played in turn, and the headers that its list gives it.
+    struct Member {
+        var location: String
+        var headers = RequestHeaders()
+    }
+
+    /// VLC's options for the next member of an M3U list, and the headers that they set.
+    private static let headerOptions: [(prefix: String, name: Substring)] = [
+        ("#extvlcopt:http-user-agent=", "User-Agent"), ("#extvlcopt:http-referrer=", "Referer"),
+        ("#extvlcopt:http-referer=", "Referer"),
+    ]
+
     /// The most bytes of a list.
     static let byteLimit = 16 << 20
+    private static let memberLimit = 100_000
 
     /// What the input at `location` is, by its first bytes or else its name; `nil` for anything else. An HLS playlist
     /// counts as M3U.
@@ -30,9 +43,45 @@ enum Playlist {
         return ["ffconcat version", "file ", "file\t"].contains(where: first.hasPrefix) ? .concat : nil
     }
 
-    /// The names in a list, in the order of playing; `nil` for a list that only FFmpeg can play: HLS, and a concat list
-    /// with directives other than `file`.
-    static func names(in lines: [Substring], of kind: Kind) -> [String]? {
+    /// The members of the list at `list`, in the order of playing; `nil` for a list that only FFmpeg can play: HLS, and
+    /// a concat list with directives other than `file`.
+    static func members(in lines: [Substring], of kind: Kind, at list: String) throws(StageError) -> [Member]?
+    {
+        guard let names = names(in: lines, of: kind) else { return nil }
+        guard names.count <= memberLimit else {
+            throw .failure("\(list) has more than \(memberLimit) members")
+        }
+        var members: [Member] = []
+        var headers = RequestHeaders()
+        do throws(StageError) {
+            for line in kind == .m3u ? lines : names.map({ $0[...] }) {
+                if kind == .m3u, line.hasPrefix("#") {
+                    let start = line.prefix(32).lowercased()
+                    guard let option = headerOptions.first(where: { start.hasPrefix($0.prefix) }) else {
+                        continue
+                    }
+                    let value = line.dropFirst(option.prefix.count)
+                    let isQuoted = value.count > 1 && value.first == "\"" && value.last == "\""
+                    try headers.add(option.name, isQuoted ? value.dropFirst().dropLast() : value)
+                } else {
+                    // A bar in the name of a local file is part of that name.
+                    let start = line.prefix { $0 != "|" }
+                    let base = start.contains("://") ? String(start) : list
+                    let isRemote = base.contains("://") && !base.lowercased().hasPrefix("file:")
+                    let name = isRemote ? try headers.take(from: String(line)) : String(line)
+                    members.append(Member(location: try location(of: name, in: list), headers: headers))
+                    headers = RequestHeaders()
+                }
+            }
+        } catch {
+            // A bad header in a list is no fault of the command.
+            throw error.kind == .usage
+                ? .failure("\(list), member \(members.count + 1): \(error.message)") : error
+        }
+        return members
+    }
+
+    private static func names(in lines: [Substring], of kind: Kind) -> [String]? {
         switch kind {
         case .sdp: return nil
         case .m3u:

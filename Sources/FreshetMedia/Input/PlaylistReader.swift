@@ -10,8 +10,8 @@ final class PlaylistReader: FrameReader {
 
     private let ffmpeg: FFmpeg
     private let name: String
-    private let members: [String]
-    private let open: (String) throws(StageError) -> FrameReader
+    private let members: [Playlist.Member]
+    private let open: (Playlist.Member) throws(StageError) -> FrameReader
     private var roundsLeft: Int?
     private var nextIndex = 0
     private var reader: FrameReader?
@@ -25,8 +25,8 @@ final class PlaylistReader: FrameReader {
     /// A reader of `members` for `rounds` (`nil` for ever). `first` is the first member where that is open already; `name`
     /// is what messages call the list.
     init(
-        _ ffmpeg: FFmpeg, name: String, members: [String], rounds: Int?, first: FrameReader? = nil,
-        open: @escaping (String) throws(StageError) -> FrameReader
+        _ ffmpeg: FFmpeg, name: String, members: [Playlist.Member], rounds: Int?, first: FrameReader? = nil,
+        open: @escaping (Playlist.Member) throws(StageError) -> FrameReader
     ) {
         self.ffmpeg = ffmpeg
         self.name = name

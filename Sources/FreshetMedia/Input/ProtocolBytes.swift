@@ -8,6 +8,8 @@ final class ProtocolBytes: MediaBytes {
     private let url: String
     private var io: UnsafeMutablePointer<AVIOContext>?
     private let timeout: SilenceTimeout
+    /// The names of the options that the protocol has taken.
+    private(set) var usedOptions: Set<String> = []
 
     /// Connects to `url`.
     convenience init(
@@ -26,6 +28,7 @@ final class ProtocolBytes: MediaBytes {
             throw .failure("cannot open \(url): \(timeout.explain(code, ffmpeg))")
         }
         self.init(ffmpeg, owning: io, url: url, timeout: timeout)
+        usedOptions = dictionary.taken(of: options)
     }
 
     /// Takes over `io`, which was opened with the callback of `timeout`.
@@ -38,6 +41,18 @@ final class ProtocolBytes: MediaBytes {
     }
 
     deinit { _ = ffmpeg.calls.avio_closep(&io) }
+
+    /// The URL that has answered, after HTTP redirects.
+    var finalURL: String {
+        var value: UnsafeMutablePointer<UInt8>?
+        guard ffmpeg.calls.av_opt_get(io, "location", AV_OPT_SEARCH_CHILDREN, &value) >= 0, let value else {
+            return url
+        }
+        defer { ffmpeg.calls.av_free(value) }
+        let location = String(cString: value)
+        // A server must not make its list pass for a local one.
+        return location.hasPrefix("http://") || location.hasPrefix("https://") ? location : url
+    }
 
     override func read(into buffer: UnsafeMutableRawBufferPointer) throws(StageError) -> Int {
         timeout.restart()

@@ -18,6 +18,8 @@ final class TransportStreamDemuxer: FrameReader {
         demuxer = try open()
     }
 
+    override var usedOptions: Set<String>? { demuxer?.usedOptions }
+
     override func next() throws(StageError) -> FrameEvent? {
         while true {
             if let event = try demuxer?.next() { return event }

@@ -156,6 +156,11 @@ struct OptionDictionary: ~Copyable {
         ffmpeg.calls.av_dict_free(&pointer)
     }
 
+    /// The names of those `options` that FFmpeg has used, which it removes from the dictionary.
+    func taken(of options: NamedValues) -> Set<String> {
+        Set(options.map(\.name)).subtracting(ffmpeg.entries(pointer).map(\.name))
+    }
+
     /// Sets one option.
     mutating func set(_ name: String, _ value: String) {
         _ = ffmpeg.calls.av_dict_set(&pointer, name, value, 0)

@@ -25,6 +25,8 @@ enum FrameEvent {
 class FrameReader {
     /// The next event, waiting for it if need be; `nil` at the end.
     func next() throws(StageError) -> FrameEvent? { nil }
+    /// The names of FFmpeg's options that the input has taken; `nil` while inputs are still to be opened.
+    var usedOptions: Set<String>? { nil }
 }
 
 /// Takes coded frames, a format first.

@@ -1,7 +1,7 @@
 /// Replaces the secrets in a message by `***`, in time that is linear in its length.
 ///
 /// A secret is recognised by its place: the password of a URL, the value of an option such as `token=` or `passphrase=`,
-/// or an HTTP credential. A message does not show where a secret with spaces ends, and may quote a secret alone; for
+/// or an HTTP header. A message does not show where a secret with spaces ends, and may quote a secret alone; for
 /// these cases the secrets of the command line are learned first.
 struct SecretMask {
     private typealias Bytes = ArraySlice<UInt8>
@@ -40,6 +40,11 @@ struct SecretMask {
         for (previous, argument) in zip([""] + arguments, arguments) {
             if previous.hasPrefix("--"), previous.hasSuffix("token") || previous.hasSuffix("password") {
                 learn(secret: argument)
+            }
+            if previous == "--header" || argument.hasPrefix("--header=") {
+                let value = argument.drop { $0 != ":" }.dropFirst().drop { $0 == " " }
+                // A Referer or Origin would mask the source's own URL.
+                if !value.contains("://") { learn(secret: String(value)) }
             }
             let bytes = Array(argument.utf8)
             // In a pipeline a space ends a value; in any other argument it does not.
@@ -130,6 +135,11 @@ struct SecretMask {
                 guard isHeader, bytes[start...].first == UInt8(ascii: " ") else { return nil }
                 return start + 1..<((start + 1..<bytes.count).first(where: closesQuote) ?? bytes.count)
             }
+            // A header has commas of its own, and so have those in URL|Name=value&Name=value.
+            let followsBar = place.lowerBound > 0 && bytes[place.lowerBound - 1].isOne(of: "|")
+            if name == "header" || name == "--header" || followsBar && scheme != nil {
+                return value(from: start, isInQuery: false, isWholeWord: true)
+            }
             let isInQuery = place.lowerBound > 0 && bytes[place.lowerBound - 1].isOne(of: "?&;")
             let isGroupSource = name == "source" && SecretMask.groupSchemes.contains(scheme ?? "")
             let isSecret =
@@ -138,7 +148,9 @@ struct SecretMask {
             return isSecret ? value(from: start, isInQuery: isInQuery) : nil
         }
 
-        private mutating func value(from start: Int, isInQuery: Bool) -> Range<Int>? {
+        private mutating func value(from start: Int, isInQuery: Bool, isWholeWord: Bool = false) -> Range<
+            Int
+        >? {
             var start = start
             if quote == nil, !isInQuery, bytes[start...].first?.isOne(of: "'\"") == true {
                 quote = bytes[start]
@@ -151,7 +163,9 @@ struct SecretMask {
                 return nil
             }
             var end = start
-            while end < bytes.count, !endsWord(at: end), !startsOption(at: end, isInQuery: isInQuery) {
+            while end < bytes.count, !endsWord(at: end),
+                isWholeWord || !startsOption(at: end, isInQuery: isInQuery)
+            {
                 end += 1
             }
             return start..<end

@@ -95,6 +95,14 @@ struct ChannelOptions {
     mutating func restrict(by rule: FolderRule) throws(PipelineError) {
         // Devices and filter graphs open files by names of their own.
         if let format = others.first(where: { $0.name == "format" }) { throw FolderRule.refusal(of: format) }
+        // The service file's headers are secrets, which a request must not send to a server of its choice.
+        if let source = sources.first(where: { $0.location.file == FolderRule.bodyName }),
+            others.contains(where: { $0.name == "header" && $0.location.file != FolderRule.bodyName })
+        {
+            throw .usage(
+                "the service file's header cannot be used with another source; set header too, or remove it with null",
+                at: source.location)
+        }
         sources = try sources.map(rule.location)
         destinations = try destinations.map(rule.location)
         recording = try recording.map(rule.option)

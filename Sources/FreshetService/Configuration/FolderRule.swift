@@ -16,7 +16,8 @@ struct FolderRule: Sendable {
         URLParts.Schemes.stream.names + URLParts.Schemes.push.names + ["http", "https", "rtsp", "rtsps"])
     /// What help calls values that name no file and no program.
     private static let plainValues: Set<String> = [
-        "ADDRESS:PORT", "FACTOR", "LIST", "N", "NAME", "SCHEME", "SIZE", "-TIME|start", "TITLE", "TOKEN",
+        "ADDRESS:PORT", "FACTOR", "HEADER", "LIST", "N", "NAME", "SCHEME", "SIZE", "TEXT", "-TIME|start",
+        "TITLE", "TOKEN",
     ]
 
     /// What a request's body is called in locations.

@@ -10,14 +10,20 @@ struct Redaction: Sendable {
 
     /// Texts to replace, the longest first.
     private var replacements: [(text: String, shown: String)] = []
-    /// The parts of the URLs, which a server's message may quote; the longest first.
+    /// The parts of the URLs and header values, which a server's message may quote; the longest first.
     private var parts: [String] = []
 
     /// For the sources and destinations of `stages` and their branches.
     init(_ stages: [PlannedStage]) {
         var locations: Set<String> = []
         for stage in stages.flattened {
-            if stage.name == "demux" { locations.formUnion(stage.arguments.list("input")) }
+            if stage.name == "demux" {
+                locations.formUnion(stage.arguments.list("input"))
+                for header in stage.arguments.list("header") {
+                    let words = header.drop { $0 != ":" }.split { ":;,= ".contains($0) }
+                    parts += words.filter { $0.count >= Redaction.shortestPart }.map(String.init)
+                }
+            }
             locations.formUnion(OutputKind(of: stage)?.targets(of: stage) ?? [])
             let urls = stage.argumentTexts.map(\.text).filter { URLParts.scheme(of: $0) != nil }
             locations.formUnion(stage.name == "demux" ? urls : urls.flatMap(StreamURL.split))

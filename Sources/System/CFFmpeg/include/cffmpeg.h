@@ -45,6 +45,7 @@
     F(av_log_set_callback) \
     F(av_malloc) \
     F(av_mallocz) \
+    F(av_opt_get) \
     F(av_opt_set) \
     F(av_rescale_q) \
     F(av_strerror)
