@@ -90,6 +90,7 @@ public struct MediaInput: ~Copyable {
         if let notice = notice.take() { context.report(.notice(notice)) }
         if let stream { return try stream.read(into: &output, context: &context) }
         guard let frames else { return false }
+        defer { context.counters.add(.lost, cffmpeg_take_lost_count()) }
         while FramePacker.canPut(into: output, context: context) {
             guard let event = try frames.next() else { return false }
             packer?.put(event, into: &output, context: &context)

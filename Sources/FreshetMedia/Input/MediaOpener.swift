@@ -169,6 +169,11 @@ struct MediaOpener {
             _ = file.seek(to: 0)
             return try open(file, isLocal: file.canSeek, path: path)
         }
+        if scheme == "rtsp" {
+            return try RTSPTransport.open(settings: options.settings) { transport throws(StageError) in
+                try frames(bytes: nil, isLocal: false, adding: transport)
+            }
+        }
         if MediaOpener.containerSchemes.contains(scheme ?? "") {
             return try frames(bytes: nil, isLocal: false)
         }
@@ -322,9 +327,12 @@ struct MediaOpener {
         return demuxing
     }
 
-    private func frames(bytes: MediaBytes?, isLocal: Bool) throws(StageError) -> OpenedInput {
-        let demuxer = try Demuxer(
-            FFmpeg.load(), demuxing(isLocal: isLocal, hasBytes: bytes != nil), bytes: bytes)
+    private func frames(bytes: MediaBytes?, isLocal: Bool, adding settings: NamedValues = [])
+        throws(StageError) -> OpenedInput
+    {
+        var reading = demuxing(isLocal: isLocal, hasBytes: bytes != nil)
+        reading.settings += settings
+        let demuxer = try Demuxer(FFmpeg.load(), reading, bytes: bytes)
         return OpenedInput(source: .frames(demuxer), isFinite: isLocal, isLocal: isLocal)
     }
 

@@ -19,9 +19,14 @@ static struct cffmpeg_filter_functions filter_functions;
 static void (*register_devices)(void);
 
 static _Thread_local char log_line[512];
+static _Thread_local long lost_count;
 
 static void remember_log(void *source, int level, const char *format, va_list arguments) {
     (void)source;
+    // The RTP demuxer reports loss in no other way. The number is a difference of 16-bit sequence numbers.
+    if (level == AV_LOG_WARNING && strcmp(format, "RTP: missed %d packets\n") == 0) {
+        lost_count += (uint16_t)va_arg(arguments, int);
+    }
     if (level > AV_LOG_ERROR) return;
     char line[sizeof log_line];
     int length = vsnprintf(line, sizeof line, format, arguments);
@@ -39,6 +44,12 @@ void cffmpeg_take_log(char *text, size_t capacity) {
     if (capacity == 0) return;
     snprintf(text, capacity, "%s", log_line);
     log_line[0] = 0;
+}
+
+long cffmpeg_take_lost_count(void) {
+    long count = lost_count;
+    lost_count = 0;
+    return count;
 }
 
 static int start_formats(void) {

@@ -156,6 +156,9 @@ int cffmpeg_load_devices(void);
 /// none.
 void cffmpeg_take_log(char *_Nonnull text, size_t capacity);
 
+/// How many RTP packets FFmpeg has found missing on this thread since the last call.
+long cffmpeg_take_lost_count(void);
+
 /// Ends every blocking call of this process that waits in FFmpeg or in `cffmpeg_wait_readable`.
 /// Async-signal-safe.
 void cffmpeg_request_interrupt(void);
