@@ -75,4 +75,14 @@ struct CameraTests {
         #expect(try Statistics(scratch.file("stats"))["lost"] == (used == "udp" ? 3 : 0))
         #expect(ended.errors.contains("3 packets lost") == (used == "udp"), "\(ended)")
     }
+
+    @Test func `a channel reopens a camera of which one track has stopped`() async throws {
+        let camera = try await startCamera(packetCount: 25)
+        let served = try await Served("channels: { a: '\(url)' }", in: scratch)
+        try await wait(for: "a second session: \(served.process.errors)", within: 90) {
+            camera.output.split(separator: "\n").count == 3
+                && served.process.errors.contains("no audio came for 10 s; reopening it")
+        }
+        #expect(try await served.channel("a", is: "running")["restarts"] as? Int == 0)
+    }
 }

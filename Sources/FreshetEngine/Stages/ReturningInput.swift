@@ -1,5 +1,6 @@
 internal import FreshetCore
 internal import FreshetMedia
+internal import FreshetNet
 
 /// A medium that may be opened again when it has ended or broken off: a server that starts anew, a camera that was
 /// unplugged. While it is not there it is tried again, soon at first, then every few seconds.
@@ -11,6 +12,8 @@ struct ReturningInput: ~Copyable {
     private let options: MediaInput.Options
     private let returns: Bool
     private let srtLog: SRTLog?
+    /// Only for a source that is kept open and can be asked again: not a listener or a pipe.
+    private let watch: TrackWatch?
     private var medium: MediaInput?
     /// True when the last read gave nothing because nothing came within its short wait: read again.
     private(set) var isIdle = false
@@ -25,6 +28,10 @@ struct ReturningInput: ~Copyable {
         self.options = options
         self.returns = returns
         srtLog = FFmpegURL.log(for: options.location)
+        let location = options.location
+        let canReopen =
+            location.contains("://") ? !URLParts.isListener(location) : MediaInput.isFile(location)
+        watch = canReopen && (returns || RunHost.current != nil) ? TrackWatch() : nil
     }
 
     /// Opens the medium; waits for a server.
@@ -33,6 +40,7 @@ struct ReturningInput: ~Copyable {
             try SRTLog.capture(in: srtLog, endingWaits: true) { () throws(StageError) in
                 medium = try MediaInput(options)
             }
+            if let watch { medium?.setWatch(watch) }
             retryTime = nil
         } catch {
             // The wait was ended to report why no stream arrives. It then begins again.
@@ -80,6 +88,11 @@ struct ReturningInput: ~Copyable {
         isIdle = medium.isIdle
         self.medium = consume medium
         if output.count > given { greet(context: &context) }
+        if hasMore, let stop = watch?.takeStop() {
+            context.report(.notice("\(options.location): \(stop); reopening it"))
+            self.medium = nil
+            retryTime = context.now
+        }
         return hasMore
     }
 

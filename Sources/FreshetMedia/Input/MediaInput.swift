@@ -61,6 +61,7 @@ public struct MediaInput: ~Copyable {
     private let isLive: Bool
     /// What the first read reports.
     private var notice: String?
+    private var watch: TrackWatch?
 
     /// Opens what `options` say; waits for a server. Interrupted (``MediaInterrupt``), it is a medium at its
     /// end.
@@ -82,6 +83,13 @@ public struct MediaInput: ~Copyable {
         }
     }
 
+    /// Shows `watch` what is read from now on. Not if the medium has an end or is a list, which would start again.
+    package mutating func setWatch(_ watch: TrackWatch) {
+        watch.begin(isTransportStream: isTransportStream)
+        if isLive, !isFinite, frames?.isEndless != false { self.watch = watch }
+        stream?.watch = self.watch
+    }
+
     /// Puts packets in `output` as far as there is room, waiting for the first one if the medium comes from
     /// elsewhere (a transport stream on a pipe: for 50 ms at most); false at the end.
     public mutating func read(
@@ -93,6 +101,7 @@ public struct MediaInput: ~Copyable {
         defer { context.counters.add(.lost, cffmpeg_take_lost_count()) }
         while FramePacker.canPut(into: output, context: context) {
             guard let event = try frames.next() else { return false }
+            watch?.take(event, now: context.now)
             packer?.put(event, into: &output, context: &context)
             if isLive, case .frame = event { break }
         }
@@ -108,7 +117,7 @@ public struct MediaInput: ~Copyable {
     }
 
     /// True when there is a regular file at `path`.
-    static func isFile(_ path: String) -> Bool {
+    package static func isFile(_ path: String) -> Bool {
         var status = stat()
         return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
     }

@@ -19,6 +19,7 @@ final class TransportStreamDemuxer: FrameReader {
     }
 
     override var usedOptions: Set<String>? { demuxer?.usedOptions }
+    override var isEndless: Bool { true }
 
     override func next() throws(StageError) -> FrameEvent? {
         while true {

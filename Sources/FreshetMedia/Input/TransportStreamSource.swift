@@ -26,6 +26,8 @@ final class TransportStreamSource {
     private var scattered = ScatteredRead(packetLimit: 96, byteCountEach: fullByteCount)
     /// True when the last call of ``read(into:context:)`` gave nothing because nothing came.
     private(set) var isIdle = false
+    /// Is shown every packet.
+    var watch: TrackWatch?
 
     private static let packetByteCount = TransportStreamProbe.packetByteCount
     private static let fullByteCount = 7 * packetByteCount
@@ -110,6 +112,7 @@ final class TransportStreamSource {
             restamper.pass(
                 UnsafeMutableRawBufferPointer(rebasing: packet.unsafeWritableBytes[..<packet.byteCount]))
         }
+        if let watch { watch.take(packets: packet.bytes, now: context.now) }
         packet.info.arrival = context.now
         if isNewRound {
             packet.info.flags.insert(.isDiscontinuity)

@@ -27,6 +27,8 @@ class FrameReader {
     func next() throws(StageError) -> FrameEvent? { nil }
     /// The names of FFmpeg's options that the input has taken; `nil` while inputs are still to be opened.
     var usedOptions: Set<String>? { nil }
+    /// True for one input that states no duration.
+    var isEndless: Bool { false }
 }
 
 /// Takes coded frames, a format first.
