@@ -22,6 +22,13 @@ final class BitstreamFilter {
 
     deinit { ffmpeg.calls.av_bsf_free(&context) }
 
+    /// The codec configuration of the converted stream.
+    var extradata: [UInt8] {
+        let parameters = context?.pointee.par_out.pointee
+        return Array(
+            UnsafeBufferPointer(start: parameters?.extradata, count: Int(parameters?.extradata_size ?? 0)))
+    }
+
     /// Converts `packet` in place; 0 or an error code.
     func apply(to packet: UnsafeMutablePointer<AVPacket>) -> Int32 {
         var code = ffmpeg.calls.av_bsf_send_packet(context, packet)

@@ -189,6 +189,11 @@ final class MediaMuxer {
                 stream.markPriming(microseconds: priming)
                 output.context.pointee.avoid_negative_ts = Int32(AVFMT_AVOID_NEG_TS_DISABLED)
             }
+            if stream.losesAspect {
+                tell(
+                    "\(options.container.name) cannot carry the pixel aspect ratio \(track.pixelAspect.text) of this "
+                        + "\(track.name); --transcode all keeps it")
+            }
             if track.rotation != 0, !options.container.keepsRotation {
                 tell(
                     "\(options.container.name) cannot carry the video's rotation by \(track.rotation) degrees; "

@@ -10,6 +10,8 @@ final class OutputStream {
     let pid: Int32
     /// The last decoding time written, in the stream's time base.
     var lastDecode: Int64?
+    /// True when the track's pixel aspect ratio can be stated neither in the container nor in the frames.
+    private(set) var losesAspect = false
     private let ffmpeg: FFmpeg
     private let stream: UnsafeMutablePointer<AVStream>
     private var filter: BitstreamFilter?
@@ -45,25 +47,57 @@ final class OutputStream {
         where cffmpeg_add_stream_side_data(stream, type, bytes, bytes.count) < 0 {
             throw .failure("out of memory for a stream")
         }
-        if container.isTransportStream { filter = try headerRepeater() }
+        if container.isTransportStream { try chooseVideoFilter() }
         try chooseAACFraming(container)
     }
 
+    /// A transport stream has no field for the aspect ratio, so one that only the source's container states is written
+    /// into the video's own headers.
+    private func chooseVideoFilter() throws(StageError) {
+        let (before, after) = headerRepeaters
+        func make(_ names: [String]) throws(StageError) -> BitstreamFilter {
+            try BitstreamFilter(ffmpeg, names.joined(separator: ","), track.parameters, track.timeBase)
+        }
+        if let aspect = track.attributes.containerAspect {
+            if let name = aspectFilter(aspect), let made = try? make(before + [name] + after) {
+                filter = made
+                return try ffmpeg.setExtradata(made.extradata, of: stream.pointee.codecpar)
+            }
+            losesAspect = true
+        }
+        if !after.isEmpty { filter = try make(before + after) }
+    }
+
     /// A receiver that joins a transport stream needs the codec configuration at each keyframe. libavformat repeats that
-    /// of HEVC by itself, that of H.264 only at IDR pictures, and that of MPEG-4 Part 2 never.
-    private func headerRepeater() throws(StageError) -> BitstreamFilter? {
-        guard let first = track.extradata.first else { return nil }
+    /// of HEVC by itself, that of H.264 only at IDR pictures, and that of MPEG-4 Part 2 never. These filters run before
+    /// and after any that edits the configuration.
+    private var headerRepeaters: (before: [String], after: [String]) {
+        guard let first = track.extradata.first else { return ([], []) }
         switch track.codec {
         case AV_CODEC_ID_H264 where first == 1:
             // ISO/IEC 14496-15: version 1 begins the configuration of a stream without start codes. The delimiter comes
             // first in an access unit (ITU-T H.264, 7.4.1.2.3): it is removed, and the muxer puts one in front.
-            return try BitstreamFilter(
-                ffmpeg, "h264_mp4toannexb,filter_units=remove_types=9,dump_extra", track.parameters,
-                track.timeBase)
-        case AV_CODEC_ID_MPEG4:
-            return try BitstreamFilter(ffmpeg, "dump_extra", track.parameters, track.timeBase)
-        default:
-            return nil
+            return (["h264_mp4toannexb", "filter_units=remove_types=9"], ["dump_extra"])
+        case AV_CODEC_ID_MPEG4: return ([], ["dump_extra"])
+        default: return ([], [])
+        }
+    }
+
+    /// The filters that write `aspect` into the video's headers; `nil` where there are none.
+    private func aspectFilter(_ aspect: PixelAspect) -> String? {
+        let option = "sample_aspect_ratio=\(aspect.ratio.num)/\(aspect.ratio.den)"
+        switch track.codec {
+        case AV_CODEC_ID_H264: return "h264_metadata=\(option)"
+        case AV_CODEC_ID_HEVC: return "hevc_mp4toannexb,hevc_metadata=\(option)"
+        case AV_CODEC_ID_MPEG2VIDEO:
+            // ISO/IEC 13818-2 table 6-3 has square pixels and three display ratios. The filter writes square pixels for
+            // any other ratio. ITU-R BT.601 pixels make a picture 2.3 % wider than its nominal ratio.
+            let size = track.parameters.pointee
+            let display = aspect.value * Double(size.width) / Double(size.height)
+            let ratios: [(Double, Double)] = aspect.value == 1 ? [(1, 1)] : [(4, 3), (16, 9), (221, 100)]
+            return ratios.first { aspect.value == 1 || abs(display * $1 / $0 - 1) < 0.03 }
+                .map { "mpeg2_metadata=display_aspect_ratio=\(Int($0))/\(Int($1))" }
+        default: return nil
         }
     }
 

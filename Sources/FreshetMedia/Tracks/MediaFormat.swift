@@ -94,6 +94,10 @@ final class MediaFormat: Sendable {
                 if !old.isStopped { changes.append("the \(track.name) has stopped") }
             } else if track.coding != old.track.coding {
                 changes.append("the \(track.kindName) changes from \(old.track.coding) to \(track.coding)")
+            } else if track.pixelAspect != old.track.pixelAspect {
+                changes.append(
+                    "the pixel aspect ratio changes from \(old.track.pixelAspect.text) to \(track.pixelAspect.text)"
+                )
             } else if !track.isCoded(like: old.track) {
                 changes.append("the \(track.name) has a new codec configuration")
             } else if old.isStopped {

@@ -20,6 +20,8 @@ final class MediaTrack: @unchecked Sendable {
         var identifier: Int32 = 0
         /// Rotation, HDR metadata, stereo and spherical layout.
         var sideData: [(type: AVPacketSideDataType, bytes: [UInt8])] = []
+        /// The container's pixel aspect ratio, where the frames state another one or none.
+        var containerAspect: PixelAspect?
     }
 
     /// FFmpeg's codec parameters; owned by this object.
@@ -56,8 +58,10 @@ final class MediaTrack: @unchecked Sendable {
             identifier: stream.pointee.id, sideData: MediaTrack.sideData(of: stream, types: kept))
         try self.init(ffmpeg, stream.pointee.codecpar, attributes)
         // A container's pixel aspect ratio overrides the codec's.
-        if stream.pointee.sample_aspect_ratio.num > 0 {
-            parameters.pointee.sample_aspect_ratio = stream.pointee.sample_aspect_ratio
+        let stated = PixelAspect(stream.pointee.sample_aspect_ratio)
+        if stated.isStated {
+            if stated != pixelAspect { self.attributes.containerAspect = stated }
+            parameters.pointee.sample_aspect_ratio = stated.ratio
         }
     }
 
@@ -84,6 +88,7 @@ final class MediaTrack: @unchecked Sendable {
     var isAudio: Bool { kind == AVMEDIA_TYPE_AUDIO }
     /// True for video and audio.
     var isPlayed: Bool { isVideo || isAudio }
+    var pixelAspect: PixelAspect { PixelAspect(parameters.pointee.sample_aspect_ratio) }
     /// True for cover art: a still picture that belongs to the file.
     var isAttachedPicture: Bool { attributes.disposition & AV_DISPOSITION_ATTACHED_PIC != 0 }
 
@@ -139,6 +144,7 @@ final class MediaTrack: @unchecked Sendable {
             && one.height == two.height && one.sample_rate == two.sample_rate
             && one.ch_layout.nb_channels == two.ch_layout.nb_channels && configuration == other.configuration
             && inBandConfiguration == other.inBandConfiguration && rotation == other.rotation
+            && pixelAspect == other.pixelAspect
     }
 
     /// "video", "audio", "subtitle", "data" or "attachment".

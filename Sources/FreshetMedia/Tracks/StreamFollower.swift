@@ -220,7 +220,12 @@ final class StreamFollower {
         }
         parameters.pointee.format = known.pix_fmt.rawValue
         (parameters.pointee.width, parameters.pointee.height) = (known.width, known.height)
-        parameters.pointee.sample_aspect_ratio = known.sample_aspect_ratio
+        // The container's ratio is for the size that it has stated.
+        if before.width > 0, (known.width, known.height) != (before.width, before.height) {
+            next.attributes.containerAspect = nil
+        }
+        parameters.pointee.sample_aspect_ratio =
+            next.attributes.containerAspect?.ratio ?? known.sample_aspect_ratio
         parameters.pointee.video_delay = max(before.video_delay, known.has_b_frames)
         parameters.pointee.color_range = known.color_range
         parameters.pointee.color_space = known.colorspace

@@ -27,6 +27,7 @@ final class Encoder {
         var attributes = source.attributes
         attributes.timeBase = encoding.timeBase
         attributes.sideData = []
+        attributes.containerAspect = nil
         attributes.metadata = attributes.metadata.filter {
             ["language", "title"].contains($0.name.lowercased())
         }
@@ -44,8 +45,7 @@ final class Encoder {
             (context.pointee.width, context.pointee.height) = (encoding.width, encoding.height)
             context.pointee.pix_fmt = AV_PIX_FMT_YUV420P
             context.pointee.framerate = rate
-            context.pointee.sample_aspect_ratio = AVRational(
-                num: encoding.pixelAspect[0], den: encoding.pixelAspect[1])
+            context.pointee.sample_aspect_ratio = encoding.pixelAspect.ratio
             let known = source.parameters.pointee
             if known.color_space != AVCOL_SPC_RGB { context.pointee.colorspace = known.color_space }
             context.pointee.color_primaries = known.color_primaries

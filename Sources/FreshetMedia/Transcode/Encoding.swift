@@ -12,7 +12,7 @@ struct Encoding: Equatable {
     var width: Int32 = 0
     var height: Int32 = 0
     var frameRate: [Int32] = [25, 1]
-    var pixelAspect: [Int32] = [0, 1]
+    var pixelAspect = PixelAspect(AVRational())
     // Audio.
     var sampleRate: Int32 = 0
     var channelCount: Int32 = 0
@@ -59,10 +59,10 @@ struct Encoding: Equatable {
         let source = track.parameters.pointee
         // 4:2:0 needs even sizes.
         (width, height) = (max(2, source.width & ~1), max(2, source.height & ~1))
-        pixelAspect = [source.sample_aspect_ratio.num, max(1, source.sample_aspect_ratio.den)]
+        pixelAspect = track.pixelAspect
         if track.rotation % 180 == 90 {
             swap(&width, &height)
-            if pixelAspect[0] > 0 { pixelAspect.reverse() }
+            pixelAspect = pixelAspect.inverse
         }
         let given = track.attributes.frameRate
         if given.den > 0, (1...240).contains(given.num / given.den) { frameRate = [given.num, given.den] }
@@ -95,6 +95,19 @@ struct Encoding: Equatable {
         let perChannel =
             ["mp2", "ac3", "libmp3lame"].contains(encoder) && channelCount <= 2 ? 96_000 : 64_000
         bitRate = rate ?? min(perChannel, 4 * Int(sampleRate)) * Int(channelCount)
+    }
+
+    /// The encoding for `frame` of `source` where that states another pixel aspect ratio; else `nil`. The container's
+    /// ratio overrides the frames', and a frame of another size is scaled to fit.
+    func adapted(to frame: UnsafePointer<AVFrame>, of source: MediaTrack) -> Encoding? {
+        let stated = PixelAspect(frame.pointee.sample_aspect_ratio)
+        guard isVideo, stated.isStated, source.attributes.containerAspect == nil,
+            frame.pointee.width == source.parameters.pointee.width,
+            frame.pointee.height == source.parameters.pointee.height
+        else { return nil }
+        var next = self
+        next.pixelAspect = source.rotation % 180 == 90 ? stated.inverse : stated
+        return next.pixelAspect == pixelAspect ? nil : next
     }
 
     var isVideo: Bool { width > 0 }

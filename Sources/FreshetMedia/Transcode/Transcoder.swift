@@ -4,7 +4,7 @@ import FreshetCore
 /// Re-encodes the tracks that its options ask for, and passes the others on as they are.
 ///
 /// An encoder goes on across a change of the format as long as its settings fit, so that a playlist of like files, or a
-/// file that is played again, gives one unchanged track.
+/// file that is played again, gives one unchanged track. Frames with another aspect ratio get a new encoder.
 final class Transcoder: FrameWriter {
     /// A track that is re-encoded.
     private struct Job {
@@ -17,7 +17,7 @@ final class Transcoder: FrameWriter {
     private let container: MediaContainer
     private let videoEncoders: [String]
     private let output: FrameWriter
-    private var tracks: [MediaTrack] = []
+    private var format = MediaFormat([], .init())
     /// By track; `nil` for one that is copied.
     private var jobs: [Job?] = []
     /// Encoders need times that never go back.
@@ -67,7 +67,7 @@ final class Transcoder: FrameWriter {
 
     private func begin(_ format: MediaFormat) throws(StageError) {
         timeline.begin(format)
-        let predecessors = format.predecessors(in: tracks)
+        let predecessors = format.predecessors(in: self.format.tracks)
         var next = [Job?](repeating: nil, count: format.tracks.count)
         for index in options.tracks(of: format, for: container) {
             let source = format.tracks[index]
@@ -90,7 +90,7 @@ final class Transcoder: FrameWriter {
             guard let job, !next.contains(where: { $0?.decoder === job.decoder }) else { continue }
             try run(job, nil, track: index, endsEncoder: !next.contains { $0?.encoder === job.encoder })
         }
-        (tracks, jobs) = (format.tracks, next)
+        (self.format, jobs) = (format, next)
         let running = jobs.compactMap { $0 }
         if !running.isEmpty {
             let changes = running.map {
@@ -102,6 +102,10 @@ final class Transcoder: FrameWriter {
             try tell("transcoding \(changes.joined(separator: " and "))\(reason)")
         }
         if let notice = options.unusedRates(encoded: running.map(\.source)) { try tell(notice) }
+        try giveFormat()
+    }
+
+    private func giveFormat() throws(StageError) {
         let entries = zip(format.entries, jobs).map { entry, job in
             job.map { MediaFormat.Entry(track: $0.encoder.track, isStopped: entry.isStopped) } ?? entry
         }
@@ -111,13 +115,26 @@ final class Transcoder: FrameWriter {
     /// Decodes and encodes `sample`; `nil` drains the decoder, and with `endsEncoder` the encoder too.
     private func run(_ job: Job, _ sample: Sample?, track: Int, endsEncoder: Bool = false) throws(StageError)
     {
-        var ready: [Sample] = []
+        var (job, ready) = (job, [Sample]())
         let isIntact = try job.decoder.decode(sample) { frame throws(StageError) in
+            // The last frames of a decoder keep their encoder, which the next format may share.
+            if sample != nil, let encoding = job.encoder.encoding.adapted(to: frame, of: job.source) {
+                try job.encoder.finish(ready: &ready)
+                try give(&ready, track: track)
+                job.encoder = try Encoder(encoding, of: job.source)
+                jobs[track] = job
+                try giveFormat()
+            }
             try job.encoder.encode(frame, of: job.source, ready: &ready)
         }
         if endsEncoder { try job.encoder.finish(ready: &ready) }
         if !isIntact { try tell("\(job.source.name) frames that cannot be decoded are left out") }
         if let notice = job.encoder.notice { try tell(notice) }
+        try give(&ready, track: track)
+    }
+
+    private func give(_ ready: inout [Sample], track: Int) throws(StageError) {
+        defer { ready.removeAll() }
         for sample in ready {
             sample.track = track
             try give(.frame(sample))
