@@ -3,6 +3,9 @@ import FreshetCore
 
 /// One of libavcodec's encoders, with the filters that convert any decoded frame to what it takes.
 final class Encoder {
+    /// One second, less a margin for timestamps that were rounded to milliseconds.
+    private static let keyframeIntervalMicroseconds: Int64 = 998_000
+
     let encoding: Encoding
     /// The track that it makes.
     let track: MediaTrack
@@ -16,6 +19,8 @@ final class Encoder {
     /// Where the last decoded frame ends, in microseconds; and the last time given to the encoder.
     private var expectedTime: Int64?
     private var lastTime = Int64.min
+    /// From when the next video frame is a keyframe, in microseconds.
+    private var keyframeDeadline = Int64.min
     /// A source whose times count samples, and have lost their meaning since its sample rate has changed (chained Ogg).
     private var untimedSource: MediaTrack?
 
@@ -195,7 +200,14 @@ final class Encoder {
             frame.pointee.pts = lastTime
             // The source's keyframes are not forced on the encoder.
             frame.pointee.pict_type = AV_PICTURE_TYPE_NONE
-            if encoding.isVideo { frame.pointee.sample_aspect_ratio = context.pointee.sample_aspect_ratio }
+            if encoding.isVideo {
+                frame.pointee.sample_aspect_ratio = context.pointee.sample_aspect_ratio
+                let shown = ffmpeg.calls.av_rescale_q(lastTime, encoding.timeBase, .microseconds)
+                if shown >= keyframeDeadline {
+                    frame.pointee.pict_type = AV_PICTURE_TYPE_I
+                    keyframeDeadline = shown + Encoder.keyframeIntervalMicroseconds
+                }
+            }
             try send(frame, ready: &ready)
         }
         if frame == nil { (graph, graphInput) = (nil, []) }

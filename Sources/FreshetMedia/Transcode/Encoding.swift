@@ -131,12 +131,13 @@ struct Encoding: Equatable {
         }
     }
 
-    /// The encoder's options. Video has no B-frames, a keyframe every second, and a buffer of one second.
+    /// The encoder's options. Video has no B-frames and a buffer of one second. ``Encoder`` forces keyframes by time, so
+    /// the interval in frames is the longest that MPEG-2's encoder takes.
     var settings: NamedValues {
         var settings: NamedValues = hasTargetRate ? [("b", String(bitRate))] : []
         guard isVideo else { return settings }
         settings += [
-            ("g", String(Int(framesPerSecond.rounded()))), ("bf", "0"), ("maxrate", String(bitRate)),
+            ("g", "600"), ("bf", "0"), ("maxrate", String(bitRate)),
             ("bufsize", String(bitRate)), ("threads", "auto"),
         ]
         switch encoder {
