@@ -81,6 +81,9 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
         return isAbandoned
     }
 
+    /// True when the writer has given everything.
+    var hasNoWriter: Bool { condition.withLock { isClosed } }
+
     /// Waits for bytes, without limit: the writer closes the pipe at its end.
     override func read(into buffer: UnsafeMutableRawBufferPointer) throws(StageError) -> Int {
         condition.lock()

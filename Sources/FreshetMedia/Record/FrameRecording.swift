@@ -73,11 +73,11 @@ final class FrameRecording: FrameWriter {
         return !isComplete
     }
 
-    /// Completes the files; fails when there is none.
+    /// Completes the files. A later frame begins the next one.
     override func finish() throws(StageError) {
         try complete(&previous)
         try complete(&current)
-        if first == nil { throw .failure("no frame came: \(files.name) was not written") }
+        (outdated, awaitsKeyframe) = (nil, [])
     }
 
     private func begin(_ next: MediaFormat) throws(StageError) {

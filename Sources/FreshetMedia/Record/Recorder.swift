@@ -46,7 +46,9 @@ public final class Recorder {
         case undecided
         case stream(StreamRecording)
         case frames(FrameWriter, FFmpeg)
-        case remux(RemuxWorker)
+        case remux(RemuxWorker, FrameWriter)
+        /// An outage has ended the worker. The next packet starts another.
+        case interruptedRemux(FrameWriter)
     }
 
     private let options: Options
@@ -60,6 +62,8 @@ public final class Recorder {
     @exclusivity(unchecked) private var retention: RecordingRetention?
     /// When the files' ages are checked next.
     @exclusivity(unchecked) private var retentionDeadline: Instant?
+    /// Set for a segmented recording of frames or of a transport stream. Other bytes cannot be cut.
+    @exclusivity(unchecked) private var outage: OutageTimer?
 
     /// A recorder that has written nothing. Fails when `format=` is unknown, or a file may not be written.
     public init(_ options: Options) throws(StageError) {
@@ -109,11 +113,13 @@ public final class Recorder {
     public func take(_ input: inout PacketBatch, context: inout StageContext) throws(StageError) {
         if case .stream(let recording) = way { try take(&input, to: recording, context: &context) }
         while var packet = input.popFirst() {
-            if case .undecided = way { try decide(packet) }
-            let byteCount = packet.byteCount
             if isComplete { continue }
+            if case .undecided = way { try decide(packet) }
+            if case .interruptedRemux(let writer) = way { try remux(to: writer, isTransportStream: true) }
+            let byteCount = packet.byteCount
+            outage?.note(packet, now: context.now)
             switch way {
-            case .undecided:
+            case .undecided, .interruptedRemux:
                 break
             case .stream(let recording):
                 try recording.write(packet, now: context.now)
@@ -124,7 +130,7 @@ public final class Recorder {
                 {
                     isComplete = try !writer.take(kept)
                 }
-            case .remux(let worker):
+            case .remux(let worker, _):
                 if try !worker.write(&packet, waiting: 20) {
                     context.counters.add(.bytesIn, byteCount - packet.byteCount)
                     input.prepend(packet)
@@ -143,6 +149,7 @@ public final class Recorder {
         _ input: inout PacketBatch, to recording: StreamRecording, context: inout StageContext
     ) throws(StageError) {
         while !isComplete, let packet = input.popFirst() {
+            outage?.note(packet, now: context.now)
             try recording.write(packet, now: context.now)
             isComplete = recording.isComplete
             context.counters.add(.packetsIn)
@@ -152,26 +159,38 @@ public final class Recorder {
 
     /// When ``flushIfDue(now:)`` is wanted.
     public var nextDeadline: Instant? {
-        if case .stream(let recording) = way { return earliest(recording.deadline, retentionDeadline) }
-        return retentionDeadline
+        let deadline = earliest(outage?.deadline, retentionDeadline)
+        if case .stream(let recording) = way { return earliest(recording.deadline, deadline) }
+        return deadline
     }
 
-    /// Gives the system what has waited for a quarter of a second.
+    /// Gives the system what has waited for a quarter of a second, and ends a segment whose input has stopped.
     public func flushIfDue(now: Instant) throws(StageError) {
         if case .stream(let recording) = way, let deadline = recording.deadline, deadline <= now {
             try recording.flush()
         }
+        guard outage?.hasExpired(now: now) == true else { return }
+        while try !completeFiles() {}
+        if case .remux(_, let writer) = way { way = .interruptedRemux(writer) }
     }
 
     /// Completes the files; false when the worker needs more time: call again.
     public func finish(context: inout StageContext) throws(StageError) -> Bool {
         defer { report(context: &context) }
+        if case .undecided = way { throw .failure("nothing came: \(options.path) was not written") }
+        outage = nil
+        guard try completeFiles() else { return false }
+        guard files.hasBegun else { throw .failure("no frame came: \(options.path) was not written") }
+        return true
+    }
+
+    /// Writes what demuxer and encoders still hold, and completes the open files; false when the worker needs more time.
+    private func completeFiles() throws(StageError) -> Bool {
         switch way {
-        case .undecided:
-            throw .failure("nothing came: \(options.path) was not written")
+        case .undecided, .interruptedRemux: break
         case .stream(let recording): try recording.finish()
         case .frames(let writer, _): try writer.finish()
-        case .remux(let worker): return try worker.finish(waiting: 100)
+        case .remux(let worker, _): return try worker.finish(waiting: 100)
         }
         return true
     }
@@ -180,6 +199,7 @@ public final class Recorder {
     public func report(context: inout StageContext) {
         for file in board.takeFiles() {
             options.onComplete?(file)
+            outage?.beginSegment(now: context.now)
             retention?.add(file)
             if retention != nil { retentionDeadline = .zero }
         }
@@ -194,6 +214,9 @@ public final class Recorder {
     }
 
     private func decide(_ first: borrowing Packet) throws(StageError) {
+        if options.segment.count > 0, first.unsafeAttachment != nil || isTransportStream(first.bytes) {
+            outage = OutageTimer(segment: options.segment)
+        }
         if first.unsafeAttachment != nil {
             let ffmpeg = try FFmpeg.load()
             way = .frames(writer(ffmpeg), ffmpeg)
@@ -207,11 +230,16 @@ public final class Recorder {
             way = .stream(try StreamRecording(plain, files: files))
             return
         }
-        let ffmpeg = try FFmpeg.load()
-        way = .remux(
-            try RemuxWorker(
-                ffmpeg, name: "the stream", isTransportStream: isTransportStream(first.bytes),
-                streams: options.streams, writer: writer(ffmpeg)))
+        try remux(to: writer(try FFmpeg.load()), isTransportStream: isTransportStream(first.bytes))
+    }
+
+    private func remux(to writer: FrameWriter, isTransportStream: Bool) throws(StageError) {
+        // The worker opens the file only when it has probed the stream.
+        if outage != nil { files.nextSeconds = time(nil) }
+        let worker = try RemuxWorker(
+            FFmpeg.load(), name: "the stream", isTransportStream: isTransportStream, streams: options.streams,
+            writer: writer, board: outage == nil ? nil : board)
+        way = .remux(worker, writer)
     }
 
     private func writer(_ ffmpeg: FFmpeg) -> FrameWriter {

@@ -15,6 +15,8 @@ final class RecordingFiles {
     private let errorName: String?
     /// Gets each file when it is complete and listed.
     var onComplete: (RecordedFile) -> Void = { _ in }
+    /// The wall-clock time of the next file's first packet, where that file is opened later.
+    var nextSeconds: Int?
     /// The first file, where it has an exact name and was not handed out yet.
     private var exact: OutputReservation?
     private var first: FileOutput?
@@ -54,6 +56,9 @@ final class RecordingFiles {
     }
 
     deinit { first?.removeIfUnused() }
+
+    /// True once a file has been begun.
+    var hasBegun: Bool { number != nil }
 
     /// True when the files are listed.
     var hasIndex: Bool { indexReservation != nil }
@@ -95,7 +100,8 @@ final class RecordingFiles {
     }
 
     /// The next file, begun at wall-clock `seconds`.
-    func next(at seconds: Int = time(nil)) throws(StageError) -> FileOutput {
+    func next(at seconds: Int? = nil) throws(StageError) -> FileOutput {
+        let seconds = seconds ?? nextSeconds.take() ?? time(nil)
         try open(includingPipes: true)
         try index?.begin()
         if let file = first.take() {

@@ -8,10 +8,11 @@ final class RemuxWorker {
     private var thread: WorkerThread?
 
     /// Starts a worker for `writer`. `name` is what messages call the input; `isTransportStream` saves guessing. Up to
-    /// `pipeByteCount` bytes wait for the worker: by default half a second of a slow disk at 60 Mbit/s.
+    /// `pipeByteCount` bytes wait for the worker: by default half a second of a slow disk at 60 Mbit/s. With `board`,
+    /// an input that ends before it can be opened is reported there, and is no failure.
     init(
         _ ffmpeg: FFmpeg, name: String, isTransportStream: Bool, streams: String, writer: FrameWriter,
-        pipeByteCount: Int = 4 << 20
+        pipeByteCount: Int = 4 << 20, board: NoticeBoard? = nil
     ) throws(StageError) {
         let pipe = BytePipe(capacity: pipeByteCount)
         self.pipe = pipe
@@ -23,10 +24,16 @@ final class RemuxWorker {
             options.selection = StreamSelection(streams)
             options.isLocal = true
             options.analyzeMicroseconds = 5_000_000
-            let reader: FrameReader =
-                isTransportStream
-                ? try TransportStreamDemuxer(ffmpeg, options, bytes: pipe)
-                : try Demuxer(ffmpeg, options, bytes: pipe)
+            let reader: FrameReader
+            do throws(StageError) {
+                reader =
+                    isTransportStream
+                    ? try TransportStreamDemuxer(ffmpeg, options, bytes: pipe)
+                    : try Demuxer(ffmpeg, options, bytes: pipe)
+            } catch {
+                guard let board, pipe.hasNoWriter else { throw error }
+                return board.post(["\(error.message); that part is not recorded"])
+            }
             try writer.takeAll(of: reader)
         }
     }

@@ -4,8 +4,6 @@ import FreshetWire
 /// Finds where a transport stream can be cut so that what follows plays alone: in front of the packet that
 /// begins a keyframe of the first programme's video (of its first stream with frames where it has no video).
 public struct StreamCutter {
-    /// Microseconds of stream that went by before the last cut; 0 before there is one.
-    var cutMicroseconds: Int64 { cutTicks * 100 / 9 }
     /// Microseconds of stream that went by, from the beginning to the last frame that has begun; `nil` before one has.
     var playedMicroseconds: Int64? { latest == nil ? nil : playedTicks * 100 / 9 }
     /// The last PAT and PMT: what a new file begins with.
@@ -17,6 +15,7 @@ public struct StreamCutter {
     private var latest: Int64?
     private var playedTicks: Int64 = 0
     private var cutTicks: Int64 = 0
+    private var isAfterOutage = false
     /// A longer step than one of these, forwards or backwards, is a jump of the clock.
     private static let longestStep: Int64 = 10 * 90_000
     private static let longestStepBack: Int64 = 90_000
@@ -35,6 +34,7 @@ public struct StreamCutter {
             let time = header.decodingTime ?? header.presentationTime
         else { return false }
         let now = clock.unwrap(UInt64(time))
+        if isAfterOutage { (latest, isAfterOutage) = (now, false) }
         // What a clock jumps by was not played.
         let step = now - (latest ?? now)
         if (0...StreamCutter.longestStep).contains(step) { playedTicks += step }
@@ -45,6 +45,9 @@ public struct StreamCutter {
         cutTicks = playedTicks
         return true
     }
+
+    /// Ends the part at an outage, which does not count as played.
+    mutating func cutAtOutage() { (cutTicks, isAfterOutage) = (playedTicks, true) }
 
     private mutating func noteTables(_ packet: TSPacket, _ bytes: RawSpan) {
         var found = leader

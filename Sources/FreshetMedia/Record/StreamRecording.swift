@@ -15,7 +15,8 @@ final class StreamRecording {
     private let options: Options
     private let files: RecordingFiles
     private let writer = GatheredWriter()
-    @exclusivity(unchecked) private var file: FileOutput
+    /// `nil` from ``finish()`` until the next packet.
+    @exclusivity(unchecked) private var file: FileOutput?
     @exclusivity(unchecked) private var cutter: StreamCutter?
     @exclusivity(unchecked) private var begun: Instant?
     @exclusivity(unchecked) private var fileBegun: Instant?
@@ -46,6 +47,7 @@ final class StreamRecording {
             isComplete = true
             return
         }
+        var file = try openFile()
         let bytes = packet.unsafeBytes
         guard cutter != nil, bytes.count % TransportStreamProbe.packetByteCount == 0 else {
             if !writer.add(bytes, now: now) { try writer.append(bytes, to: file, now: now) }
@@ -64,7 +66,7 @@ final class StreamRecording {
             guard isCut else { continue }
             try writer.append(UnsafeRawBufferPointer(rebasing: bytes[written..<place]), to: file, now: now)
             written = place
-            try beginNextFile(now: now)
+            file = try beginNextFile(now: now)
         }
         try writer.append(UnsafeRawBufferPointer(rebasing: bytes[written...]), to: file, now: now)
     }
@@ -78,27 +80,37 @@ final class StreamRecording {
     }
 
     /// Hands what waits to the system.
-    func flush() throws(StageError) { try writer.flush(to: file) }
+    func flush() throws(StageError) { if let file { try writer.flush(to: file) } }
 
-    /// Completes the file.
+    /// Completes the file. A later packet begins the next one.
     func finish() throws(StageError) {
-        try flush()
-        try complete(isLast: true)
+        cutter?.cutAtOutage()
+        try complete()
     }
 
-    private func beginNextFile(now: Instant) throws(StageError) {
-        try flush()
-        try complete(isLast: false)
-        file = try files.next()
+    private func openFile() throws(StageError) -> FileOutput {
+        if let file { return file }
+        let next = try files.next()
+        file = next
+        return next
+    }
+
+    private func beginNextFile(now: Instant) throws(StageError) -> FileOutput {
+        try complete()
+        let file = try openFile()
         fileBegun = now
         // Each file is playable alone: it begins with the tables that say what is in it.
         if let tables = cutter?.tables { try writer.append(tables, to: file, now: now) }
+        return file
     }
 
     /// Lists the file: in the stream's own time, by arrival where that tells nothing.
-    private func complete(isLast: Bool) throws(StageError) {
-        let played = isLast ? cutter?.playedMicroseconds : cutter?.cutMicroseconds
-        let span = played.map { $0 - startMicroseconds } ?? (latest - (fileBegun ?? latest)).count / 1000
+    private func complete() throws(StageError) {
+        try flush()
+        guard let file = file.take() else { return }
+        let played = cutter?.playedMicroseconds.map { max(0, $0 - startMicroseconds) }
+        let span = played ?? (latest - (fileBegun ?? latest)).count / 1000
+        fileBegun = nil
         try files.add(file, startMicroseconds: startMicroseconds, durationMicroseconds: span)
         startMicroseconds += span
     }

@@ -41,6 +41,8 @@ final class Transcoder: FrameWriter {
         case .format(let format): try begin(format)
         case .notice: try give(event)
         case .frame(let sample):
+            // A recording goes on after it was finished at an outage.
+            if jobs.isEmpty { try begin(format) }
             timeline.place(sample)
             if let job = jobs[sample.track] {
                 try run(job, sample, track: sample.track)
@@ -67,7 +69,7 @@ final class Transcoder: FrameWriter {
 
     private func begin(_ format: MediaFormat) throws(StageError) {
         timeline.begin(format)
-        let predecessors = format.predecessors(in: self.format.tracks)
+        let predecessors = format.predecessors(in: jobs.isEmpty ? [] : self.format.tracks)
         var next = [Job?](repeating: nil, count: format.tracks.count)
         for index in options.tracks(of: format, for: container) {
             let source = format.tracks[index]
