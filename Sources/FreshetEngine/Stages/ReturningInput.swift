@@ -3,7 +3,8 @@ internal import FreshetMedia
 internal import FreshetNet
 
 /// A medium that may be opened again when it has ended or broken off: a server that starts anew, a camera that was
-/// unplugged. While it is not there it is tried again, soon at first, then every few seconds.
+/// unplugged. While it is not there it is tried again, soon at first, then every few seconds. A listener whose
+/// publisher has left listens again at once.
 struct ReturningInput: ~Copyable {
     private static let firstWait = Nanoseconds.milliseconds(250)
     private static let longestWait = Nanoseconds.seconds(5)
@@ -20,6 +21,7 @@ struct ReturningInput: ~Copyable {
     /// While the medium is not there: when it is tried next.
     private(set) var retryTime: Instant?
     private var wait = firstWait
+    private var attemptStart = Instant.zero
     /// Somebody was told that the medium is not there.
     private var isMissed = false
 
@@ -36,6 +38,7 @@ struct ReturningInput: ~Copyable {
 
     /// Opens the medium; waits for a server.
     mutating func open(context: inout StageContext) throws(StageError) {
+        attemptStart = MonotonicClock.now
         do throws(StageError) {
             try SRTLog.capture(in: srtLog, endingWaits: true) { () throws(StageError) in
                 medium = try MediaInput(options)
@@ -44,7 +47,9 @@ struct ReturningInput: ~Copyable {
             retryTime = nil
         } catch {
             // The wait was ended to report why no stream arrives. It then begins again.
-            guard srtLog?.hasUrgentNotice == true else { return try miss(error, context: &context) }
+            guard srtLog?.hasUrgentNotice == true else {
+                return try miss(error, wasOpen: false, context: &context)
+            }
             reportSRTNotices(context: &context)
             retryTime = context.now
         }
@@ -73,8 +78,8 @@ struct ReturningInput: ~Copyable {
             if try readMedium(into: &output, context: &context) { return true }
             let isOver = medium?.isFinite ?? false
             if !returns || isOver || context.isStopping || MediaInterrupt.isRequested { return false }
-            try miss(.failure("\(options.location) has ended"), context: &context)
-        } catch { try miss(error, context: &context) }
+            try miss(.failure("\(options.location) has ended"), wasOpen: true, context: &context)
+        } catch { try miss(error, wasOpen: true, context: &context) }
         return true
     }
 
@@ -96,12 +101,19 @@ struct ReturningInput: ~Copyable {
         return hasMore
     }
 
-    private mutating func miss(_ reason: StageError, context: inout StageContext) throws(StageError) {
+    private mutating func miss(_ reason: StageError, wasOpen: Bool, context: inout StageContext)
+        throws(StageError)
+    {
         // What is wrong with the command does not become right by waiting.
         guard returns, reason.kind == .failure else { throw reason }
         if !isMissed { context.report(.notice("\(reason.message); waiting for it")) }
         isMissed = true
         medium = nil
+        let duration = MonotonicClock.now - attemptStart
+        if ListenerRetry.isImmediate(options.location, hadPublisher: wasOpen, duration: duration) {
+            (retryTime, wait) = (context.now, ReturningInput.firstWait)
+            return
+        }
         retryTime = context.now + wait
         wait = min(wait * 2, ReturningInput.longestWait)
     }

@@ -206,7 +206,13 @@ final class Channel {
             backOff.reset()
             loggedFailure = nil
         }
-        guard ended.isStopping else { return planRestart(after: failure, at: now) }
+        guard ended.isStopping else {
+            let readByteCount = ended.hosted.counters().first { $0.name == "demux" }?.counters[.bytesOut] ?? 0
+            let isImmediate = ListenerRetry.isImmediate(
+                definition.plan.inputs?.first ?? "", hadPublisher: readByteCount > 0,
+                duration: now - ended.start)
+            return planRestart(after: failure, at: now, isImmediate: isImmediate)
+        }
         log(
             ended.hosted.failure == nil ? .info : .warning,
             "stopped" + (ended.hosted.failure.map { ": \($0.message)" } ?? ""))
@@ -230,9 +236,10 @@ final class Channel {
         if isPresent || hasSource != nil { hasSource = isPresent }
     }
 
-    private func planRestart(after failure: PipelineError?, at now: Instant) {
+    private func planRestart(after failure: PipelineError?, at now: Instant, isImmediate: Bool = false) {
         let restarts = definition.restart == .always || definition.restart == .onFailure && failure != nil
-        startDeadline = restarts ? now + backOff.next(&random) : nil
+        if isImmediate { backOff.reset() }
+        startDeadline = restarts ? now + (isImmediate ? .zero : backOff.next(&random)) : nil
         isRestart = true
         if !restarts { status.routes.board.endStream() }
         let message = SafeText.line(failure?.message ?? "")

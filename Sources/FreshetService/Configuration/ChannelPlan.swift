@@ -74,9 +74,12 @@ struct ChannelPlan: Sendable {
     /// True when HTTP clients can watch it.
     var servesHTTP: Bool { has(stage: "channel-serve") }
 
-    /// True when its inputs are local files, which end.
-    var readsFiles: Bool {
-        guard let first = pipeline.stages.first, first.kind.descriptor.name == "demux" else { return false }
-        return first.arguments.list("input").allSatisfy { URLParts.scheme(of: $0) == nil }
+    /// What its `demux` stage opens; `nil` when it has another source.
+    var inputs: [String]? {
+        guard let first = pipeline.stages.first, first.kind.descriptor.name == "demux" else { return nil }
+        return first.arguments.list("input")
     }
+
+    /// True when its inputs are local files, which end.
+    var readsFiles: Bool { inputs?.allSatisfy { URLParts.scheme(of: $0) == nil } ?? false }
 }
