@@ -6,11 +6,15 @@ import Testing
 
 @testable import FreshetService
 
+private let commands = Dictionary(
+    uniqueKeysWithValues: EmbeddedPipelines.all.map {
+        ($0.name, try? PipelineFile.read($0.text, name: $0.name, file: ""))
+    })
+private let registry = StageRegistry()
+
 /// The stages of the command `name` with the `given` values.
 func commandStages(_ name: String, _ given: [(name: String, text: String)]) throws -> [PlannedStage] {
-    let description = try PipelineFile.read(
-        try #require(EmbeddedPipelines.text(of: name)), name: name, file: "")
-    return try Pipeline(description, given: given).stages
+    try Pipeline(try #require(commands[name] ?? nil), given: given, registry: registry).stages
 }
 
 /// The stages of a channel with `settings`, which are an object.
