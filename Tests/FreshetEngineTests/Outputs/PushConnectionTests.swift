@@ -16,14 +16,18 @@ struct PushConnectionTests {
         async throws
     {
         let place = Place.local()
-        let holder = try await Freshet.startReceiver("watch", place.url("udp"), listeningOn: place)
+        let script =
+            "import socket, time; s = socket.socket(type=socket.SOCK_DGRAM); "
+            + "s.bind(('127.0.0.1', \(place.port))); time.sleep(900)"
+        let holder = try Running("python3", ["-c", script])
+        try await place.isHeard(by: holder)
         let listener = try connect(place.url("srt", "mode=listener"))
         defer { listener.stop() }
         var status: PushConnection.Status { listener.status.withLock { $0 } }
         try await wait(for: "two failures", within: 30) { status.failureCount >= 2 }
         #expect(status.phase == .failed && status.failure?.hasPrefix("cannot bind the port") == true)
         #expect(status.notices.count == 1)
-        try await holder.stop()
+        try await holder.stop(SIGTERM)
         try await wait(for: "the port", within: 30) { status.phase == .listening }
         let failureCount = status.failureCount
 
