@@ -81,4 +81,10 @@ public struct PacketFlags: OptionSet, Sendable {
     @inlinable public static var isFromSecondPath: PacketFlags { PacketFlags(rawValue: 1 << 10) }
     /// `departure` is filled in.
     @inlinable public static var hasDeparture: PacketFlags { PacketFlags(rawValue: 1 << 11) }
+
+    /// How the packet's source delivers; bits 12 and 13.
+    package var delivery: Delivery {
+        get { Delivery(rawValue: rawValue >> 12 & 3) ?? .stored }
+        set { self = PacketFlags(rawValue: rawValue & ~(3 << 12) | newValue.rawValue << 12) }
+    }
 }

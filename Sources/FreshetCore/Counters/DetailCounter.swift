@@ -17,10 +17,16 @@ package enum DetailCounter: Int, CaseIterable, Sendable {
     case cached, cacheDrops
     /// Packets served to peers from the cache, fetched from peers, and of those, fetched to fill a gap.
     case served, fetched, healed
+    /// Times that a live source's timestamps were corrected, and times that a backlog of it was sent early.
+    case clockCorrections, delayCorrections
+    /// Times that the backup source took over.
+    case failovers
     /// Gauge: the path that feeds this host.
     case feedPath
     /// Gauge: 1 while this host is its island's bridge.
     case bridging
+    /// Gauge: 1 while the backup source plays.
+    case onBackup
 
     /// True for a value that is set rather than added to.
     package var isGauge: Bool { rawValue >= DetailCounter.feedPath.rawValue }

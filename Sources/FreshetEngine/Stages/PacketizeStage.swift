@@ -45,6 +45,7 @@ public struct PacketizeStage: Stage, ~Copyable {
     private var padRate = 0
     private let muxer: SampleMuxer
     private var isMuxerFinished = false
+    private var delivery = Delivery.stored
 
     /// A stage with the given parameters; opens nothing.
     public init(arguments: StageArguments) throws(StageError) {
@@ -78,6 +79,9 @@ public struct PacketizeStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
+        if !input.isEmpty { delivery = input[0].info.flags.delivery }
+        let given = output.count
+        defer { delivery.mark(output, from: given) }
         while true {
             guard giveMuxed(into: &output, context: &context) else { return }
             if padRate > 0, input.isEmpty || input[0].unsafeAttachment == nil {
@@ -102,6 +106,8 @@ public struct PacketizeStage: Stage, ~Copyable {
     public mutating func advance(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
+        let given = output.count
+        defer { delivery.mark(output, from: given) }
         padder?.advance(through: &packetizer, into: &output, context: &context)
         packetizer.advance(into: &output, context: &context)
         _ = giveMuxed(into: &output, context: &context)
@@ -111,6 +117,8 @@ public struct PacketizeStage: Stage, ~Copyable {
     public mutating func finish(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
+        let given = output.count
+        defer { delivery.mark(output, from: given) }
         if !isMuxerFinished {
             isMuxerFinished = true
             try muxer.finish()

@@ -47,6 +47,7 @@ package struct TranscodeStage: Stage, ~Copyable {
     private let thread: TranscodeThread
     private var retry: Instant?
     private var isAbandoned = false
+    private var delivery = Delivery.stored
 
     package init(arguments: StageArguments) throws(StageError) {
         thread = try TranscodeThread(
@@ -57,17 +58,22 @@ package struct TranscodeStage: Stage, ~Copyable {
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         if isAbandoned { input.removeAll() }
+        if !input.isEmpty { delivery = input[0].info.flags.delivery }
+        let given = output.count
+        defer { delivery.mark(output, from: given) }
         try thread.take(&input, passing: &output, context: &context)
         if try !thread.give(into: &output, context: &context) { context.isReadable = false }
         let isBehind = !input.isEmpty && !output.isFull
         // What a file has read ahead is not encoded after the user has asked to stop.
-        if isBehind, context.isStopping { isAbandoned = true }
+        if isBehind, context.isStopping, delivery != .realTime { isAbandoned = true }
         retry = isBehind ? context.now + .milliseconds(5) : nil
     }
 
     package mutating func finish(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
+        let given = output.count
+        defer { delivery.mark(output, from: given) }
         let isDone = try thread.finish(into: &output, context: &context)
         retry = isDone ? nil : context.now + .milliseconds(5)
         return isDone

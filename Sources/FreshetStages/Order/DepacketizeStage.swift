@@ -15,6 +15,12 @@ public struct DepacketizeStage: Stage, ~Copyable {
         StageDescriptor(
             name: "depacketize", summary: "strips the RTP header and outputs MPEG-TS",
             takes: [.rtp, .transportStream], gives: .transportStream,
+            parameters: [
+                StageParameter(
+                    "live", .flag, default: "false",
+                    "the stream comes in real time, so that a later pace or failover stage keeps no backlog of it"
+                )
+            ],
             mayRunLate: true,
             example: "multicast-receive group=239.77.1.1:5004 ! reorder ! depacketize ! stdout")
     }
@@ -28,17 +34,22 @@ public struct DepacketizeStage: Stage, ~Copyable {
     private var knownEpoch: UInt32?
     /// How long that epoch's packets are.
     private var stride = TSStride.plain
+    private var delivery = Delivery.stored
 
-    /// A stage; it has no parameters.
+    /// A stage with the default parameters.
     public init() {}
 
-    /// A stage; it has no parameters.
-    public init(arguments: StageArguments) throws(StageError) {}
+    /// A stage with the parameters of ``descriptor``.
+    public init(arguments: StageArguments) throws(StageError) {
+        if arguments.flag("live") { delivery = .realTime }
+    }
 
     /// Strips each packet that there is room for.
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
+        let given = output.count
+        defer { delivery.mark(output, from: given) }
         while !input.isEmpty && !output.isFull {
             if let flags = DepacketizeStage.signedFlags(of: input[0]) {
                 if flags.contains(.isEnd) {

@@ -1,6 +1,6 @@
 public import FreshetCore
 
-/// Lets each packet go when its media time says; see ``Pacer``.
+/// Lets each packet go when its media time says; see ``Pacer``, and `LiveSchedule` for the RTP packets of a live source.
 ///
 /// Packets leave in the order they came. One without a media time (a format, a packet of a source that has
 /// none) goes with its predecessor; a stream that begins with bytes that have none is refused. At most `hold` packets
@@ -36,6 +36,10 @@ public struct PaceStage: Stage, ~Copyable {
                     "follow", .choice(["auto", "true", "false"]), default: "auto",
                     "follow the source's clock drift; auto: for live sources, not for files"),
                 StageParameter(
+                    "smooth", .flag, default: "true",
+                    "false: the packets of a camera or encoder pass as they come, for outputs that take bursts"
+                ),
+                StageParameter(
                     "hold", .integer(1...65_536), default: "512", "the most packets queued here"),
             ],
             example: "demux input=media/clip.ts ! packetize ! pace speed=2 ! udp-send to=rtp://127.0.0.1:5004"
@@ -43,6 +47,11 @@ public struct PaceStage: Stage, ~Copyable {
     }
 
     private var pacer: Pacer
+    /// `nil` where the parameters ask for a schedule of their own.
+    private var live: LiveSchedule?
+    private var notices = DelayNotices()
+    /// That of the stream's first packet, or `stored` where ``live`` is not used.
+    private var delivery = Delivery.stored
     private let isOff: Bool
     /// Whether the schedule keeps in step with the source now.
     private var follows: Bool
@@ -100,6 +109,10 @@ public struct PaceStage: Stage, ~Copyable {
             configuration, isOff: arguments.text("mode") == "off",
             findsOut: arguments.text("follow") == "auto", batch: arguments.duration("batch") ?? .zero,
             hold: arguments.integer("hold") ?? 512)
+        let isPlain =
+            configuration.speedPartsPerMillion == 1_000_000 && configuration.delay == .zero
+            && configuration.lead == .zero
+        if isPlain, follows { live = LiveSchedule(isSmooth: arguments.flag("smooth")) }
     }
 
     /// Parts per million of a number such as `2`, `0.5` or `1.25`.
@@ -116,14 +129,21 @@ public struct PaceStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        if context.isStopping { input.removeAll() }
-        if beginning == .none, held.isEmpty, !input.isEmpty { try requireTime(of: input[0]) }
+        if beginning == .none, held.isEmpty, !input.isEmpty {
+            if !context.isStopping { try requireTime(of: input[0]) }
+            let flags = input[0].info.flags
+            delivery = live != nil && flags.contains(.hasSequence) ? flags.delivery : .stored
+        }
+        if context.isStopping, !isLive { input.removeAll() }
         // What comes when all before it has departed was waited for: its source has a clock of its own.
         if findsOut, held.isEmpty, !input.isEmpty { follows = true }
         move(&input, into: &output, context: &context)
         // Where more waits than may be held, the source is ahead of the schedule.
-        if findsOut, !input.isEmpty || context.pool.freeCount == 0 { follows = false }
+        if findsOut, !context.isStopping, !input.isEmpty || context.pool.freeCount == 0 { follows = false }
     }
+
+    /// True when what is held has been received from a live source, and not read ahead.
+    private var isLive: Bool { delivery == .realTime || delivery != .stored && follows }
 
     private mutating func move(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
@@ -131,14 +151,15 @@ public struct PaceStage: Stage, ~Copyable {
         while true {
             // By the half, so that the stages before work seldom and then for many packets; a live source's
             // come as they come.
-            if follows || held.count * 2 <= held.capacity {
+            let notes = follows || delivery != .stored
+            if follows || delivery == .realTime || held.count * 2 <= held.capacity {
                 while !held.isFull, let packet = input.popFirst() {
-                    if follows { noteArrival(packet, isBlocked: held.freeCount == 1, context: &context) }
+                    if notes { noteArrival(packet, isBlocked: held.freeCount == 1, context: &context) }
                     held.append(packet)
                 }
             }
             // What departs first has been asked already, and its time has not come.
-            if let deadline, deadline > context.now, !follows, !context.isStopping { return }
+            if let deadline, deadline > context.now, !notes, !context.isStopping { return }
             let count = held.count
             release(into: &output, context: &context)
             if held.count == count || input.isEmpty || beginning == .offered { return }
@@ -157,7 +178,7 @@ public struct PaceStage: Stage, ~Copyable {
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
         // Nothing more comes that could be followed.
-        if findsOut { follows = false }
+        if findsOut, delivery == .stored { follows = false }
         findsOut = false
         release(into: &output, context: &context)
         return held.isEmpty
@@ -179,33 +200,47 @@ public struct PaceStage: Stage, ~Copyable {
         let info = packet.info
         guard info.flags.contains(.hasMediaTime) else { return }
         let isDry = context.pool.freeCount == 0
-        pacer.arrived(info.mediaTime, now: context.now - batch, isBlocked: isBlocked || isDry)
+        let now = context.now - batch
+        if delivery == .stored {
+            return pacer.arrived(info.mediaTime, now: now, isBlocked: isBlocked || isDry)
+        }
+        let isHeldBack = isBlocked || isDry || !follows
+        if let correction = live?.arrived(info.mediaTime, by: delivery, now: now, isBlocked: isHeldBack) {
+            notices.note(correction, context: &context)
+        }
     }
 
     private mutating func release(into output: inout PacketBatch, context: inout StageContext) {
         deadline = nil
-        // What has not departed when the user asks to end never does.
-        if context.isStopping { held.removeAll() }
+        // When the user asks to end, what was received goes at once, and what was read ahead never does.
+        if context.isStopping, !isLive { held.removeAll() }
         // The schedule's clock is slow by the batch, so the first packet of one leaves that much late, and what leaves
         // with it may be as much ahead of time.
         let clock = context.now - batch
         // A stage behind may wait for its receivers before it takes anything. A file begins then; a live source does not
         // wait, and what it gave meanwhile is a backlog.
         if beginning == .offered, !output.isEmpty, !isOff {
-            if !follows { pacer.postpone(now: clock) }
+            if !isLive, !follows {
+                pacer.postpone(now: clock)
+                live?.postpone(now: clock)
+            }
             deadline = context.now + PaceStage.offerInterval
             return
         }
         if beginning == .offered { beginning = .taken }
         if !isBlocked || batchEnd < clock { batchEnd = clock }
         while !held.isEmpty, !output.isFull {
-            if !isOff, held[0].info.flags.contains(.hasMediaTime) {
-                let departure = pacer.departure(of: held[0].info.mediaTime, now: clock)
+            if !isOff, !context.isStopping, held[0].info.flags.contains(.hasMediaTime) {
+                let time = held[0].info.mediaTime
+                let departure =
+                    delivery == .stored
+                    ? pacer.departure(of: time, now: clock) : live?.departure(of: time, by: delivery) ?? clock
                 if departure > batchEnd {
                     deadline = departure + batch
                     break
                 }
                 if departure <= clock { batchEnd = context.now + batch }
+                if delivery != .stored { live?.departed(time, by: delivery, now: clock) }
             }
             if let packet = held.popFirst() { output.append(packet) }
             if beginning == .none, !isOff {
