@@ -34,6 +34,10 @@ public struct DemuxStage: Stage, ~Copyable {
                     "reconnect", .flag, default: "false",
                     "wait for a live source, and reopen it when it ends or fails"),
                 StageParameter(
+                    "live", .choice(["auto", "on", "off"]), default: "auto",
+                    "whether the source keeps to real time, so that no backlog is kept and wrong timestamps are "
+                        + "corrected; auto: by its protocol"),
+                StageParameter(
                     "mapped", .flag, default: "false",
                     "deprecated: the file is read the same way with or without it"),
             ] + TLSTrust.parameters + RequestHeaders.parameters + [
@@ -51,6 +55,8 @@ public struct DemuxStage: Stage, ~Copyable {
     private let files: [InputFiles]
     private var isAtEnd = false
     private var isIdle = false
+    /// Until then, what a live source had delivered when it was stopped is still read.
+    private var drainEnd: Instant?
 
     /// A stage with the given parameters; opens nothing.
     public init(arguments: StageArguments) throws(StageError) {
@@ -72,6 +78,7 @@ public struct DemuxStage: Stage, ~Copyable {
         options.formatName = arguments.text("format")
         options.streams = arguments.text("streams")
         options.rounds = try DemuxStage.rounds(arguments.text("loop"))
+        options.isLive = ["on": true, "off": false][arguments.text("live")]
         options.start = arguments.duration("start") ?? .zero
         options.timeout = arguments.duration("timeout") ?? options.timeout
         for pair in arguments.text("options").split(separator: ",") {
@@ -133,10 +140,25 @@ public struct DemuxStage: Stage, ~Copyable {
         }
         isIdle = medium.isIdle
         if !hasMore || context.isStopping {
-            isAtEnd = true
+            isAtEnd = !hasMore
             isIdle = false
             context.finishSource()
         }
+    }
+
+    /// Gives the frames that FFmpeg still holds of a live source that was stopped.
+    public mutating func finish(into output: inout PacketBatch, context: inout StageContext)
+        throws(StageError) -> Bool
+    {
+        let end = drainEnd ?? context.now + .milliseconds(500)
+        drainEnd = end
+        while !isAtEnd, medium.isRealTime, MediaInterrupt.isRequested, MonotonicClock.now < end {
+            isIdle = output.isFull || context.pool.freeCount == 0
+            if isIdle { return false }
+            isAtEnd = (try? medium.read(into: &output, context: &context)) != true
+        }
+        (isAtEnd, isIdle) = (true, false)
+        return true
     }
 
     /// At once, while a pipe gives nothing: so the loop sees to its other work between two waits.

@@ -36,6 +36,14 @@ struct ReturningInput: ~Copyable {
         watch = canReopen && (returns || RunHost.current != nil) ? TrackWatch() : nil
     }
 
+    /// True while a source that keeps to real time is open.
+    var isRealTime: Bool {
+        switch medium {
+        case .some(let medium): medium.delivery == .realTime
+        case .none: false
+        }
+    }
+
     /// Opens the medium; waits for a server.
     mutating func open(context: inout StageContext) throws(StageError) {
         attemptStart = MonotonicClock.now

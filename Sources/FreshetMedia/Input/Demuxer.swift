@@ -60,6 +60,7 @@ final class Demuxer: FrameReader {
 
     override var usedOptions: Set<String>? { container.usedOptions }
     override var isEndless: Bool { container.context.pointee.duration <= 0 }
+    override var formatName: String { container.formatName }
 
     override func next() throws(StageError) -> FrameEvent? {
         while queue.isEmpty {

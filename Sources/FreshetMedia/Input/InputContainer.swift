@@ -84,6 +84,7 @@ final class InputContainer {
         self.context = context
         usedOptions = settings.taken(of: options.settings)
         timeout.watched = context
+        if bridge != nil, options.url.contains("://"), formatName == "mpjpeg" { useArrivalTimes() }
         try probe()
     }
 
@@ -113,6 +114,14 @@ final class InputContainer {
             ffmpeg.isClockTime(stream.start_time, in: stream.time_base)
         else { return nil }
         return ffmpeg.calls.av_rescale_q(stream.start_time, stream.time_base, .microseconds)
+    }
+
+    /// The pictures of a multipart response have no times, and each is shown when it comes. libavformat would count 25 a
+    /// second, also in its time base.
+    private func useArrivalTimes() {
+        context.pointee.use_wallclock_as_timestamps = 1
+        context.pointee.fps_probe_size = 0
+        context.pointee.streams[0]?.pointee.time_base = AVRational(num: 1, den: 1000)
     }
 
     private func probe() throws(StageError) {

@@ -37,6 +37,10 @@ public struct MediaInput: ~Copyable {
         package var headers = RequestHeaders()
         /// Which files may be read.
         package var fileRule = FileRule.unrestricted
+        /// Whether the source keeps to real time; `nil` to go by its protocol and container.
+        package var isLive: Bool?
+        /// True to take a transport stream apart too.
+        package var isDemuxed = false
 
         /// ``caFile`` and ``verifiesTLS`` together.
         package var trust: TLSTrust {
@@ -46,17 +50,28 @@ public struct MediaInput: ~Copyable {
 
         /// Options for what is at `location`; everything else as it is by default.
         public init(location: String) { self.location = location }
+
+        /// Throws unless ``location`` is a file that may be read.
+        package func checkFile() throws(StageError) {
+            try fileRule.check(location, for: .input)
+            _ = try FileBytes(path: location)
+        }
     }
 
     /// True when the packets are a transport stream; false when they are coded frames.
     public var isTransportStream: Bool { stream != nil }
     /// True when the last read gave nothing because nothing came within its short wait: read again.
-    public var isIdle: Bool { stream?.isIdle ?? false }
+    public var isIdle: Bool { stream?.isIdle ?? hasReported }
+    /// How the medium's data arrives. Its packets are marked so.
+    package let delivery: Delivery
     /// True when somebody said how long the medium is: at its end it is over, and does not go on later.
     public let isFinite: Bool
     private let stream: TransportStreamSource?
     private let frames: FrameReader?
+    private let clock: LiveReader?
     private var packer: FramePacker?
+    /// The last read ended at a notice, so that it is not held back while the source is awaited.
+    private var hasReported = false
     /// True when reading may wait, so that each frame is handed on at once.
     private let isLive: Bool
     /// What the first read reports.
@@ -73,8 +88,13 @@ public struct MediaInput: ~Copyable {
         var (stream, frames): (TransportStreamSource?, FrameReader?)
         if case .stream(let source) = opened?.source { stream = source }
         if case .frames(let reader) = opened?.source { frames = reader }
+        let delivery = opened?.delivery ?? .stored
+        // A program behind a pipe may run at any speed, so its timestamps cannot be judged.
+        let isJudged = delivery == .server || delivery == .realTime
+        let clock = isJudged ? frames.map { LiveReader($0, name: options.location) } : nil
         let packer = try frames.map { _ throws(StageError) in FramePacker(try FFmpeg.load()) }
-        (self.stream, self.frames, self.packer) = (stream, frames, packer)
+        (self.stream, self.frames, self.packer) = (stream, clock ?? frames, packer)
+        (self.delivery, self.clock) = (delivery, clock)
         isFinite = opened?.isFinite ?? false
         isLive = opened?.isLocal != true
         if let unused = opened?.unused(options.settings), !unused.isEmpty {
@@ -96,14 +116,22 @@ public struct MediaInput: ~Copyable {
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
         if let notice = notice.take() { context.report(.notice(notice)) }
+        let given = output.count
+        defer { delivery.mark(output, from: given) }
         if let stream { return try stream.read(into: &output, context: &context) }
         guard let frames else { return false }
-        defer { context.counters.add(.lost, cffmpeg_take_lost_count()) }
+        defer {
+            context.counters.add(.lost, cffmpeg_take_lost_count())
+            context.counters.add(.clockCorrections, clock?.takeCorrectionCount() ?? 0)
+        }
+        hasReported = false
         while FramePacker.canPut(into: output, context: context) {
             guard let event = try frames.next() else { return false }
             watch?.take(event, now: context.now)
             packer?.put(event, into: &output, context: &context)
-            if isLive, case .frame = event { break }
+            if case .format = event { continue }
+            if case .notice = event { hasReported = isLive }
+            if isLive { break }
         }
         return true
     }

@@ -17,6 +17,8 @@ struct OpenedInput {
     var isFinite = false
     /// True when reading never waits.
     var isLocal = false
+    /// How its data arrives.
+    var delivery = Delivery.stored
     /// The names of FFmpeg's options that its protocol has taken.
     var protocolOptions: Set<String> = []
 
@@ -74,7 +76,9 @@ struct MediaOpener {
             }
             members.append(member)
         }
-        if members.count == 1 { return try open(members[0], options, within: []) }
+        if members.count == 1 {
+            return try open(members[0], options, within: [], mayPassWhole: !options.isDemuxed)
+        }
         if locations.contains("-") { throw .usage("standard input cannot be one of several inputs") }
         // A typing error is told now, not when its turn has come.
         for location in locations where scheme(of: location) == nil && options.formatName.isEmpty {
@@ -93,7 +97,8 @@ struct MediaOpener {
         options.headers.merge(member.headers)
         let location = member.location
         let opener = MediaOpener(options, location: location, mayPassWhole: mayPassWhole)
-        let opened = try opener.open()
+        var opened = try opener.open()
+        opened.delivery = opener.delivery(of: opened)
         switch opened.source {
         case .list(let members):
             if lists.contains(location) {
@@ -138,6 +143,16 @@ struct MediaOpener {
         }
         let isLocal = first != nil || members.allSatisfy { MediaInput.isFile($0.location) }
         return OpenedInput(source: .frames(reader), isFinite: isLocal, isLocal: isLocal)
+    }
+
+    private func delivery(of opened: OpenedInput) -> Delivery {
+        if opened.isLocal || options.isLive == false { return .stored }
+        if options.isLive == true { return .realTime }
+        guard case .frames(let reader) = opened.source else {
+            return opened.isFinite ? .stored : Delivery(scheme: scheme, formatName: "")
+        }
+        return opened.isFinite || !reader.isEndless
+            ? .stored : Delivery(scheme: scheme, formatName: reader.formatName)
     }
 
     /// The local file, or `-`; `nil` for a URL of another protocol.

@@ -29,6 +29,8 @@ class FrameReader {
     var usedOptions: Set<String>? { nil }
     /// True for one input that states no duration.
     var isEndless: Bool { false }
+    /// FFmpeg's name for the container of one input.
+    var formatName: String { "" }
 }
 
 /// Takes coded frames, a format first.
