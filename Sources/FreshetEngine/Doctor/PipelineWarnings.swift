@@ -71,6 +71,9 @@ package struct PipelineWarnings {
                 $0 != "-" && !$0.contains(":") && !$0.contains("%")
             }
         }
+        if stage.name == "failover" {
+            paths += [stage.arguments.text("backup")].filter { !$0.contains("://") }
+        }
         return KeyFiles.problems(of: stage)
             + paths.compactMap { path in
                 path.isEmpty || access(path, R_OK) == 0

@@ -27,8 +27,10 @@ struct PortClaim {
             claims += [Transport.tcp, .udp].map {
                 PortClaim($0, url: listen.isEmpty ? ":7400" : listen, use: "tree")
             }
-        case "demux", "push":
-            let urls = stage.name == "push" ? [stage.text(ifAny: "to")] : stage.arguments.list("input")
+        case "demux", "push", "failover":
+            let urls =
+                stage.name == "demux"
+                ? stage.arguments.list("input") : ["to", "backup"].map(stage.text(ifAny:))
             for url in Set(urls) where URLParts.isListener(url) {
                 claims.append(
                     PortClaim(URLParts.scheme(of: url) == "srt" ? .udp : .tcp, url: url, use: "listener"))

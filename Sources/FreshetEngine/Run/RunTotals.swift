@@ -67,6 +67,7 @@ package struct RunTotals: Sendable {
             writer.member("fed", path.name)
             writer.member("bridge", counters[.bridging] != 0)
         }
+        if counters[.failovers] != 0 { writer.member("onBackup", counters[.onBackup] != 0) }
         if counters[.firstPacketNanoseconds] != 0 {
             writer.member("firstPacketMs", thousandths: counters[.firstPacketNanoseconds] / 1000)
         }

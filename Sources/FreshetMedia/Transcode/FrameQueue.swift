@@ -55,3 +55,18 @@ final class FrameQueue: @unchecked Sendable {
         if wakeup >= 0 { _ = write(wakeup, &one, 8) }
     }
 }
+
+/// Reads a ``FrameQueue`` until it is closed.
+final class QueueReader: FrameReader {
+    private let queue: FrameQueue
+    init(_ queue: FrameQueue) { self.queue = queue }
+    override func next() -> FrameEvent? { queue.next(waits: true) }
+}
+
+/// Writes to a ``FrameQueue``, and closes it at the end.
+final class QueueWriter: FrameWriter {
+    private let queue: FrameQueue
+    init(_ queue: FrameQueue) { self.queue = queue }
+    override func take(_ event: FrameEvent) -> Bool { queue.append(event) }
+    override func finish() { queue.close() }
+}

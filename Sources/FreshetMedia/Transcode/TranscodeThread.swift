@@ -13,19 +13,6 @@ package final class TranscodeThread {
         case bytes(RemuxWorker)
     }
 
-    private final class QueueReader: FrameReader {
-        let queue: FrameQueue
-        init(_ queue: FrameQueue) { self.queue = queue }
-        override func next() -> FrameEvent? { queue.next(waits: true) }
-    }
-
-    private final class QueueWriter: FrameWriter {
-        let queue: FrameQueue
-        init(_ queue: FrameQueue) { self.queue = queue }
-        override func take(_ event: FrameEvent) -> Bool { queue.append(event) }
-        override func finish() { queue.close() }
-    }
-
     /// Becomes readable when there is something to give.
     package let descriptor: Int32
     private let options: TranscodeOptions

@@ -54,14 +54,16 @@ struct ChannelComposer {
         // A new RTP stream is made for what cannot be done with the source's packets.
         let needsSender =
             options.others.contains { ChannelForm.restream.has($0.name) && !ChannelForm.relay.has($0.name) }
-            || text("transcode") == "all" && !targets.isEmpty
+            || isRemuxed && !targets.isEmpty
             || targets.contains { URLParts.scheme(of: $0) == "freshet" }
         return needsSender ? .restream : .relay
     }
 
-    /// The stream goes through a jitter buffer: a transcoder and HTTP clients that begin in the past need real time.
+    private var isRemuxed: Bool { text("transcode") == "all" || text("backup") != nil }
+
+    /// The stream goes through a jitter buffer: a muxer and HTTP clients that begin in the past need real time.
     private var isPlayed: Bool {
-        text("transcode") == "all" || text("from") != nil && text("heal") == nil && options.servesHTTP
+        isRemuxed || text("from") != nil && text("heal") == nil && options.servesHTTP
     }
 
     /// The source, and how a channel keeps it open. The channel's own settings replace these.
@@ -73,6 +75,8 @@ struct ChannelComposer {
         }
         var values: [Value] = urls.map { ("input", $0) }
         if text("pace") == "off" { values.append(("tee.policy", "wait")) }
+        // Only datagrams need even spacing.
+        if targets.isEmpty, text("name") == nil { values.append(("pace.smooth", "false")) }
         guard URLParts.scheme(of: urls[0]) != nil else { return values }
         // A server that has gone silent is opened again; receivers are not told that the stream has ended.
         if !urls.contains(where: URLParts.isListener) { values.append(("timeout", "10")) }

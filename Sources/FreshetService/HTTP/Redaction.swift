@@ -24,9 +24,11 @@ struct Redaction: Sendable {
                     parts += words.filter { $0.count >= Redaction.shortestPart }.map(String.init)
                 }
             }
+            if stage.name == "failover" { locations.insert(stage.arguments.text("backup")) }
             locations.formUnion(OutputKind(of: stage)?.targets(of: stage) ?? [])
             let urls = stage.argumentTexts.map(\.text).filter { URLParts.scheme(of: $0) != nil }
-            locations.formUnion(stage.name == "demux" ? urls : urls.flatMap(StreamURL.split))
+            locations.formUnion(
+                ["demux", "failover"].contains(stage.name) ? urls : urls.flatMap(StreamURL.split))
         }
         for location in locations where Redaction.location(location) != location {
             replacements.append((location, Redaction.location(location)))

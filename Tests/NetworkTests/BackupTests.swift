@@ -1,0 +1,150 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// A backup source that plays while the first is away. The sources differ in their pictures' widths.
+@Suite(.timeLimit(.minutes(10)))
+struct BackupTests {
+    private let scratch: Scratch
+
+    init() throws { scratch = try Scratch() }
+
+    /// Two seconds of H.264 with a keyframe each half second, and AAC at `rate`.
+    private func clip(_ name: String, width: Int, rate: Int = 48000) async throws -> String {
+        let made = try await run(
+            "ffmpeg",
+            ["-v", "error", "-f", "lavfi", "-i", "testsrc2=s=\(width)x96:r=10:d=2", "-f", "lavfi"]
+                + [
+                    "-i", "sine=r=\(rate):d=2", "-c:v", "libx264", "-preset", "veryfast", "-g", "5", "-c:a",
+                    "aac",
+                ]
+                + [scratch.file(name)])
+        try #require(made.status == 0, "\(made)")
+        return scratch.file(name)
+    }
+
+    private func encoder(_ clip: String, format: String, to url: String) throws -> Running {
+        try Running(
+            "ffmpeg",
+            ["-v", "error", "-re", "-stream_loop", "100", "-i", clip, "-c", "copy", "-f", format, url])
+    }
+
+    /// The widths of the pictures of `file`, without repetitions.
+    private func widths(of file: String) async throws -> [Int] {
+        let probed = try await run(
+            "ffprobe",
+            [
+                "-v", "quiet", "-select_streams", "v", "-show_entries", "frame=width", "-of",
+                "default=nw=1:nk=1",
+            ]
+                + [scratch.file(file)])
+        return probed.output.split(separator: "\n").compactMap { Int($0) }
+            .reduce(into: []) { if $0.last != $1 { $0.append($1) } }
+    }
+
+    private func waitForWidths(_ expected: [Int], in files: [String], _ process: Running) async throws {
+        for file in files {
+            var seen: [Int] = []
+            for _ in 0..<120 where seen.suffix(expected.count) != expected[...] {
+                try await Task.sleep(for: .milliseconds(500))
+                seen = try await widths(of: file)
+            }
+            try #require(seen.suffix(expected.count) == expected[...], "\(file): \(process.errors)")
+        }
+    }
+
+    private func expectClean(_ file: String) async throws {
+        for times in try await Frames.decodingTimes(of: scratch.file(file)) {
+            #expect(zip(times, times.dropFirst()).allSatisfy { $0 < $1 }, "\(file): \(times)")
+        }
+        let decoded = try await run("ffmpeg", ["-v", "error", "-i", scratch.file(file), "-f", "null", "-"])
+        #expect(decoded.errors == "", "\(file)")
+    }
+
+    @Test(.judgedUndisturbed)
+    func `a slate plays while the publisher is away, and viewers stay connected`() async throws {
+        let (show, slate) = (
+            try await clip("show.flv", width: 160), try await clip("slate.mp4", width: 128, rate: 44100)
+        )
+        let (port, keys) = (Place.local().port, try await StreamKeys())
+        let served = try await Served(
+            """
+            publish: { rtmp: '127.0.0.1:\(port)' },
+            channels: { a: { source: 'publish', 'publish-key': 'open-sesame', backup: '\(slate)', tree: true,
+              listen: '127.0.0.1:0', sign: '\(keys.key)', record: '\(scratch.file("a.ts"))' } }
+            """, in: scratch)
+        let join = try await served.channel("a") { $0["join"] != nil }["join"] as? String ?? ""
+        let member = try Freshet.start("record", join, scratch.file("tree.ts"))
+        let viewer = try Running(
+            "curl", ["-sN", "-m", "300", served.url("/a/stream.ts"), "-o", scratch.file("http.ts")])
+        let files = ["http.ts", "tree.ts"]
+        try await waitForWidths([128], in: files, served.process)
+        let url = "rtmp://127.0.0.1:\(port)/a/open-sesame"
+        let first = try encoder(show, format: "flv", to: url)
+        try await waitForWidths([128, 160], in: files, served.process)
+        try await served.channel("a", is: "running")
+        first.signal(SIGKILL)
+        try await Task.sleep(for: .seconds(5))
+        try await waitForWidths([128, 160, 128], in: files, served.process)
+        let away = try await served.channel("a", is: "degraded")["statistics"] as? [String: Any]
+        #expect(away?["onBackup"] as? Bool == true && away?["failovers"] as? Int ?? 0 >= 2)
+        let second = try encoder(show, format: "flv", to: url)
+        try await waitForWidths([160, 128, 160], in: files, served.process)
+        #expect(try await served.channel("a", is: "running")["restarts"] as? Int == 0)
+        #expect(!member.hasEnded && !viewer.hasEnded && !second.hasEnded)
+        #expect(try await served.process.stop(SIGTERM, within: 30).status == 0)
+        try await expectClean("a.ts")
+    }
+
+    @Test(.judgedUndisturbed) func `a live backup replaces a received stream`() async throws {
+        let (main, other, out) = (Place.local(), Place.local(), Place.local())
+        let (show, spare) = (try await clip("show.ts", width: 160), try await clip("spare.ts", width: 128))
+        let recorder = try await Freshet.startReceiver(
+            "record", out.url(), scratch.file("a.ts"), listeningOn: out)
+        let relay = try await Freshet.startReceiver(
+            "relay", main.url("udp"), "--backup", other.url("udp"), "--to", out.url(), listeningOn: main)
+        let first = try Freshet.start("send", show, "--loop", "--to", main.url("udp"))
+        try await waitForWidths([160], in: ["a.ts"], relay)
+        let backup = try Freshet.start("send", spare, "--loop", "--to", other.url("udp"))
+        first.signal(SIGSTOP)
+        try await waitForWidths([160, 128], in: ["a.ts"], relay)
+        first.signal(SIGCONT)
+        try await waitForWidths([160, 128, 160], in: ["a.ts"], relay)
+        let ended = try await relay.stop(within: 30)
+        #expect(
+            ended.status == 0 && ended.errors.contains("the backup plays") && !backup.hasEnded, "\(ended)")
+        _ = try await recorder.stop()
+    }
+
+    @Test func `a still picture is a slate, and a source that is not there yet is awaited`() async throws {
+        _ = try await run(
+            "ffmpeg",
+            [
+                "-v", "error", "-f", "lavfi", "-i", "testsrc2=s=128x96", "-frames:v", "1",
+                scratch.file("a.png"),
+            ])
+        let out = Place.local()
+        let recorder = try await Freshet.startReceiver(
+            "record", out.url(), scratch.file("a.ts"), listeningOn: out)
+        let sender = try Freshet.start(
+            "send", "http://127.0.0.1:\(Place.local().port)/", "--backup", scratch.file("a.png"), "--to",
+            out.url())
+        try await waitForWidths([128], in: ["a.ts"], sender)
+        let ended = try await sender.stop(within: 30)
+        #expect(ended.status == 0 && ended.errorLines.count < 10, "\(ended)")
+        _ = try await recorder.stop()
+    }
+
+    @Test(arguments: [
+        ("missing.mp4", 1, "cannot open missing.mp4"),
+        ("freshet://127.0.0.1:9/a", 2, "must be a file or a URL"),
+    ])
+    func `a backup that cannot be used is refused at the start`(backup: String, status: Int32, text: String)
+        async throws
+    {
+        let ended = try await Freshet.run(
+            "send", "http://127.0.0.1:\(Place.local().port)/", "--backup", backup, "--to", Place.local().url()
+        )
+        #expect(ended.status == status && ended.errors.contains(text), "\(ended)")
+    }
+}
