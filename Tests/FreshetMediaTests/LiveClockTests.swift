@@ -18,7 +18,7 @@ import Testing
         /// Calls `each` with the track, the capture time, the timestamp and the corrected time of each frame.
         @discardableResult
         func run(for seconds: Double, each: (Int, Double, Double, Double) -> Void) -> [LiveClock.Correction] {
-            var (clock, random) = (LiveClock(isTransportStream: false), PRNG(seed: 7))
+            var (clock, random) = (LiveClock(isTransportStream: false, isRealTime: true), PRNG(seed: 7))
             var now: Int64 = 0
             for number in 0..<Int(seconds / interval) {
                 let time = Double(number) * interval
@@ -95,6 +95,12 @@ import Testing
         #expect(result.corrections.count == 1)
     }
 
+    @Test func `a step among the frames that probing has read is removed`() {
+        let camera = Camera(stamp: { _, time in time + (time > 0.4 ? 3600 : 0) }, arrival: { max(2, $0) })
+        let result = Result(camera, settling: 0)
+        #expect(result.isRising && result.worstSkew < 0.01 && abs(result.speed - 1) < 0.001)
+    }
+
     @Test func `a clock that restarts during a dropout leaves the gap`() {
         let camera = Camera(stamp: { _, time in time < 20 ? time + 500 : time < 26 ? nil : time - 26 })
         let result = Result(camera, settling: 1)
@@ -139,7 +145,7 @@ import Testing
     }
 
     @Test func `random timestamps do not trap`() {
-        var (clock, random) = (LiveClock(isTransportStream: false), PRNG(seed: 3))
+        var (clock, random) = (LiveClock(isTransportStream: false, isRealTime: true), PRNG(seed: 3))
         var (now, times): (Int64, [Int64]) = (0, [0, 0, 0])
         for _ in 0..<100_000 {
             let (track, wait) = (Int(random.below(3)), Int64(random.below(80_000)))

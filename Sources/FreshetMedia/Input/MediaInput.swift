@@ -91,7 +91,9 @@ public struct MediaInput: ~Copyable {
         let delivery = opened?.delivery ?? .stored
         // A program behind a pipe may run at any speed, so its timestamps cannot be judged.
         let isJudged = delivery == .server || delivery == .realTime
-        let clock = isJudged ? frames.map { LiveReader($0, name: options.location) } : nil
+        let clock =
+            isJudged
+            ? frames.map { LiveReader($0, name: options.location, isRealTime: delivery == .realTime) } : nil
         let packer = try frames.map { _ throws(StageError) in FramePacker(try FFmpeg.load()) }
         (self.stream, self.frames, self.packer) = (stream, clock ?? frames, packer)
         (self.delivery, self.clock) = (delivery, clock)

@@ -36,15 +36,18 @@ struct LiveClock {
     private var tracks: [Int: LiveTrack] = [:]
     private var windowStart: Int64?
     private var waited: Int64 = 0
-    /// The last window has shown that the source is live.
-    private var isMeasuring = false
+    /// The last window has shown that the source is live; in the first, its protocol says so.
+    private var isMeasuring: Bool
     /// The last step, and the tracks that have made it.
     private var lastStep: (size: Int64, arrival: Int64, tracks: Set<Int>)?
     /// What was last added to a frame's time; for subtitles and data.
     private(set) var shift: Int64 = 0
 
     /// A clock that has seen nothing. In a transport stream, the decoder's buffer lets video lead by varying amounts.
-    init(isTransportStream: Bool) { skewLimit = isTransportStream ? 2_500_000 : 400_000 }
+    init(isTransportStream: Bool, isRealTime: Bool) {
+        skewLimit = isTransportStream ? 2_500_000 : 400_000
+        isMeasuring = isRealTime
+    }
 
     /// The factor by which the durations of `track` are scaled.
     func scale(ofTrack track: Int) -> Double { tracks[track]?.scale ?? 1 }
@@ -76,6 +79,7 @@ struct LiveClock {
         let isEarly = track.lead(of: advance, arrival: arrival) > track.recentLead + LiveClock.stepLimit
         let isForward =
             advance > max(LiveClock.stepLimit, 4 * track.interval) && isEarly && isMeasuring
+            && track.interval > 0
             && !track.isRacing
         let isFrozen = advance < LiveTrack.leastAdvance && track.frozenCount >= LiveTrack.frozenLimit
         guard isForward || advance < -LiveClock.stepLimit || isFrozen else { return 0 }

@@ -8,6 +8,7 @@ final class LiveReader: FrameReader {
 
     private let reader: FrameReader
     private let name: String
+    private let isRealTime: Bool
     private var clock: LiveClock?
     private var tracks: [MediaTrack] = []
     /// The clock's number for each track. A track that replaces another keeps its number.
@@ -18,8 +19,9 @@ final class LiveReader: FrameReader {
     private var correctionCount = 0
 
     /// A reader of the frames of `reader`, whose input messages call `name`.
-    init(_ reader: FrameReader, name: String) {
+    init(_ reader: FrameReader, name: String, isRealTime: Bool) {
         self.reader = reader
+        self.isRealTime = isRealTime
         self.name = name
     }
 
@@ -43,7 +45,9 @@ final class LiveReader: FrameReader {
     }
 
     private func begin(_ format: MediaFormat) -> MediaFormat {
-        if clock == nil { clock = LiveClock(isTransportStream: format.medium.mayJump) }
+        if clock == nil {
+            clock = LiveClock(isTransportStream: format.medium.mayJump, isRealTime: isRealTime)
+        }
         numbers = format.predecessors(in: tracks).map { predecessor in
             if let predecessor { return numbers[predecessor] }
             nextNumber += 1

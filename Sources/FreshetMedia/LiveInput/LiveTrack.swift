@@ -58,8 +58,10 @@ struct LiveTrack {
     var lastLead: Int64 { leads.last ?? 0 }
     /// The largest lead of this window and the last.
     var recentLead: Int64 { max(lead ?? .min, leads.last ?? .min, placed + pending - arrival) }
-    /// True when frames have come much faster than real time in this window.
-    var isRacing: Bool { (lead ?? lastLead) - lastLead > 2_000_000 }
+    /// True when frames have come much faster than real time in this window; in the first, more than probing explains.
+    var isRacing: Bool {
+        leads.isEmpty ? position - windowPosition > 10_000_000 : (lead ?? lastLead) - lastLead > 2_000_000
+    }
     /// How much the lead has changed in the last windows.
     var unsteadiness: Int64 { (leads.max() ?? 0) - (leads.min() ?? 0) }
     /// True when the timestamps have kept to real time in one of the last windows.

@@ -36,6 +36,8 @@ package struct LiveSchedule: Sendable {
     private var startEnd = Instant.zero
     /// How far the schedule may move forward.
     private var debt = Nanoseconds.zero
+    /// How much jitter has moved it back. Taking that back is not reported.
+    private var jitter = Nanoseconds.zero
     private var lastStall: Instant?
     private var lastBurst: Instant?
     private var isBursty = false
@@ -78,7 +80,10 @@ package struct LiveSchedule: Sendable {
         if isBlocked { drift = DriftWatch() }
         if now >= windowEnd { moved = moved + endWindow(of: delivery, now: now, isBlocked: isBlocked) }
         applySlew(now: now)
-        return moved > .zero && now >= startEnd ? .backlog(moved) : nil
+        jitter = jitter - moved
+        guard jitter < .zero - LiveSchedule.standingLimit else { return nil }
+        defer { jitter = .zero }
+        return now >= startEnd ? .backlog(.zero - jitter) : nil
     }
 
     /// When the packet at `time`, the next to go, departs.
@@ -118,6 +123,7 @@ package struct LiveSchedule: Sendable {
     private mutating func fallBehind(by lateness: Nanoseconds, now: Instant) -> Correction? {
         move(by: lateness)
         (leastWait, slew) = (.zero, .zero)
+        jitter = min(jitter + lateness, LiveSchedule.jitterLimit * 2)
         guard lateness > LiveSchedule.jitterLimit else { return nil }
         debt = debt + lateness
         lastStall = now

@@ -58,6 +58,11 @@ import Testing
             Run(.realTime, seconds: 20, isSmooth: false) { ($0, Self.framed($0)) }.delay(in: 1..<20) < 0.001)
     }
 
+    @Test func `the delay of a short hiccup is taken back without a report`() {
+        let run = Run(.realTime, seconds: 30) { ($0, (15..<15.3).contains($0) ? 15.3 : $0) }
+        #expect(run.delay(in: 22..<30) < 0.01 && run.corrections == [])
+    }
+
     @Test func `what probing has read is sent early, without a report`() {
         let run = Run(.realTime, seconds: 30) { ($0, max(3, $0)) }
         #expect(run.delay(in: 9..<30) < 0.01 && run.corrections == [])
