@@ -1,5 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetStages
 
 /// A condition on a pipeline's parameters: the value of `when`, `needs` or `excludes`. Each test looks at one
 /// parameter's value as a whole, so no value can act as a pattern or reach into another.
@@ -72,6 +73,8 @@ indirect enum ValueTest: Sendable {
         case multicast
         /// It is a stream URL with `signer=`.
         case signed
+        /// It selects one program, as `p:2` does. A list must have no other value.
+        case program
     }
 
     /// It is one of these, compared by the parameter's kind: `1s` is `1000ms`, and `yes` is `true`.
@@ -94,6 +97,7 @@ indirect enum ValueTest: Sendable {
             return URLParts.scheme(of: value.text).map(schemes.contains) ?? false
         case .form(.url): return URLParts.scheme(of: value.text) != nil
         case .form(.signed): return URLParts.hasSigner(value.text)
+        case .form(.program): return ProgramFilter.number(in: value.text) != nil
         case .form(.address): return URLParts.isBareAddress(value.text)
         case .form(.multicast):
             return StreamURL.split(list: value.text).contains(where: ValueTest.mayBeMulticast)
@@ -118,6 +122,7 @@ indirect enum ValueTest: Sendable {
                 + "\(ValueTest.either(schemes.map { $0 + "://" })) URL"
         case .form(.url): "a URL"
         case .form(.signed): "a URL with signer="
+        case .form(.program): "one program"
         case .form(.address): "an address"
         case .form(.multicast): "a multicast group"
         case .not(let test): "something other than " + test.text

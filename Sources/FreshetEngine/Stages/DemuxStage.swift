@@ -77,6 +77,7 @@ public struct DemuxStage: Stage, ~Copyable {
         options.headers = try RequestHeaders(arguments: arguments)
         options.formatName = arguments.text("format")
         options.streams = arguments.text("streams")
+        options.makeFilter = ProgramSelection.maker(for: options.streams)
         options.rounds = try DemuxStage.rounds(arguments.text("loop"))
         options.isLive = ["on": true, "off": false][arguments.text("live")]
         options.start = arguments.duration("start") ?? .zero

@@ -18,6 +18,8 @@ class MediaBytes {
     var byteCount: Int64? { nil }
     /// True when ``seek(to:)`` works.
     var canSeek: Bool { false }
+    /// What to report about the bytes so far, once.
+    func takeNotice() -> String? { nil }
 }
 
 /// A local file, or standard input, read by plain system calls: FFmpeg is not loaded for it.

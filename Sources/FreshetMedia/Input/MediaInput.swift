@@ -35,6 +35,8 @@ public struct MediaInput: ~Copyable {
         public var settings: [(name: String, value: String)] = []
         /// What requests to servers carry.
         package var headers = RequestHeaders()
+        /// Makes a filter that takes ``streams`` from a transport stream, which then is not demuxed.
+        package var makeFilter: (@Sendable () -> any TransportStreamFilter)?
         /// Which files may be read.
         package var fileRule = FileRule.unrestricted
         /// Whether the source keeps to real time; `nil` to go by its protocol and container.

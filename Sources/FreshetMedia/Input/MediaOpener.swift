@@ -206,7 +206,10 @@ struct MediaOpener {
         if head.isEmpty { throw .failure("\(name) is empty") }
         var opened: OpenedInput
         if let (packets, cutByteCount) = transportStream(bytes, head: head, isWhole: isWhole) {
-            if mayPassWhole, ["", "all"].contains(options.streams) {
+            if mayPassWhole, ["", "all"].contains(options.streams) || options.makeFilter != nil {
+                let packets =
+                    options.makeFilter.map { FilteredBytes(of: packets, name: name, makeFilter: $0) }
+                    ?? packets
                 let source = TransportStreamSource(
                     name: name, bytes: packets, cutByteCount: cutByteCount, rounds: options.rounds)
                 opened = OpenedInput(source: .stream(source))

@@ -47,6 +47,7 @@ final class TransportStreamSource {
 
     /// Puts packets in `output` until it is full or what was read at once is used up; false at the end.
     func read(into output: inout PacketBatch, context: inout StageContext) throws(StageError) -> Bool {
+        if let notice = bytes.takeNotice() { context.report(.notice(notice)) }
         if output.isFull || context.pool.freeCount == 0 { return true }
         if canScatter, start == end, !isAtEnd, try readScattered(into: &output, context: &context) {
             return true

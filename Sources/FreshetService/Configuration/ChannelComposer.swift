@@ -55,6 +55,7 @@ struct ChannelComposer {
         let needsSender =
             options.others.contains { ChannelForm.restream.has($0.name) && !ChannelForm.relay.has($0.name) }
             || isRemuxed && !targets.isEmpty
+            || text("streams") ?? "all" != "all" && !targets.isEmpty
             || targets.contains { URLParts.scheme(of: $0) == "freshet" }
         return needsSender ? .restream : .relay
     }
