@@ -4,6 +4,8 @@ import Glibc
 package struct FileLimits: Sendable {
     /// Absolute paths without links, each ending in a slash.
     package let folders: [String]
+    /// What messages call the folders.
+    package var name = "the API's folders"
     /// The service's keys, tokens and configuration files. They need not exist.
     package var secrets: Set<String> = []
     /// Secrets that are first written beside their final path, with a dot and a suffix.
@@ -13,7 +15,7 @@ package struct FileLimits: Sendable {
     package init(folders: [String]) { self.folders = folders }
 
     /// True when `path` leads into one of the folders now.
-    func contains(_ path: String) -> Bool {
+    package func contains(_ path: String) -> Bool {
         guard FileLimits.isValid(path) else { return false }
         let real = RealPath.components(RealPath.of(path))
         return !real.contains(Array("..".utf8))

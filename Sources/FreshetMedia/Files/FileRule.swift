@@ -58,7 +58,7 @@ package struct FileRule: Sendable {
         guard isConfined, let limits = shared?.limits.withLock({ $0 }) else { return }
         let kind: StageError.Kind = use == .input || use == .key ? .usage : .failure
         guard limits.contains(path) else {
-            throw StageError(kind, "\(name ?? path) leads out of the API's folders, so it is not used")
+            throw StageError(kind, "\(name ?? path) leads out of \(limits.name), so it is not used")
         }
         if use == .key, grantedKeys.contains(path) { return }
         if limits.isSecret(path, isFolder: use == .folder) {

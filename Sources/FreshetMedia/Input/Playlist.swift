@@ -25,7 +25,7 @@ enum Playlist {
 
     /// The most bytes of a list.
     static let byteLimit = 16 << 20
-    private static let memberLimit = 100_000
+    static let memberLimit = 100_000
 
     /// What the input at `location` is, by its first bytes or else its name; `nil` for anything else. An HLS playlist
     /// counts as M3U.

@@ -107,6 +107,15 @@ package struct RequestHeaders: Sendable {
         return String(location[..<bar])
     }
 
+    /// The fields as ``take(from:)`` reads them after a URL; empty without any.
+    var suffix: String {
+        let pairs = fields.map { name, value in
+            name + "="
+                + value.replacing("%", with: "%25").replacing("&", with: "%26").replacing(" ", with: "%20")
+        }
+        return pairs.isEmpty ? "" : "|" + pairs.joined(separator: "&")
+    }
+
     /// FFmpeg's options for the fields. They keep the `headers` among the user's own `options`.
     func settings(keeping options: NamedValues) -> NamedValues {
         var settings: NamedValues = []

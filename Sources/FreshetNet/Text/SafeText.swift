@@ -25,15 +25,26 @@ package enum SafeText {
     package static func escaped(_ text: String) -> String {
         var result = ""
         for scalar in text.unicodeScalars {
-            switch scalar.value {
-            case 0..<0x20, 0x7F...0x9F, 0x61C, 0x200E, 0x200F, 0x2028...0x202E, 0x2066...0x2069:
-                let digits = String(scalar.value, radix: 16, uppercase: true)
-                result += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
-            default: result.unicodeScalars.append(scalar)
+            guard isControl(scalar) else {
+                result.unicodeScalars.append(scalar)
+                continue
             }
+            let digits = String(scalar.value, radix: 16, uppercase: true)
+            result += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
         }
         return result
     }
+
+    /// True for a character that ``escaped(_:)`` replaces.
+    package static func isControl(_ scalar: Unicode.Scalar) -> Bool {
+        switch scalar.value {
+        case 0..<0x20, 0x7F...0x9F, 0x61C, 0x200E, 0x200F, 0x2028...0x202E, 0x2066...0x2069: true
+        default: false
+        }
+    }
+
+    /// True when `text` has a secret that is recognised by its place, such as a URL's password or `token=`.
+    package static func hasSecret(_ text: String) -> Bool { SecretMask().apply(to: text) != text }
 
     /// Learns the secrets on a command line, so that they are also masked where a message quotes only a part of a word.
     package static func learn(arguments: [String]) { mask.withLock { $0.learn(arguments: arguments) } }

@@ -63,7 +63,7 @@ final class Channel {
     func isUnwanted(at now: Instant) -> Bool { definition.linger != nil && !handle.isDemanded(at: now) }
 
     private func log(_ level: ServiceLog.Level, _ message: String) {
-        resources.log.write(level, message, channel: definition.name)
+        resources.log.write(level, definition.shown(message), channel: definition.name)
     }
 
     /// Takes a new definition. It restarts only if its stages change; returns whether they do.

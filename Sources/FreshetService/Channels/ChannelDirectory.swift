@@ -11,6 +11,8 @@ final class ChannelDirectory: Sendable {
             case put(String, JSON5Value), patch(String, JSON5Value), delete(String)
             /// Add the channel of a multicast group, unless it is there.
             case join(GroupProxy.Group)
+            /// Add an imported channel, unless it is there.
+            case open(String)
         }
 
         /// How it went: an HTTP status, and for an error its sentence.

@@ -60,6 +60,8 @@ final class ChannelResources {
     func runHook(of definition: ChannelDefinition, event: String, _ values: [String: String] = [:]) {
         // A client that asks for a group must not start programs.
         guard let command = definition.hook ?? defaultHook, definition.origin != .udpxy else { return }
-        hooks.add(command, channel: definition.name, event: event, values)
+        var shown = values
+        shown["ERROR"] = values["ERROR"].map(definition.shown)
+        hooks.add(command, channel: definition.name, event: event, shown)
     }
 }

@@ -7,6 +7,9 @@ import Synchronization
 final class ChannelSet {
     private typealias Outcome = ChannelDirectory.Request.Outcome
 
+    /// The most notices about lists that are logged at once.
+    private static let noticeLimit = 100
+
     private let resources: ChannelResources
     private let directory: ChannelDirectory
     /// All channels, also those that are removed and still stopping.
@@ -14,6 +17,8 @@ final class ChannelSet {
     private var byName: [String: Channel] = [:]
     /// The group of each channel that a client asked for.
     private var groups: [String: GroupProxy.Group] = [:]
+    /// The imported channels that are removed when nobody wants them.
+    private var opened: Set<String> = []
 
     init(_ resources: ChannelResources, _ directory: ChannelDirectory) {
         self.resources = resources
@@ -43,16 +48,56 @@ final class ChannelSet {
             let restarts = put(definition)
             if isNew { added += 1 } else if restarts { changed += 1 }
         }
-        changed += present.count { $0.reloadKeys() }
-        channels.sort { order[$0.definition.name] ?? .max < order[$1.definition.name] ?? .max }
+        let (imports, former) = (configuration.imports, directory.configuration.imports)
+        changed += apply(imports) + present.count { $0.reloadKeys() }
+        added += imports.channels.count { former[$0.name] == nil }
+        removed += former.channels.count { imports[$0.name] == nil }
+        func rank(_ channel: Channel) -> Int {
+            let name = channel.definition.name
+            return order[name] ?? imports.index(of: name).map { order.count + $0 } ?? .max
+        }
+        channels.sort { rank($0) < rank($1) }
         directory.contents.withLock { $0.configuration = configuration }
         publish()
         return "\(added) added, \(changed) changed, \(removed) removed"
     }
 
+    /// Makes the imported channels what `imports` says, after the file's own. Returns how many have changed.
+    private func apply(_ imports: ImportedChannels) -> Int {
+        for notice in imports.notices.prefix(ChannelSet.noticeLimit) { resources.log.write(.warning, notice) }
+        if case let rest = imports.notices.count - ChannelSet.noticeLimit, rest > 0 {
+            resources.log.write(
+                .warning, "there are \(rest) more notices about lists; freshet check shows all")
+        }
+        for channel in present
+        where channel.definition.origin == .list && imports[channel.definition.name] == nil {
+            channel.isRemoved = true
+        }
+        var changed = 0
+        for (index, entry) in imports.channels.enumerated() {
+            let origin = byName[entry.name].flatMap { $0.isRemoved ? nil : $0.definition.origin }
+            let isResident = index < ImportedChannels.residentLimit
+            guard origin == .list || origin == nil else {
+                resources.log.write(
+                    .warning, "\(entry.location): skipped: the API has a channel \(entry.name)")
+                continue
+            }
+            guard isResident || origin != nil else { continue }
+            do {
+                if put(try entry.definition()), origin != nil { changed += 1 }
+                if !isResident { opened.insert(entry.name) }
+            } catch {
+                resources.log.write(.warning, "\(entry.location): skipped: \(entry.redacted(error.message))")
+                byName[entry.name]?.isRemoved = true
+            }
+        }
+        return changed
+    }
+
     /// Adds or replaces a channel; true when one that was there restarts.
     private func put(_ definition: ChannelDefinition) -> Bool {
         groups[definition.name] = nil
+        opened.remove(definition.name)
         if let channel = byName[definition.name] { return channel.replace(by: definition) }
         let channel = Channel(definition, resources)
         channels.append(channel)
@@ -93,6 +138,10 @@ final class ChannelSet {
             Outcome(status: 404, message: "there is no channel '\(name)'")
         }
         switch change {
+        case .put(let name, _) where isImported(name), .patch(let name, _) where isImported(name),
+            .delete(let name) where isImported(name):
+            return Outcome(status: 409, message: "channel \(name) is imported; change its list and reload")
+        case .open(let name): return open(name, at: now)
         case .put(let name, let value): return try putByAPI(name, value)
         case .patch(let name, let patch):
             guard let channel = byName[name], !channel.isRemoved else { return missing(name) }
@@ -104,6 +153,25 @@ final class ChannelSet {
             return Outcome(status: 204)
         case .join(let group): return try join(group, at: now)
         }
+    }
+
+    private func isImported(_ name: String) -> Bool {
+        if let channel = byName[name], !channel.isRemoved { return channel.definition.origin == .list }
+        return directory.configuration.imports[name] != nil
+    }
+
+    private func open(_ name: String, at now: Instant) -> Outcome {
+        if byName[name]?.isRemoved != false, let entry = directory.configuration.imports[name] {
+            guard opened.count < ServiceConfiguration.channelLimit else {
+                return Outcome(status: 503, message: "too many imported channels are in use; try again later")
+            }
+            do { _ = put(try entry.definition()) } catch {
+                return Outcome(status: 503, message: entry.redacted(error.message))
+            }
+            opened.insert(name)
+        }
+        byName[name]?.handle.demand(until: now + .seconds(2))
+        return Outcome(status: 200)
     }
 
     private func putByAPI(_ name: String, _ value: JSON5Value) throws(PipelineError) -> Outcome {
@@ -139,7 +207,7 @@ final class ChannelSet {
     /// Does what is due in every channel; returns when to call again if nothing happens.
     func advance(to now: Instant) -> Instant? {
         var hasRemoved = false
-        for name in groups.keys {
+        for name in opened.union(groups.keys) {
             guard let channel = byName[name], !channel.isRemoved, channel.isUnwanted(at: now) else {
                 continue
             }
@@ -151,6 +219,7 @@ final class ChannelSet {
             deadline = earliest(deadline, channel.advance(to: now))
             if channel.isGone {
                 (byName[channel.definition.name], groups[channel.definition.name]) = (nil, nil)
+                opened.remove(channel.definition.name)
             }
         }
         channels.removeAll(where: \.isGone)

@@ -36,11 +36,16 @@ struct ChannelStatus: Sendable {
 
     /// Writes the members of the channel's object in the API, for a reader who `hasToken` or not.
     func write(into writer: inout JSONWriter, hasToken: Bool) {
+        // The token does not show a list's URLs.
+        let hasToken = hasToken && definition.origin != .list
         let message = hasToken ? SafeText.line : definition.redaction.message
         func location(_ text: String) -> String { SafeText.line(hasToken ? text : Redaction.location(text)) }
         let (counts, errors, tree) = (routes.board.counts, routes.errors, host?.tree)
         writer.member("name", definition.name)
         writer.member("title", definition.title)
+        writer.member("logo", definition.plan.labels["logo"])
+        writer.member("group", definition.plan.labels["group"])
+        writer.member("number", definition.plan.labels["number"])
         writer.member("state", state.rawValue)
         writer.member("error", message(error))
         writer.member("source", definition.plan.sources.map(location).joined(separator: ", "))

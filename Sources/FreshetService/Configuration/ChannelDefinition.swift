@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetEngine
+import FreshetMedia
 import FreshetNet
 
 /// A channel's settings, checked, and the pipeline that they make.
@@ -12,10 +13,15 @@ struct ChannelDefinition: Sendable {
         case api(FolderRule)
         /// A request for a multicast group.
         case udpxy
+        /// An entry of an imported list, which is held to the list's folder.
+        case list(FileRule.Shared)
     }
 
     /// What `origin` is in the API.
-    enum Origin: String { case file, api, udpxy }
+    enum Origin: String {
+        case file, api, udpxy
+        case list = "import"
+    }
 
     /// When a channel that has ended starts again.
     enum Restart: String, CaseIterable {
@@ -25,12 +31,14 @@ struct ChannelDefinition: Sendable {
 
     /// What an on-demand channel goes on for after its last client, unless it says otherwise.
     private static let defaultLinger = Nanoseconds.seconds(10)
-    private static let reservedNames: Set = [
+    static let reservedNames: Set = [
         "api", "assets", "metrics", "healthz", "udp", "rtp", "channels.m3u",
     ]
 
     let name: String
     let origin: Origin
+    /// The limits of an imported channel's files.
+    private(set) var listFiles: FileRule.Shared?
     /// The settings as they were given.
     let value: JSON5Value
     let title: String
@@ -69,8 +77,9 @@ struct ChannelDefinition: Sendable {
         case .file: origin = .file
         case .api(let folders): (origin, rule) = (.api, folders.forChannel(value))
         case .udpxy: origin = .udpxy
+        case .list(let files): (origin, listFiles) = (.list, files)
         }
-        if origin != .file, let program = hook ?? pipeline {
+        if origin != .file, origin != .list, let program = hook ?? pipeline {
             throw .usage(
                 "\(program.name) can start programs, so only the service file may set it",
                 at: program.location)
@@ -136,6 +145,9 @@ struct ChannelDefinition: Sendable {
             }
         }
     }
+
+    /// `message` for the log and for hooks. Nobody knows which parts of a provider's URL are credentials.
+    func shown(_ message: String) -> String { origin == .list ? redaction.message(message) : message }
 
     /// True when a run of `other` is also a run of this.
     func runsLike(_ other: ChannelDefinition) -> Bool {

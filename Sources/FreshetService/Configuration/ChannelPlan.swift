@@ -7,6 +7,7 @@ struct ChannelPlan: Sendable {
     private static let registry = StageRegistry()
 
     let pipeline: Pipeline
+    private(set) var labels = ChannelLabels()
     /// The sources and the destinations, with their secrets.
     private(set) var sources: [String] = []
     private(set) var destinations: [String] = []
@@ -19,6 +20,7 @@ struct ChannelPlan: Sendable {
     init(_ name: String, at location: SourceLocation, _ settings: inout Settings, rule: FolderRule?)
         throws(PipelineError)
     {
+        labels = try ChannelLabels(&settings)
         var options = try ChannelOptions(name, at: location, &settings)
         if let rule { try options.restrict(by: rule) }
         do throws(PipelineError) {
@@ -49,6 +51,7 @@ struct ChannelPlan: Sendable {
             } else {
                 description = try PipelineFile.read(try read(text.text), name: name, file: text.text)
             }
+            labels = try ChannelLabels(&settings, except: description.parameters.map(\.name))
             let given = try settings.rest(among: description.parameters.map(\.name))
             pipeline = try AssumedAddress.check { [description] () throws(PipelineError) in
                 try Pipeline(

@@ -37,11 +37,12 @@ package struct ServiceConfiguration: Sendable {
     private(set) var folders = FolderRule(folders: [])
     private(set) var udpxy: GroupProxy?
     private(set) var channels: [ChannelDefinition] = []
+    private(set) var imports = ImportedChannels()
 
     /// True when `text` is a service file rather than a pipeline file.
     package static func isServiceFile(_ text: String) -> Bool {
         guard let root = try? JSON5Parser.parse(text, file: ""), root["stages"] == nil else { return false }
-        return ["channels", "listen", "udpxy", "api"].contains { root[$0] != nil }
+        return ["channels", "listen", "udpxy", "api", "import"].contains { root[$0] != nil }
     }
 
     /// Reads the service file at `path`, and the pipeline files that it names, by `read`.
@@ -66,11 +67,17 @@ package struct ServiceConfiguration: Sendable {
                 nil
             }
         let (api, proxy, list) = (settings.take("api"), settings.take("udpxy"), settings.take("channels"))
+        let lists = settings.take("import")
         try settings.finish()
         try readAPI(api)
         if let proxy { udpxy = try GroupProxy(proxy) }
         if let list { try readChannels(list, read: read) }
-        folders.limits.addSecrets(ofServiceFile: path, channels: channels)
+        if let lists {
+            imports = try ImportedChannels(lists, ofServiceFile: path, taken: Set(channels.map(\.name)))
+        }
+        folders.limits.addSecrets(ofServiceFile: path, channels: channels + imports.samples)
+        folders.limits.secrets.formUnion(imports.paths)
+        imports.protect(secretsOf: folders.limits)
     }
 
     /// `ADDRESS:PORT`, with or without `http://`; a port alone is one of the loopback.
@@ -136,13 +143,20 @@ package struct ServiceConfiguration: Sendable {
         var warnings = PipelineWarnings()
         warnings.add(server: fixed.listen, of: "the service")
         for channel in channels { warnings.add(channel.plan.pipeline, of: "channel \(channel.name)") }
-        return warnings.lines
+        for channel in imports.samples {
+            warnings.add(channel.plan.pipeline, of: "\(channel.value.location)")
+        }
+        return warnings.lines + imports.notices
     }
 
     /// The channels and their stages, for `freshet check`.
     package var diagram: String {
-        let count = channels.count == 1 ? "1 channel" : "\(channels.count) channels"
+        let total = channels.count + imports.channels.count
+        let count = total == 1 ? "1 channel" : "\(total) channels"
+        let imported = imports.channels.map {
+            "\($0.name): \(Redaction.location($0.source)), from \($0.location.file):\($0.location.line)"
+        }
         let head = "\(count) at \(fixed.listen.url(port: fixed.listen.port))"
-        return ([head] + channels.map { "\($0.name): \($0.stagesText)" }).joined(separator: "\n")
+        return ([head] + channels.map { "\($0.name): \($0.stagesText)" } + imported).joined(separator: "\n")
     }
 }

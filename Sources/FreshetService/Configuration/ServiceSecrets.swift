@@ -22,7 +22,7 @@ extension ChannelDefinition {
     /// The rule for the files of its runs.
     func fileRule(of shared: FileRule.Shared) -> FileRule {
         FileRule(
-            channel: name, of: shared, isConfined: origin != .file,
+            channel: name, of: listFiles ?? shared, isConfined: origin != .file,
             grantedKeys: ChannelDefinition.inheritedKeys(in: value))
     }
 

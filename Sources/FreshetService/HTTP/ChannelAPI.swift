@@ -49,9 +49,12 @@ struct ChannelAPI {
 
     private func list(hasToken: Bool) -> HTTPAnswer {
         var writer = JSONWriter()
+        let (statuses, imports) = (directory.statuses, directory.configuration.imports)
         writer.object { writer in
+            writer.member(
+                "unlisted", imports.channels.count - statuses.count { imports[$0.definition.name] != nil })
             writer.array("channels") { writer in
-                for status in directory.statuses {
+                for status in statuses {
                     writer.object { status.write(into: &$0, hasToken: hasToken) }
                 }
             }
@@ -60,12 +63,21 @@ struct ChannelAPI {
     }
 
     private func channel(_ name: String, hasToken: Bool, status: Int = 200) -> HTTPAnswer {
-        guard let channel = directory[name]?.status else {
+        guard let channel = directory[name]?.status ?? unlisted(name) else {
             return ChannelAPI.error(404, "there is no channel '\(name)'")
         }
         var writer = JSONWriter()
         writer.object { channel.write(into: &$0, hasToken: hasToken) }
         return .json(status: status, writer.bytes)
+    }
+
+    /// The status of an imported channel that is not in use.
+    private func unlisted(_ name: String) -> ChannelStatus? {
+        guard let definition = try? directory.configuration.imports[name]?.definition() else { return nil }
+        let board = StreamBoard(ringByteCount: definition.ringByteCount, waker: ServerWaker())
+        return ChannelStatus(
+            definition: definition, routes: StreamRoutes(board, limits: []), state: .idle,
+            outputs: ChannelOutputs(definition.plan).reports)
     }
 
     private func change(_ name: String, by request: HTTPRequest) -> HTTPAnswer {

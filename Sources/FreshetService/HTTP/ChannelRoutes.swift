@@ -18,11 +18,23 @@ struct ChannelRoutes {
         } else if parts.count == 2, parts[0] == "udp" || parts[0] == "rtp" {
             respond = { group(parts[1], scheme: String(parts[0]), for: request.client) }
         } else if parts.count == 2, StreamRoutes.has(String(parts[1])) {
-            respond = { file(String(parts[1]), of: String(parts[0]), for: request.client) }
+            respond = { open(String(parts[1]), of: String(parts[0]), for: request.client) }
         } else {
             return nil
         }
         return (request.isReading ? respond() : .methods("GET, HEAD, OPTIONS", for: request)).forAnyOrigin
+    }
+
+    /// An imported channel that nobody wants may be absent or about to be removed, so the service is asked for it.
+    private func open(_ file: String, of name: String, for client: SocketAddress) -> HTTPAnswer {
+        let isWanted = directory[name]?.isDemanded(at: MonotonicClock.now + .milliseconds(500)) == true
+        guard !isWanted, directory.configuration.imports[name] != nil else {
+            return self.file(file, of: name, for: client)
+        }
+        return directory.request(.open(name)) { outcome in
+            outcome.status == 200
+                ? self.file(file, of: name, for: client) : .sentence(outcome.status, outcome.message)
+        }
     }
 
     private func file(_ file: String, of name: String, for client: SocketAddress) -> HTTPAnswer {
@@ -77,11 +89,16 @@ struct ChannelRoutes {
         let base =
             configuration.publicURL
             ?? (isPlain && !host.isEmpty ? "http://\(host)/" : listen.url(port: listen.port))
-        var text = "#EXTM3U\n"
-        for channel in directory.statuses.map(\.definition)
-        where channel.plan.servesHTTP && channel.origin != .udpxy {
-            text += "#EXTINF:-1 tvg-id=\"\(channel.name)\",\(SafeText.escaped(channel.title))\n"
+        let guides = configuration.imports.guides.joined(separator: ",")
+        var text = "#EXTM3U" + (guides.isEmpty ? "" : ChannelLabels.attribute("url-tvg", guides)) + "\n"
+        let own = directory.statuses.map(\.definition).filter { $0.origin != .list }
+        for channel in own where channel.plan.servesHTTP && channel.origin != .udpxy {
+            text += channel.plan.labels.line(name: channel.name, title: channel.title)
             text += "\(base)\(channel.name)/stream.ts\n"
+        }
+        let taken = Set(own.map(\.name))
+        for channel in configuration.imports.channels where !taken.contains(channel.name) {
+            text += channel.playlistLine + base + channel.name + "/stream.ts\n"
         }
         return .content(type: "audio/x-mpegurl; charset=utf-8", body: Array(text.utf8))
     }

@@ -13,9 +13,9 @@ struct Redaction: Sendable {
     /// The parts of the URLs and header values, which a server's message may quote; the longest first.
     private var parts: [String] = []
 
-    /// For the sources and destinations of `stages` and their branches.
-    init(_ stages: [PlannedStage]) {
-        var locations: Set<String> = []
+    /// For the sources and destinations of `stages` and their branches, and for further `locations`.
+    init(_ stages: [PlannedStage], locations: Set<String> = []) {
+        var locations = locations
         for stage in stages.flattened {
             if stage.name == "demux" {
                 locations.formUnion(stage.arguments.list("input"))

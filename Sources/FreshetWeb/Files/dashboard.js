@@ -29,6 +29,7 @@ function fromChannel(channel) {
     },
     treePath: channel.tree && `api/channels/${encodeURIComponent(name)}/tree`,
     facts: [
+      ["Group", channel.group], ["Number", channel.number],
       ["Source", channel.source], ["Sent to", channel.to?.join(", ")], ["Join URL", channel.join],
       ["Outputs", channel.outputs?.map(({ id, state }) => `${id} ${state}`).join(", ")],
       ["Packets", `${counts.lost ?? 0} lost, ${counts.recovered ?? 0} recovered, ${counts.repairsOut ?? 0} retransmitted`],
@@ -60,7 +61,7 @@ function setBadge(badge, state) {
   setText(badge, state);
 }
 
-function showList(entries) {
+function showList(entries, unlisted) {
   const names = new Set(entries.map(({ name }) => name));
   for (const [name, { card }] of items) if (!names.has(name)) { card.remove(); items.delete(name); }
   entries.forEach((entry, index) => {
@@ -78,7 +79,8 @@ function showList(entries) {
   });
   const running = entries.filter(({ state }) => state === "running").length;
   const rate = entries.reduce((sum, { totals }) => sum + totals.rate, 0);
-  setText(byId("summary"), entries.length ? `${running} of ${entries.length} ${list} running · ${megabits(rate)}` : `No ${list}.`);
+  const more = unlisted ? ` · ${unlisted} more are imported` : "";
+  setText(byId("summary"), entries.length ? `${running} of ${entries.length} ${list} running · ${megabits(rate)}${more}` : `No ${list}.`);
 }
 
 function showCluster({ coordinators, coordinator: own, etcd }) {
@@ -149,7 +151,7 @@ poll(async () => {
   }
   byId("trouble").hidden = Boolean(page);
   if (!page) return;
-  showList(page[list].map(list === "channels" ? fromChannel : fromStream));
+  showList(page[list].map(list === "channels" ? fromChannel : fromStream), page.unlisted);
   showCluster(page);
   await showDetail();
 });
