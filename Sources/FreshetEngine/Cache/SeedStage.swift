@@ -18,7 +18,8 @@ struct SeedStage: Stage, ~Copyable {
                 CacheOptions.rateParameter,
                 StageParameter(
                     "name", .text, default: "", "the stream's name; default: the one in the cache"),
-                StageParameter("listen", .text, default: ":7400", "ADDRESS:PORT of its own coordinator"),
+                StageParameter(
+                    "listen", .text, default: TreeOptions.listen(), "ADDRESS:PORT of its own coordinator"),
                 StageParameter("token", .text, default: "", "the token that viewers need"),
                 Token.fileParameter,
             ],

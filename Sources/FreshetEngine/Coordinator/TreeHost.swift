@@ -50,7 +50,7 @@ final class TreeHost {
                 "tree-send needs name=NAME and listen=ADDRESS:PORT, or coordinator=freshet://HOST:PORT/NAME")
         }
         let listen = arguments.text("listen")
-        address = try TreeOptions.address(listen.isEmpty ? ":7400" : listen, "listen", of: "tree-send")
+        address = try TreeOptions.address(TreeOptions.listen(listen), "listen", of: "tree-send")
         linkAddress = address
         do { try ControlURL.check(name: name) } catch { throw .usage("tree-send: \(error)") }
         url = try ControlURL(host: address.host, port: address.port, name: name).withToken(arguments)

@@ -151,7 +151,7 @@ struct AnnounceStage: Stage, ~Copyable {
         let listen = arguments.text("listen")
         guard !arguments.text("name").isEmpty,
             let listened = try? TreeOptions.address(
-                listen.isEmpty ? ":7400" : listen, "listen", of: "announce"),
+                TreeOptions.listen(listen), "listen", of: "announce"),
             listened.isAny, listened.family == group.family
         else { return tree }
         let named = (interface ?? defaultInterface).flatMap { try? NetworkInterface.named($0) }

@@ -25,7 +25,7 @@ struct PortClaim {
         case "http-serve": claims.append(PortClaim(.tcp, url: listen, use: "HTTP server"))
         case "tree-send" where stage.text(ifAny: "coordinator").isEmpty:
             claims += [Transport.tcp, .udp].map {
-                PortClaim($0, url: listen.isEmpty ? ":7400" : listen, use: "tree")
+                PortClaim($0, url: TreeOptions.listen(listen), use: "tree")
             }
         case "demux", "push", "failover":
             let urls =

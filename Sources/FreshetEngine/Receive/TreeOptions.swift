@@ -66,6 +66,9 @@ struct TreeOptions {
         return member
     }
 
+    /// Where a tree's coordinator and source listen, if the parameter `listen` is `text`.
+    static func listen(_ text: String = "") -> String { text.isEmpty ? ":\(ControlURL.defaultPort)" : text }
+
     static func address(_ text: String, _ parameter: String, of stage: String) throws(StageError)
         -> SocketAddress
     {

@@ -12,6 +12,9 @@ package enum KeyFiles {
         var label: String { "freshet-\(rawValue)-v1" }
     }
 
+    /// The stage parameters that name a key, secret or token file.
+    package static let parameters = ["key-file", "secret-file", "token-file"]
+
     /// A pipe can be read only once, and several stages need the signing key.
     private static let pipes = Mutex<[String: String]>([:])
 
@@ -32,7 +35,7 @@ package enum KeyFiles {
 
     /// Why the key, secret and token files of `stage` cannot be used. Pipes are left unread.
     package static func problems(of stage: PlannedStage) -> [String] {
-        ["key-file", "secret-file", "token-file"].compactMap { name in
+        parameters.compactMap { name in
             let path = stage.text(ifAny: name)
             var status = stat()
             if path.isEmpty || stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFREG { return nil }

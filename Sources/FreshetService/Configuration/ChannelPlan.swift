@@ -66,9 +66,7 @@ struct ChannelPlan: Sendable {
 
     /// The key, secret and token files that its stages read.
     var keyFiles: [String] {
-        allStages.flatMap { ["key-file", "secret-file", "token-file"].map($0.text(ifAny:)) }.filter {
-            !$0.isEmpty
-        }
+        allStages.flatMap { KeyFiles.parameters.map($0.text(ifAny:)) }.filter { !$0.isEmpty }
     }
 
     /// True when a stage is called `name`.
