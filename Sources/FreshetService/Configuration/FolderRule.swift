@@ -37,11 +37,12 @@ struct FolderRule: Sendable {
     /// A rule for the folders that `settings` name, which must exist.
     init(_ settings: [Setting]) throws(PipelineError) {
         let folders = try settings.map { setting throws(PipelineError) in
-            guard let real = FolderRule.realPath(setting.text + "/.") else {
+            guard access(setting.text + "/.", F_OK) == 0 else {
                 let reason = String(cString: strerror(errno))
                 throw PipelineError(
                     .failure, "the folder \(setting.text) cannot be used: \(reason)", at: setting.location)
             }
+            let real = RealPath.of(setting.text)
             return real == "/" ? real : real + "/"
         }
         self.init(folders: folders)
@@ -105,7 +106,7 @@ struct FolderRule: Sendable {
         let isRelative = setting.text.utf8.first != UInt8(ascii: "/")
         let isRequested = setting.location.file == FolderRule.bodyName
         if isRelative, isRequested { checked.text = first + setting.text }
-        let base = isRelative && !isRequested ? (FolderRule.realPath(".") ?? "") + "/" : ""
+        let base = isRelative && !isRequested ? RealPath.of(".") + "/" : ""
         guard isInside(base + checked.text) else {
             throw .usage(
                 "\(setting.name) must be a path in \(folders.joined(separator: " or ")), without '..'",
@@ -136,15 +137,8 @@ struct FolderRule: Sendable {
             existing += "/" + part
             rest = rest.dropFirst()
         }
-        guard !rest.contains(where: mayBeParent),
-            let real = FolderRule.realPath(existing.isEmpty ? "/" : existing)
-        else { return false }
-        return folders.contains { (real + "/").utf8.starts(with: $0.utf8) }
-    }
-
-    private static func realPath(_ path: String) -> String? {
-        guard let real = realpath(path, nil) else { return nil }
-        defer { free(real) }
-        return String(cString: real)
+        if existing.isEmpty { existing = "/" }
+        // A link that leads nowhere is refused.
+        return !rest.contains(where: mayBeParent) && access(existing, F_OK) == 0 && limits.contains(existing)
     }
 }

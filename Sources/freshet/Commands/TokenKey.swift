@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetEngine
+import FreshetMedia
 import FreshetNet
 import Glibc
 
@@ -20,7 +21,7 @@ enum TokenKey {
 
     /// The folder of the service with the file at `path`. Throws when there is no key.
     static func folder(ofService path: String) throws(PipelineError) -> String {
-        let isPackaged = resolved(path).map { $0 == resolved(packagedFile) } ?? false
+        let isPackaged = RealPath.of(path) == RealPath.of(packagedFile)
         let folders = (isPackaged ? [packagedFolder] : []) + unitFolders + [ControlCertificate.stateDirectory]
         guard let folder = choose(among: folders, hint: "") else {
             throw PipelineError(
@@ -57,7 +58,7 @@ enum TokenKey {
     private static func choose(among folders: [String], hint: String) -> String? {
         let found = folders.filter(hasKey)
         guard let first = found.first else { return nil }
-        let others = found.filter { resolved($0) != resolved(first) }
+        let others = found.filter { RealPath.of($0) != RealPath.of(first) }
         if !others.isEmpty {
             Terminal.error("freshet: using the key in \(first), not the one in \(list(others))\(hint)")
         } else if first != folders[0], !hint.isEmpty {
@@ -74,12 +75,6 @@ enum TokenKey {
     private static func owner(of path: String) -> uid_t? {
         var status = stat()
         return stat(path, &status) == 0 ? status.st_uid : nil
-    }
-
-    private static func resolved(_ path: String) -> String? {
-        guard let bytes = realpath(path, nil) else { return nil }
-        defer { free(bytes) }
-        return String(cString: bytes)
     }
 
     private static func list(_ folders: [String]) -> String {
