@@ -8,6 +8,8 @@ package struct RunTotals: Sendable {
     /// Bytes of media that went through: out of the network where it is received, into it where it is only sent (a
     /// file is read ahead of what is sent), into the outputs behind a pacer, else what the busiest stage had.
     package private(set) var byteCount = 0
+    /// Bytes that `demux` has read; 0 with another source.
+    package private(set) var inputByteCount: Int
     /// Nothing is received here, and something sent.
     package let isSender: Bool
 
@@ -24,6 +26,7 @@ package struct RunTotals: Sendable {
         let receivers = stages.filter { $0.name.hasSuffix("-receive") }
         let senders = stages.filter { $0.name.hasSuffix("-send") }
         isSender = receivers.isEmpty && !senders.isEmpty
+        inputByteCount = stages.first { $0.name == "demux" }?.counters[.bytesOut] ?? 0
         counters = Counters(totalOf: stages)
         let isPaced = stages.contains { $0.name == "pace" }
         let sinks = stages.filter { isPaced && ["channel-serve", "push", "record"].contains($0.name) }
@@ -44,6 +47,7 @@ package struct RunTotals: Sendable {
     package func adding(_ earlier: RunTotals) -> RunTotals {
         var sum = self
         sum.byteCount += earlier.byteCount
+        sum.inputByteCount += earlier.inputByteCount
         sum.counters.addCounts(of: earlier.counters)
         return sum
     }

@@ -20,7 +20,6 @@ final class Channel {
         /// The channel has other stages now.
         var isOutdated = false
         var lastProgress: Instant?
-        var readByteCount = 0
         var keys: KeyFileWatch
     }
 
@@ -183,7 +182,8 @@ final class Channel {
 
     private func end(at now: Instant) {
         guard let ended = run.take() else { return }
-        earlierTotals = RunTotals(ended.hosted.counters()).adding(earlierTotals)
+        let totals = RunTotals(ended.hosted.counters())
+        earlierTotals = totals.adding(earlierTotals)
         (status.totals, status.host) = (earlierTotals, nil)
         // A recorder that gets no packet says so, which is no failure here.
         updateOutputs(
@@ -207,9 +207,8 @@ final class Channel {
             loggedFailure = nil
         }
         guard ended.isStopping else {
-            let readByteCount = ended.hosted.counters().first { $0.name == "demux" }?.counters[.bytesOut] ?? 0
             let isImmediate = ListenerRetry.isImmediate(
-                definition.plan.inputs?.first ?? "", hadPublisher: readByteCount > 0,
+                definition.plan.inputs?.first ?? "", hadPublisher: totals.inputByteCount > 0,
                 duration: now - ended.start)
             return planRestart(after: failure, at: now, isImmediate: isImmediate)
         }
@@ -259,8 +258,8 @@ final class Channel {
         if let linger = definition.linger, status.routes.board.counts.clients > 0 {
             handle.demand(until: now + linger + .seconds(1))
         }
-        let stages = run?.hosted.counters() ?? []
-        if run != nil { status.totals = RunTotals(stages).adding(earlierTotals) }
+        let inputByteCount = status.totals.inputByteCount
+        if let run { status.totals = RunTotals(run.hosted.counters()).adding(earlierTotals) }
         let byteCount = status.totals.byteCount - lastSample.byteCount
         status.bitRate = Int(
             Int128(byteCount) * 8_000_000_000 / Int128(max(1, (now - lastSample.time).count)))
@@ -269,9 +268,9 @@ final class Channel {
         guard var current = run, !current.isStopping else { return set(status.state) }
         if status.totals.byteCount > earlierTotals.byteCount, byteCount > 0 { current.lastProgress = now }
         // The totals of a channel that sends stand still while a stage in front of its senders fails.
-        let readByteCount = stages.first { $0.name == "demux" }?.counters[.bytesOut] ?? 0
-        if readByteCount > current.readByteCount, outputs.failure != nil { current.lastProgress = now }
-        current.readByteCount = readByteCount
+        if status.totals.inputByteCount > inputByteCount, outputs.failure != nil {
+            current.lastProgress = now
+        }
         current.keys.noteNewFiles()
         run = current
         updateOutputs(current.hosted.outputs)
