@@ -1,6 +1,7 @@
 internal import FreshetCore
 internal import FreshetMedia
 internal import FreshetNet
+internal import FreshetThreads
 internal import Synchronization
 
 /// Runs one stage of a channel, and makes it again after a back-off when it fails. Meanwhile an output passes the
@@ -46,6 +47,7 @@ final class StageSupervisor {
     @exclusivity(unchecked) private var isFailing = false
     private var probationDeadline: Instant?
     private var attempt: BackgroundJob<Attempt>?
+    private let attemptEnd = Condition()
     private var backOff = BackOff(base: .seconds(1))
     /// The counts of the stages that have failed, and the bytes that came while there was none.
     private var earlier = Counters()
@@ -64,11 +66,9 @@ final class StageSupervisor {
     func start(context: inout StageContext) {
         begin(context: &context)
         guard let attempt else { return }
-        let step = Nanoseconds.milliseconds(1)
-        while !attempt.isDone, environment.openTimeout.withLock({ $0 > .zero }) {
-            _ = MonotonicClock.sleep(until: MonotonicClock.now + step)
-            environment.openTimeout.withLock { $0 = $0 - step }
-        }
+        let (start, timeout) = (MonotonicClock.now, environment.openTimeout.withLock { $0 })
+        _ = attemptEnd.withLock { attemptEnd.wait(timeout: timeout) { attempt.isDone } }
+        environment.openTimeout.withLock { $0 = $0 - (MonotonicClock.now - start) }
         retry(context: &context)
     }
 
@@ -98,6 +98,8 @@ final class StageSupervisor {
         attempt = BackgroundJob(name: "freshet-output") {
             environment.scope.run(make)
             return made
+        } completion: { [attemptEnd] in
+            attemptEnd.withLock { attemptEnd.broadcast() }
         }
         nextDeadline = context.now + StageSupervisor.pollInterval
     }
