@@ -193,6 +193,12 @@ struct PipelinePlanner {
             if !parameter.isList, !seen.insert(argument.name).inserted {
                 throw .usage("\(argument.name) is given twice", at: argument.location)
             }
+            // An empty `$name` has left the argument out by now. One that is written empty would turn encryption off.
+            if argument.name == "secret-file", argument.text.isEmpty {
+                throw .usage(
+                    "\(node.name): secret-file is empty; give it a value or leave it out",
+                    at: argument.location)
+            }
             do { _ = try ParameterReader.read(argument.text, as: parameter, of: node.name) } catch {
                 throw PipelineError(error, at: argument.location)
             }
