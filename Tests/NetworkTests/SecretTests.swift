@@ -81,6 +81,20 @@ struct SecretTests {
         #expect(said.contains("***") && !said.contains("hunter"), "\(said)")
     }
 
+    @Test func `the stream key of an RTMP source is masked`() async throws {
+        let port = Place.local().port
+        let script = """
+            import socket
+            server = socket.create_server(('127.0.0.1', \(port)))
+            print('ready', flush=True)
+            server.accept()[0].close()
+            """
+        let server = try Running("python3", ["-c", script])
+        try await wait(for: "the server", within: 30) { !server.output.isEmpty }
+        let ended = try await start("record rtmp://127.0.0.1:\(port)/live/hunter2 out.ts").end()
+        #expect(ended.errors.contains("/live/***") && !ended.errors.contains("hunter"), "\(ended)")
+    }
+
     @Test(
         "Masking leaves the program's own texts as they are",
         arguments: ["manual", "stages", "completions bash", "completions zsh", "completions fish"]

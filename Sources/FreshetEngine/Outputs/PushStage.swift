@@ -52,11 +52,6 @@ struct PushStage: Stage, ~Copyable {
         guard let scheme = parts.scheme, URLParts.isPushed(parts.text) else {
             throw .usage("push: to must begin with srt://, rtmp:// or rtmps://, not '\(parts.text)'")
         }
-        // The last part of an RTMP path is the key that allows publishing. The query is part of it.
-        if scheme != "srt", let slash = parts.path.lastIndex(of: "/") {
-            SafeText.learn(secret: String(parts.path[slash...].dropFirst()))
-            SafeText.learn(secret: String(parts.query))
-        }
         if try parts.port(from: 1) == nil, scheme == "srt" { throw parts.error("the port is missing") }
         let trust = try TLSTrust(arguments: arguments)
         url = parts.text
