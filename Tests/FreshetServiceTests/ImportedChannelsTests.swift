@@ -1,0 +1,162 @@
+import FreshetCore
+import FreshetEngine
+import Foundation
+import TestSupport
+import Testing
+
+@testable import FreshetService
+
+@Suite struct ImportedChannelsTests {
+    private let scratch: Scratch
+
+    init() throws { scratch = try Scratch() }
+
+    private func load(_ list: Data, _ members: String = "import: 'tv.m3u'") throws -> ServiceConfiguration {
+        try list.write(to: URL(filePath: scratch.file("tv.m3u")))
+        return try ServiceConfiguration(path: scratch.file("s.json5")) { _ in "{ \(members) }" }
+    }
+
+    private func load(_ list: String, _ members: String = "import: 'tv.m3u'") throws -> ImportedChannels {
+        try load(Data(list.utf8), members).imports
+    }
+
+    private func notices(_ imports: ImportedChannels) -> [String] {
+        imports.notices.map { String($0.trimmingPrefix(scratch.file("tv.m3u:"))) }
+    }
+
+    @Test(arguments: [String.Encoding.utf8, .utf16, .isoLatin1], ["\n", "\r\n", "\r"])
+    func `a list is read however it was saved`(encoding: String.Encoding, end: String) throws {
+        let lines = [
+            (encoding == .utf8 ? "\u{FEFF}" : "") + "#EXTM3U x-tvg-url=\"http://guide.test/g.xml\"", "",
+            "#EXTINF:-1 tvg-id=\"t.fr\" TVG-CHNO=5 tvg-logo=\"http://logo.test/a,b.png\" "
+                + "group-title=\"Info, FR\", Télé 5, HD ",
+            "#EXTVLCOPT:http-user-agent=Box/1.0 (a&b)", "HTTP://tv.test/a b.ts|Referer=http://r.test/",
+            "#EXTINF:0,tvg-name='Two',Deux+1", "#EXTGRP:Sport", "#EXTVLCOPT:program=2",
+            " udp://@239.1.1.1:1234 ",
+            "rtp://@239.1.1.2:5004", "#EXTINF:-1,Last",
+        ]
+        let imports = try load(try #require(lines.joined(separator: end).data(using: encoding))).imports
+        #expect(imports.channels.map(\.name) == ["tele-5-hd", "deux-plus-1", "239-1-1-2-5004"])
+        #expect(
+            imports.channels.prefix(2).map(\.playlistLine) == [
+                "#EXTINF:-1 tvg-id=\"t.fr\" tvg-logo=\"http://logo.test/a,b.png\" tvg-chno=\"5\" "
+                    + "group-title=\"Info, FR\",Télé 5, HD\n",
+                "#EXTINF:-1 tvg-id=\"deux-plus-1\" tvg-name=\"Two\" group-title=\"Sport\",Deux+1\n",
+            ])
+        #expect(
+            imports.channels[0].source
+                == "http://tv.test/a%20b.ts|User-Agent=Box/1.0%20(a%26b)&Referer=http://r.test/")
+        #expect(try imports.channels[1].definition().stagesText.contains("program streams=p:2"))
+        #expect(
+            imports.guides == ["http://guide.test/g.xml"]
+                && notices(imports) == ["11: skipped: no URL follows it"])
+    }
+
+    @Test func `names are unique and valid, and depend on neither the URLs nor the other titles`() throws {
+        let titles = [
+            "News", "News", "News 2", "NEWS", "API", "Первый HD", "Второй HD", "中文", "...",
+            String(repeating: "a", count: 99),
+        ]
+        func channels(_ titles: [String], host: String) throws -> [ImportedChannel] {
+            try load(titles.map { "#EXTINF:-1,\($0)\nhttp://\(host)/1.ts\n" }.joined()).channels
+        }
+        let names = try channels(titles, host: "a.test").map { try $0.definition().name }
+        #expect(Set(names).count == titles.count)
+        #expect(
+            names[..<3] == ["news", "news_2", "news-2"] && names[4] == "api_2" && names[5] == "hd-9635452")
+        #expect(
+            try channels(["Other"] + titles[4...].reversed(), host: "b.test").map(\.name)[1...]
+                == names[4...].reversed()[...])
+    }
+
+    @Test func `an entry that does more than name a source is skipped, with its line`() throws {
+        try FileManager.default.createSymbolicLink(
+            atPath: scratch.file("link.ts"), withDestinationPath: TestMedia.clip("clip.ts"))
+        try Data([1]).write(to: URL(filePath: scratch.file("own.ts")))
+        let bad = [
+            TestMedia.clip("clip.ts"), "file://" + TestMedia.clip("clip.ts"), "link.ts", "../own.ts",
+            "/dev/zero", "-",
+            "concat:own.ts|own.ts", "async:http://tv.test/hunter22", "freshet://tv.test/a", "<html>",
+            "srt://0.0.0.0:9000?mode=listener", "udp://239.1.1.1:99999", "udp://239.1.1.1:1?to=hunter22",
+            "http://tv.test/hunter22|User-Agent=a%0Ab", "http:///hunter22",
+            "srt://tv.test:1?pasphrase=hunter22",
+        ]
+        let title = "a\", hook: \"b $to ! c\u{1B}"
+        let imports = try load(
+            bad.joined(separator: "\n") + "\n#EXTINF:-1 hook=\"x\" group-title='\"g\"',\(title)\nown.ts")
+        #expect(notices(imports).map { $0.prefix { $0 != " " } } == bad.indices.map { "\($0 + 1):" })
+        #expect(!imports.notices.joined().contains("hunter22"))
+        let channel = try #require(imports.channels.first).definition()
+        #expect(imports.channels.count == 1 && channel.hook == nil && channel.title == title.dropLast())
+        #expect(imports.channels[0].playlistLine.contains(" group-title=\"'g'\","))
+    }
+
+    @Test func `credentials stay out of titles, logos and guides`() throws {
+        let read = try load(
+            Data(
+                """
+                #EXTM3U url-tvg="http://tv.test/xmltv.php?u=bob&p=hunter2"
+                #EXTINF:-1 tvg-logo="http://tv.test/logos/bob/hunter2/1.png",http://tv.test/bob/hunter2/1.ts
+                http://tv.test/bob/hunter2/1.ts
+                #EXTINF:-1 tvg-logo="http://logo.test/2.png?token=hunter2",
+                http://bob:hunter2@tv.test/hunter2
+                """.utf8))
+        let shown =
+            read.imports.channels.map { $0.name + $0.playlistLine } + read.imports.guides + read.warnings
+        #expect(read.imports.channels.count == 2 && read.imports.notices.count == 3)
+        #expect(!(shown.joined() + read.diagram).contains("hunter"))
+    }
+
+    @Test func `a setting applies to the entries that can use it, and the file's own channel wins`() throws {
+        let imports = try load(
+            "#EXTINF:-1,A\nhttp://tv.test/a\n#EXTINF:-1,B\nrtp://@239.1.1.1:5004\n#EXTINF:-1,C\nhttp://tv.test/c",
+            "import: [{ file: 'tv.m3u', 'user-agent': 'Box', latency: 321, group: 'All' }], channels: { c: 'c.ts' }"
+        )
+        let stages = try imports.channels.map { try $0.definition().stagesText }
+        #expect(
+            stages.count == 2 && stages[0].contains("user-agent=Box") && stages[1].contains("latency=321"))
+        #expect(imports.channels.allSatisfy { $0.labels["group"] == "All" })
+        #expect(notices(imports).last == "6: skipped: the service file has a channel c")
+    }
+
+    @Test(arguments: [
+        ("{ file: 'tv.m3u', latncy: 1 }", "import has no setting 'latncy'; did you mean latency?"),
+        ("{ file: 'tv.m3u', latency: 'soon' }", "latency must be a time"),
+        ("{ file: 'tv.m3u', record: 'a.ts' }", "record cannot be set for all entries"),
+        ("{ file: 'tv.m3u', 'on-demand': false }", "run on demand"), ("{}", "import needs file"),
+        ("'none.m3u'", "No such file"), ("'.'", "not a regular file"),
+        ("'http://tv.test/'", "download the list"),
+    ])
+    func `a mistake in the service file refuses it`(value: String, hint: String) {
+        let error = #expect(throws: PipelineError.self) {
+            try load("udp://@239.1.1.1:1234", "import: \(value)")
+        }
+        #expect(
+            error?.message.contains(hint) == true && error?.location?.file == scratch.file("s.json5"),
+            "\(error as Any)")
+    }
+
+    @Test func `a long list needs one full check for each kind of source, and has a limit`() throws {
+        let entries = (0..<2000).map {
+            "#EXTINF:-1,Same\n" + ($0 % 2 == 0 ? "http://tv.test/\($0)" : "udp://@239.1.1.1:\($0)")
+        }
+        let imports = try load(entries.joined(separator: "\n"))
+        #expect(imports.channels.count == 2000 && imports.samples.count == 2 && imports["same_2000"] != nil)
+        let error = #expect(throws: PipelineError.self) {
+            try load(String(repeating: "#EXTINF\n", count: 100_010))
+        }
+        #expect(error?.message.hasSuffix("has more than 100000 entries, which is the limit") == true)
+    }
+
+    @Test func `a pipeline file keeps its parameter called group`() throws {
+        let pipeline =
+            "{ parameters: { group: {} }, stages: 'multicast-receive group=$group ! depacketize ! channel-serve' }"
+        let read = try ServiceConfiguration(path: "s") {
+            $0 == "p"
+                ? pipeline : "{ channels: { a: { pipeline: 'p', group: '239.1.1.1:5004', number: 7 } } }"
+        }
+        #expect(
+            read.channels[0].plan.labels.line(name: "a", title: "A")
+                == "#EXTINF:-1 tvg-id=\"a\" tvg-chno=\"7\",A\n")
+    }
+}
