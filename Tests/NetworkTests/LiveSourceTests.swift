@@ -72,8 +72,9 @@ struct LiveSourceTests {
         return (times, seconds, counts as? [String: Any] ?? [:], ended.errors)
     }
 
-    @Test(.judgedUndisturbed, arguments: ["", "to: 'udp://127.0.0.1:9'"])
-    func `a dropout stays a gap, is reported, and leaves no backlog`(settings: String) async throws {
+    @Test(.judgedUndisturbed, arguments: [false, true])
+    func `a dropout stays a gap, is reported, and leaves no backlog`(isPaced: Bool) async throws {
+        let settings = isPaced ? "to: '\(Place.group().url())'" : ""
         let camera = try await startCamera("in.flv", count: 150, rule: "skip = 70 <= n < 140")
         let (times, _, counts, log) = try await record(camera, count: 80, settings: settings)
         #expect(times.count == 80 && abs(times[79] - times[0] - 14.9) < 0.01, "\(times) \(log)")

@@ -280,9 +280,11 @@ final class Channel {
             noteSource(isPresent: false)
             set(.waiting)
         } else if current.lastProgress != nil {
-            status.error = SafeText.line(outputs.failure ?? "")
-            noteSource(isPresent: true)
-            set(outputs.failure == nil ? .running : .degraded)
+            let isOnBackup = status.totals.counters[.onBackup] != 0
+            status.error = SafeText.line(
+                outputs.failure ?? (isOnBackup ? "the source is away; the backup plays" : ""))
+            noteSource(isPresent: !isOnBackup)
+            set(outputs.failure == nil && !isOnBackup ? .running : .degraded)
         } else {
             set(.starting)
         }
