@@ -56,8 +56,10 @@ package final class Service {
                 connectionLimit: configuration.fixed.clientLimit * 5 / 4 + Service.spareConnectionCount,
                 waker: resources.waker, wakeInterval: Service.writeInterval, handler: Site(directory))
         } catch { throw PipelineError(error, at: nil) }
+        try resources.publishing.start(configuration.fixed.publish)
         resources.log.write(.info, "serving at \(configuration.fixed.listen.url(port: server.port))")
         do { try turnUntilStopped() } catch { throw PipelineError(.failure, error.description) }
+        resources.publishing.stop()
         // The clients get the end of their streams.
         usleep(useconds_t(Service.writeInterval.count / 1000 * 3))
         withExtendedLifetime(server) { resources.log.write(.info, "stopped") }
@@ -81,6 +83,7 @@ package final class Service {
                 // The server closes stalled and departed clients when it is woken.
                 resources.waker.wake()
             }
+            resources.publishing.writeLog()
             var deadline = earliest(sampleDeadline, channels.advance(to: now))
             resources.hooks.advance(to: now)
             if !resources.hooks.isIdle { deadline = earliest(deadline, now + Service.hookInterval) }

@@ -15,13 +15,16 @@ package final class RunHost: Sendable {
     let board: StreamBoard
     /// Which files its stages may use.
     let fileRule: FileRule
+    /// What the input `publish:` reads.
+    let publishPoint: PublishPoint?
     /// That of a cache which a stage of a tree keeps.
     let treeCacheHealth = StageHealth(.running)
     private let files = Mutex<[RecordedFile]>([])
     private let opened = Mutex<Tree?>(nil)
 
     /// A host whose stream goes to `board`.
-    package init(board: StreamBoard, fileRule: FileRule) {
+    package init(board: StreamBoard, fileRule: FileRule, publishPoint: PublishPoint? = nil) {
+        self.publishPoint = publishPoint
         self.board = board
         self.fileRule = fileRule
     }

@@ -71,6 +71,7 @@ public struct DemuxStage: Stage, ~Copyable {
                 "only a command line can look up '\(announced)'; give the URL that freshet list shows")
         }
         options.fileRule = .current
+        options.publishPoint = RunHost.current?.publishPoint
         options.furtherLocations = Array(locations.dropFirst())
         for location in locations { try FFmpegURL.check(location) }
         options.trust = try TLSTrust(arguments: arguments)

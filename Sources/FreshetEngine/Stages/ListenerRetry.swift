@@ -1,4 +1,5 @@
 package import FreshetCore
+internal import FreshetMedia
 internal import FreshetNet
 
 /// Decides whether a source is opened again without back-off.
@@ -8,6 +9,8 @@ package enum ListenerRetry {
 
     /// True when `location` listens, and its last attempt had a publisher or waited for one.
     package static func isImmediate(_ location: String, hadPublisher: Bool, duration: Nanoseconds) -> Bool {
-        URLParts.isListener(location) && (hadPublisher || duration >= openTimeout)
+        // A publish point has no port of its own, and each attempt waits for a publisher.
+        if location == PublishPoint.channelLocation { return true }
+        return URLParts.isListener(location) && (hadPublisher || duration >= openTimeout)
     }
 }

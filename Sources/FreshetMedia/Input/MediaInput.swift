@@ -43,6 +43,8 @@ public struct MediaInput: ~Copyable {
         package var isLive: Bool?
         /// True to take a transport stream apart too.
         package var isDemuxed = false
+        /// What is opened instead of ``location``, if it has that location.
+        package var publishPoint: PublishPoint?
 
         /// ``caFile`` and ``verifiesTLS`` together.
         package var trust: TLSTrust {

@@ -64,6 +64,9 @@ struct MediaOpener {
         if let rounds = options.rounds, rounds < 1 {
             throw .usage("an input is played at least once, not \(rounds) times")
         }
+        if let point = options.publishPoint, point.location == options.location {
+            return try MediaOpener(options, location: point.location, mayPassWhole: true).open(point)
+        }
         for location in locations {
             try MediaOpener(options, location: location, mayPassWhole: false).checkRule()
         }
@@ -197,6 +200,19 @@ struct MediaOpener {
         var opened = try open(bytes, isLocal: false, path: bytes.finalURL)
         opened.protocolOptions = bytes.usedOptions
         return opened
+    }
+
+    /// Waits for a publisher. Its bytes are never taken for a playlist or any other format that names files.
+    private func open(_ point: PublishPoint) throws(StageError) -> OpenedInput {
+        let (container, bytes) = try point.nextPublisher(timeout: options.timeout ?? .zero)
+        if container == .flv {
+            return try PublishedFLV.open(bytes, demuxing(isLocal: false, hasBytes: true))
+        }
+        let (head, isWhole) = try MediaOpener.head(of: bytes)
+        guard transportStream(bytes, head: head, isWhole: isWhole) != nil else {
+            throw .failure("the publisher has sent no MPEG-TS")
+        }
+        return try open(ReplayedBytes(head, then: bytes), isLocal: false, path: location)
     }
 
     /// Opens `bytes` by what they begin with.

@@ -129,7 +129,10 @@ final class Channel {
 
     private func start(at now: Instant) {
         if isRestart { status.restartCount += 1 }
-        let host = RunHost(board: status.routes.board, fileRule: definition.fileRule(of: resources.files))
+        status.publishPoint = resources.publishing.directory.point(of: definition.name)
+        let host = RunHost(
+            board: status.routes.board, fileRule: definition.fileRule(of: resources.files),
+            publishPoint: status.publishPoint)
         do {
             let keys = KeyFileWatch(definition.plan)
             let hosted = try HostedRun(

@@ -13,6 +13,7 @@ final class ChannelResources {
 
     let log = ServiceLog()
     let hooks: HookRunner
+    let publishing: Publishing
     /// Wakes the service's thread.
     let wakeup: Wakeup
     /// Wakes the HTTP server.
@@ -28,6 +29,7 @@ final class ChannelResources {
     init(_ fixed: ServiceConfiguration.Fixed) throws(PipelineError) {
         do { wakeup = try Wakeup() } catch { throw PipelineError(.failure, error.description) }
         hooks = HookRunner(log: log)
+        publishing = Publishing(log: log, wakeup: wakeup)
         clientLimit = ClientLimit(fixed.clientLimit)
         threadLimit = fixed.threadCount ?? min(8, max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))))
     }

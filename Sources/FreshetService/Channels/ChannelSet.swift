@@ -107,6 +107,7 @@ final class ChannelSet {
 
     private func publish() {
         let present = present
+        resources.publishing.setChannels(present.map(\.definition))
         let handles = present.map(\.handle)
         let named = Dictionary(uniqueKeysWithValues: present.map { ($0.definition.name, $0.handle) })
         directory.contents.withLock { ($0.channels, $0.byName) = (handles, named) }
@@ -177,6 +178,7 @@ final class ChannelSet {
     private func putByAPI(_ name: String, _ value: JSON5Value) throws(PipelineError) -> Outcome {
         let definition = try ChannelDefinition(
             name, at: value.location, value, from: .api(directory.configuration.folders))
+        try directory.configuration.fixed.publish.check(definition)
         let others = present.filter { $0.definition.name != name }
         guard others.count < ServiceConfiguration.channelLimit else {
             return Outcome(

@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetEngine
+import FreshetMedia
 import FreshetNet
 import FreshetWire
 import Synchronization
@@ -24,6 +25,8 @@ struct ChannelStatus: Sendable {
     var routes: StreamRoutes
     /// That of the current run.
     var host: RunHost?
+    /// Where encoders publish to it.
+    var publishPoint: PublishPoint?
     var state = State.starting
     /// The last failure, without secrets; empty once packets come again.
     var error = ""

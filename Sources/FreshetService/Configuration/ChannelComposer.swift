@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetEngine
+import FreshetMedia
 import FreshetNet
 
 /// Makes a channel's stages: chooses its ``ChannelForm``, and gives that pipeline the channel's settings.
@@ -74,7 +75,9 @@ struct ChannelComposer {
             let playout: [Value] = form == .relay ? [("source.playout", "\(isPlayed)")] : []
             return [("source", urls.joined(separator: ",")), ("stay", "true")] + playout
         }
-        var values: [Value] = urls.map { ("input", $0) }
+        var values: [Value] =
+            options.isPublished
+            ? [("input", PublishPoint.channelLocation), ("reconnect", "true")] : urls.map { ("input", $0) }
         if text("pace") == "off" { values.append(("tee.policy", "wait")) }
         // Only datagrams need even spacing.
         if targets.isEmpty, text("name") == nil { values.append(("pace.smooth", "false")) }

@@ -49,6 +49,8 @@ struct ChannelDefinition: Sendable {
     /// The most HTTP clients; `nil`: as many as the service has room for.
     let clientLimit: Int?
     let ringByteCount: Int
+    /// The stream key of a channel that encoders publish to.
+    let publishKey: String?
     let plan: ChannelPlan
     /// The pipeline as text.
     let stagesText: String
@@ -72,6 +74,7 @@ struct ChannelDefinition: Sendable {
         clientLimit = try settings.integer("clients", in: 1...50_000)
         ringByteCount = try settings.value("http-buffer", ChannelDefinition.ringSize) ?? 1 << 20
         let pipeline = try settings.text("pipeline")
+        let key = try settings.text("publish-key")
         var rule: FolderRule?
         switch author {
         case .file: origin = .file
@@ -88,6 +91,10 @@ struct ChannelDefinition: Sendable {
             plan = try ChannelPlan(name, pipeline: pipeline, &settings, read: read)
         } else {
             plan = try ChannelPlan(name, at: location, &settings, rule: rule)
+        }
+        publishKey = try PublishSettings.key(key, of: name, at: location, plan: plan)
+        if linger != nil, plan.isPublished {
+            throw .usage("on-demand cannot be used with source \"publish\", which always waits", at: location)
         }
         if linger != nil, !plan.servesHTTP {
             throw .usage(

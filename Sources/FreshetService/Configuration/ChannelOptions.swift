@@ -5,6 +5,8 @@ import FreshetNet
 
 /// The settings of a channel that decide its stages.
 struct ChannelOptions {
+    private static let notForPublishers = ["loop", "format", "user-agent", "header"]
+
     private let name: String
     private let location: SourceLocation
     /// One source, or the files of a playlist.
@@ -30,6 +32,13 @@ struct ChannelOptions {
         let (record, tree) = (settings.take("record"), try settings.text("tree"))
         others = try settings.rest(among: ChannelForm.settingNames)
         if sources.isEmpty { throw .usage("channel \(name) needs a source or a pipeline", at: location) }
+        if isPublished, sources.count > 1 {
+            throw .usage("\"publish\" cannot be one of several sources", at: sources[0].location)
+        }
+        if isPublished, let stray = others.first(where: { ChannelOptions.notForPublishers.contains($0.name) })
+        {
+            throw .usage("\(stray.name) has no effect with source \"publish\"", at: stray.location)
+        }
         if let tree, tree.text != "false" {
             others.append(
                 Setting(name: "name", text: tree.text == "true" ? name : tree.text, location: tree.location))
@@ -50,6 +59,9 @@ struct ChannelOptions {
 
     /// True for a source that Freshet receives itself: RTP, RIST, UDP or a tree.
     var isStream: Bool { URLParts.Schemes.stream.contains(sources[0].text) }
+
+    /// True when encoders publish to the channel.
+    var isPublished: Bool { sources.contains { $0.text == PublishSettings.source } }
 
     private var all: [Setting] { sources + destinations + recording + others }
 
@@ -103,7 +115,7 @@ struct ChannelOptions {
                 "the service file's header cannot be used with another source; set header too, or remove it with null",
                 at: source.location)
         }
-        sources = try sources.map(rule.location)
+        if !isPublished { sources = try sources.map(rule.location) }
         destinations = try destinations.map(rule.location)
         recording = try recording.map(rule.option)
         others = try others.map(rule.option)

@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetEngine
+import FreshetMedia
 import FreshetNet
 
 /// A channel's checked pipeline, and what the service shows of it.
@@ -81,6 +82,9 @@ struct ChannelPlan: Sendable {
         return first.arguments.list("input")
     }
 
+    /// True when encoders publish to it.
+    var isPublished: Bool { inputs == [PublishPoint.channelLocation] }
+
     /// True when its inputs are local files, which end.
-    var readsFiles: Bool { inputs?.allSatisfy { URLParts.scheme(of: $0) == nil } ?? false }
+    var readsFiles: Bool { !isPublished && inputs?.allSatisfy { URLParts.scheme(of: $0) == nil } ?? false }
 }

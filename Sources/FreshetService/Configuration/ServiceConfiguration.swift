@@ -18,6 +18,7 @@ package struct ServiceConfiguration: Sendable {
         var clientLimit: Int
         /// The most threads for the channels' network loops; `nil`: by the number of processors.
         var threadCount: Int?
+        var publish: PublishSettings
     }
 
     let fixed: Fixed
@@ -42,7 +43,7 @@ package struct ServiceConfiguration: Sendable {
     /// True when `text` is a service file rather than a pipeline file.
     package static func isServiceFile(_ text: String) -> Bool {
         guard let root = try? JSON5Parser.parse(text, file: ""), root["stages"] == nil else { return false }
-        return ["channels", "listen", "udpxy", "api", "import"].contains { root[$0] != nil }
+        return ["channels", "listen", "udpxy", "api", "import", "publish"].contains { root[$0] != nil }
     }
 
     /// Reads the service file at `path`, and the pipeline files that it names, by `read`.
@@ -57,7 +58,8 @@ package struct ServiceConfiguration: Sendable {
             listen: try settings.value("listen", ServiceConfiguration.address)
                 ?? ListenAddress(loopbackPort: 8080),
             clientLimit: try settings.integer("clients", in: 1...50_000) ?? 1000,
-            threadCount: try settings.integer("threads", in: 1...256))
+            threadCount: try settings.integer("threads", in: 1...256),
+            publish: try PublishSettings(settings.take("publish")))
         publicURL = try settings.value("public-url", ServiceConfiguration.baseURL)
         logFormat = try settings.choice("log") ?? .text
         logLevel = try settings.choice("log-level") ?? .info
@@ -123,6 +125,7 @@ package struct ServiceConfiguration: Sendable {
         for member in members {
             let channel = try ChannelDefinition(
                 member.name, at: member.location, member.value, from: .file(read))
+            try fixed.publish.check(channel)
             try channel.claimFiles(in: &writers)
             channels.append(channel)
         }
@@ -130,10 +133,13 @@ package struct ServiceConfiguration: Sendable {
 
     /// Throws when this file differs from the `running` one in what a reload cannot change.
     func checkReload(of running: ServiceConfiguration) throws(PipelineError) {
-        guard fixed != running.fixed else { return }
-        let name =
-            fixed.listen != running.fixed.listen
-            ? "listen" : fixed.clientLimit != running.fixed.clientLimit ? "clients" : "threads"
+        let changes = [
+            ("listen", fixed.listen != running.fixed.listen),
+            ("clients", fixed.clientLimit != running.fixed.clientLimit),
+            ("threads", fixed.threadCount != running.fixed.threadCount),
+            ("publish", fixed.publish != running.fixed.publish),
+        ]
+        guard let name = changes.first(where: \.1)?.0 else { return }
         throw .usage(
             "\(name) cannot change in a reload; restart the service", at: locations[name] ?? locations[""])
     }

@@ -1,0 +1,90 @@
+internal import FreshetCore
+package import FreshetMedia
+internal import Synchronization
+
+/// The streams that encoders may publish, by name and key. The servers of all protocols ask it, from any thread.
+package final class PublishDirectory: Sendable {
+    private struct Entry {
+        let point: PublishPoint
+        var key: String
+
+        /// Takes a time that depends only on the length of `given`.
+        func hasKey(_ given: String) -> Bool {
+            let own = Array(key.utf8) + [0]
+            var difference = given.utf8.count ^ key.utf8.count
+            for (index, byte) in given.utf8.enumerated() { difference |= Int(byte ^ own[index % own.count]) }
+            return difference == 0
+        }
+    }
+
+    /// Where refusals, and the messages of the points, go.
+    package let log: PublishLog
+    private let location: String
+    private let entries = Mutex<[String: Entry]>([:])
+    private let refusals = Atomic(0)
+
+    /// A directory without streams, whose points are read as the input `location`.
+    package init(log: PublishLog, location: String = PublishPoint.channelLocation) {
+        self.log = log
+        self.location = location
+    }
+
+    /// How many publishers were refused, also for streams that do not exist.
+    package var refusedCount: Int { refusals.load(ordering: .relaxed) }
+
+    /// The point of the stream `name`.
+    package func point(of name: String) -> PublishPoint? { entries.withLock { $0[name]?.point } }
+
+    /// Makes the streams those of `keys`. A publisher whose stream is gone, or has another key, is disconnected.
+    package func setStreams(_ keys: [String: String]) {
+        entries.withLock { entries in
+            for (name, entry) in entries where keys[name] != entry.key {
+                if let key = keys[name] {
+                    entry.point.disconnect(because: "the key has changed")
+                    entries[name]?.key = key
+                } else {
+                    entry.point.disconnect(because: "the channel takes no publishers now")
+                    entries[name] = nil
+                }
+            }
+            for (name, key) in keys where entries[name] == nil {
+                do throws(StageError) {
+                    let point = try PublishPoint(location: location) { [log] in log.add($0, $1, channel: name)
+                    }
+                    entries[name] = Entry(point: point, key: key)
+                } catch { log.add(.warning, error.message, channel: name) }
+            }
+        }
+    }
+
+    /// Admits `peer` to the stream `name` if it has the `key` and no other publisher is alive. Logs a refusal.
+    /// - Parameter wakeServer: Called on any thread when the publisher has ended or is no longer full. It must not wait.
+    package func admit(
+        _ peer: Publisher.Peer, to name: String, key: String, wakeServer: @escaping @Sendable () -> Void
+    ) throws(PublishPoint.Refusal) -> Publisher {
+        // The lock is held throughout, so that a key that has just changed admits nobody.
+        try entries.withLock { entries throws(PublishPoint.Refusal) in
+            func refuse(_ reason: String) {
+                refusals.add(1, ordering: .relaxed)
+                entries[name]?.point.countRefusal()
+                log.addRefusal("refused \(peer.name): \(reason)", channel: entries[name] == nil ? nil : name)
+            }
+            guard let entry = entries[name] else {
+                // A name without a key may be a key in the wrong place.
+                let shown = String(String.UnicodeScalarView(name.unicodeScalars.prefix(64)))
+                refuse(key.isEmpty ? "it must give a name and a key" : "nothing is published as '\(shown)'")
+                throw .denied
+            }
+            guard entry.hasKey(key) else {
+                refuse(key.isEmpty ? "it gave no key" : "the key is wrong")
+                throw .denied
+            }
+            do throws(PublishPoint.Refusal) {
+                return try entry.point.admit(peer, wakeServer: wakeServer)
+            } catch {
+                if case .busy(let reason) = error { refuse(reason) }
+                throw error
+            }
+        }
+    }
+}

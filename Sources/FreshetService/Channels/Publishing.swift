@@ -1,0 +1,41 @@
+import FreshetEngine
+import FreshetMedia
+import FreshetNet
+
+/// The service's servers for publishers, and the channels that they may publish to.
+final class Publishing {
+    /// What the servers ask, and where a channel's run finds its point.
+    let directory: PublishDirectory
+    private let log: ServiceLog
+    /// Each stops when it is released.
+    private var servers: [AnyObject] = []
+
+    /// No servers yet. `wakeup` is signalled when ``writeLog()`` has something to write.
+    init(log: ServiceLog, wakeup: Wakeup) {
+        self.log = log
+        directory = PublishDirectory(log: PublishLog { wakeup.signal() })
+    }
+
+    /// Opens the ports of `settings`.
+    func start(_ settings: PublishSettings) throws(PipelineError) {
+    }
+
+    /// Closes the ports and their connections.
+    func stop() {
+        servers = []
+        writeLog()
+    }
+
+    /// Lets encoders publish to those of `channels` that have a key, and to no others.
+    func setChannels(_ channels: [ChannelDefinition]) {
+        let keys = channels.compactMap { channel in channel.publishKey.map { (channel.name, $0) } }
+        directory.setStreams(Dictionary(uniqueKeysWithValues: keys))
+    }
+
+    /// Logs what has happened to publishers.
+    func writeLog() {
+        for line in directory.log.take() {
+            log.write(line.level == .info ? .info : .warning, line.text, channel: line.channel)
+        }
+    }
+}
