@@ -42,6 +42,8 @@ let package = Package(
         .target(name: "FreshetWire", dependencies: ["FreshetCore"], swiftSettings: pure),
         .target(name: "FreshetStages", dependencies: ["FreshetCore", "FreshetWire"], swiftSettings: pure),
 
+        .target(name: "FreshetRTMP", swiftSettings: pure),
+
         .target(
             name: "FreshetCoding", dependencies: ["FreshetCore", "FreshetWire", "CISAL"], swiftSettings: house
         ),
@@ -110,7 +112,7 @@ let package = Package(
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay",
                 "FreshetNet", "FreshetMedia", "FreshetTrust", "FreshetWeb", "FreshetPipelines",
-                "FreshetThreads", "CLinux",
+                "FreshetThreads", "FreshetRTMP", "CLinux",
             ],
             swiftSettings: house),
         .target(
@@ -166,6 +168,8 @@ let package = Package(
         .testTarget(name: "FreshetCoreTests", dependencies: ["FreshetCore"], swiftSettings: house),
         .testTarget(
             name: "FreshetWireTests", dependencies: ["FreshetCore", "FreshetWire"], swiftSettings: house),
+        .testTarget(
+            name: "FreshetRTMPTests", dependencies: ["FreshetCore", "FreshetRTMP"], swiftSettings: house),
         .testTarget(
             name: "FreshetCodingTests",
             dependencies: ["FreshetCore", "FreshetWire", "FreshetStages", "FreshetCoding"],

@@ -54,7 +54,8 @@ package final class Service {
             server = try HTTPService(
                 at: configuration.fixed.listen,
                 connectionLimit: configuration.fixed.clientLimit * 5 / 4 + Service.spareConnectionCount,
-                waker: resources.waker, wakeInterval: Service.writeInterval, handler: Site(directory))
+                waker: resources.waker, wakeInterval: Service.writeInterval,
+                handler: Site(directory, publishing: resources.publishing.directory))
         } catch { throw PipelineError(error, at: nil) }
         try resources.publishing.start(configuration.fixed.publish)
         resources.log.write(.info, "serving at \(configuration.fixed.listen.url(port: server.port))")

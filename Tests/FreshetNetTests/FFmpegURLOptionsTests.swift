@@ -42,7 +42,7 @@ struct FFmpegURLOptionsTests {
         ("srt://h:9&pasphrase=hunter-hunter", "question mark"),
         ("srt://h:9/passphrase=hunter", "question mark"),
         ("srt://me:hunter@h:9", "no user"),
-        ("rtmp://h/live/hunter?listen=1", "'listen' has no effect"),
+        ("rtmps://h/live/hunter?listen=1", "'listen' has no effect"),
         ("rtmp://h/live/hunter?a=1&rtmp_lve=live", "did you mean rtmp_live?"),
         ("rtmps://h/live/hunter?tls_verify=0", "--insecure"), ("rtmp://h/live/hunter live=1", "space"),
     ])
@@ -63,7 +63,10 @@ struct FFmpegURLOptionsTests {
     }
 
     @Test func `a listener is known by its options, not by a word in its URL`() {
-        for url in ["srt://:9?latency=1&mode=listener", "tcp://0.0.0.0:9?listen", "TLS://h:9?listen=1"] {
+        for url in [
+            "srt://:9?latency=1&mode=listener", "tcp://0.0.0.0:9?listen", "TLS://h:9?listen=1",
+            "rtmp://h/a/b?listen=1", "rtmp://h/a/b?mode=listener",
+        ] {
             #expect(URLParts.isListener(url), "\(url)")
         }
         for url in [

@@ -17,6 +17,7 @@ public func fuzzWire(_ start: UnsafePointer<UInt8>, _ byteCount: Int) -> CInt {
     fuzzTree(bytes)
     fuzzChatAndAnnouncements(bytes)
     fuzzCoding(bytes)
+    fuzzRTMP(Array(input))
     return 0
 }
 

@@ -6,6 +6,7 @@ enum RoomRules {
         // Synchronization for InPlace alone, which needs a type that cannot be loaded; nothing here is shared by threads.
         "FreshetCore": ["Synchronization", "CPrefetch"],
         "FreshetWire": ["FreshetCore"],
+        "FreshetRTMP": [],
         "FreshetCoding": ["FreshetCore", "FreshetWire", "CISAL"],
         "FreshetStages": ["FreshetCore", "FreshetWire"],
         "FreshetOverlay": ["FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages"],
@@ -21,6 +22,7 @@ enum RoomRules {
         "FreshetEngine": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
             "FreshetThreads", "FreshetNet", "FreshetMedia", "FreshetPipelines", "FreshetWeb", "CLinux",
+            "FreshetRTMP",
         ],
         "FreshetService": [
             "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetNet", "FreshetMedia",
@@ -36,7 +38,7 @@ enum RoomRules {
 
     /// Rooms that know bytes, packets and instants and nothing else.
     static let pure: Set<String> = [
-        "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay",
+        "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetRTMP",
     ]
 
     /// Words that mean a clock, a thread, chance or speech. Pure rooms are given all of these as arguments.

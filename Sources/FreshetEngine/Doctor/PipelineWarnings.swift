@@ -20,6 +20,15 @@ package struct PipelineWarnings {
         if let claim { add(claim, of: owner) }
     }
 
+    /// Notes that `owner` takes publishers at these addresses.
+    package mutating func add(rtmp: PublishAddress?, srt: PublishAddress?, of owner: String) {
+        let claims = [
+            rtmp.flatMap { PortClaim(.tcp, url: "\($0)", use: "RTMP server") },
+            srt.flatMap { PortClaim(.udp, url: "\($0)", use: "SRT server") },
+        ]
+        for case let claim? in claims { add(claim, of: owner) }
+    }
+
     /// Checks `pipeline`, which messages call `owner`, also against those that were added before.
     package mutating func add(_ pipeline: Pipeline, of owner: String) {
         let stages = pipeline.stages.flattened

@@ -13,7 +13,8 @@ struct PortClaim {
 
     /// The port of `url`, which may lack its scheme; `nil` if it has none, or lets the system choose.
     init?(_ transport: Transport, url: String, use: String) {
-        guard let parts = try? URLParts(url), let port = try? parts.port(from: 1) else { return nil }
+        let usual: UInt16? = URLParts.isRTMPListener(url) ? RTMPListener.defaultPort : nil
+        guard let parts = try? URLParts(url), let port = try? parts.port(from: 1) ?? usual else { return nil }
         (self.transport, host, self.port, self.use) = (transport, parts.host, port, use)
     }
 

@@ -52,6 +52,9 @@ struct PushStage: Stage, ~Copyable {
         guard let scheme = parts.scheme, URLParts.isPushed(parts.text) else {
             throw .usage("push: to must begin with srt://, rtmp:// or rtmps://, not '\(parts.text)'")
         }
+        if URLParts.isRTMPListener(parts.text) {
+            throw .usage("push: only a source can listen for RTMP; give the URL of a server")
+        }
         if try parts.port(from: 1) == nil, scheme == "srt" { throw parts.error("the port is missing") }
         let trust = try TLSTrust(arguments: arguments)
         url = parts.text

@@ -57,6 +57,12 @@ package final class PublishDirectory: Sendable {
         }
     }
 
+    /// Counts and logs a `client` that has not come so far as to name a stream.
+    package func refuse(_ client: String, because reason: String) {
+        refusals.add(1, ordering: .relaxed)
+        log.addRefusal("refused \(client): \(reason)")
+    }
+
     /// Admits `peer` to the stream `name` if it has the `key` and no other publisher is alive. Logs a refusal.
     /// - Parameter wakeServer: Called on any thread when the publisher has ended or is no longer full. It must not wait.
     package func admit(

@@ -18,11 +18,12 @@ package final class PublishLog: Sendable {
     private struct State {
         var lines: [Line] = []
         var intervalStart = Instant.zero
-        var refusalCount = 0
+        /// By whether they are about a channel.
+        var refusalCounts: [Bool: Int] = [:]
         var omittedCount = 0
     }
 
-    /// So many refusals are logged in each interval. The others are counted.
+    /// So many refusals are logged in each interval for channels, and as many for the rest. More are counted.
     static let refusalLimit = 20
     static let interval = Nanoseconds.seconds(10)
     private static let lineLimit = 16_384
@@ -50,9 +51,10 @@ package final class PublishLog: Sendable {
     func addRefusal(_ text: String, channel: String?, now: Instant) {
         let isLogged = state.withLock { state in
             PublishLog.advance(&state, to: now)
-            state.refusalCount += 1
-            if state.refusalCount > PublishLog.refusalLimit { state.omittedCount += 1 }
-            return state.refusalCount <= PublishLog.refusalLimit
+            state.refusalCounts[channel != nil, default: 0] += 1
+            let isLogged = state.refusalCounts[channel != nil, default: 0] <= PublishLog.refusalLimit
+            if !isLogged { state.omittedCount += 1 }
+            return isLogged
         }
         if isLogged { add(.warning, text, channel: channel) }
     }
@@ -74,6 +76,6 @@ package final class PublishLog: Sendable {
             let text = "\(state.omittedCount) more messages about publishers were not logged"
             state.lines.append(Line(level: .warning, channel: nil, text: text))
         }
-        (state.intervalStart, state.refusalCount, state.omittedCount) = (now, 0, 0)
+        (state.intervalStart, state.refusalCounts, state.omittedCount) = (now, [:], 0)
     }
 }

@@ -74,6 +74,8 @@ public struct DemuxStage: Stage, ~Copyable {
         options.publishPoint = RunHost.current?.publishPoint
         options.furtherLocations = Array(locations.dropFirst())
         for location in locations { try FFmpegURL.check(location) }
+        let listener = try RTMPListener.named(in: locations)
+        if let point = listener?.point { (options.location, options.publishPoint) = (point.location, point) }
         options.trust = try TLSTrust(arguments: arguments)
         options.headers = try RequestHeaders(arguments: arguments)
         options.formatName = arguments.text("format")
@@ -105,7 +107,7 @@ public struct DemuxStage: Stage, ~Copyable {
                 "demux: reconnect is for live sources, not \(options.location); loop plays a file again")
         }
         files = (locations + [options.caFile]).map { InputFiles($0, rule: .current) }
-        medium = ReturningInput(options, returns: returns)
+        medium = ReturningInput(options, returns: returns, listener: listener)
     }
 
     /// A local file keeps nobody waiting for long.

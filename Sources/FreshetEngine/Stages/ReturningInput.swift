@@ -13,6 +13,7 @@ struct ReturningInput: ~Copyable {
     private let options: MediaInput.Options
     private let returns: Bool
     private let srtLog: SRTLog?
+    private let listener: RTMPListener?
     /// Only for a source that is kept open and can be asked again: not a listener or a pipe.
     private let watch: TrackWatch?
     private var medium: MediaInput?
@@ -26,7 +27,8 @@ struct ReturningInput: ~Copyable {
     private var isMissed = false
 
     /// What `options` open; opens nothing yet. Without `returns` its end is the end.
-    init(_ options: MediaInput.Options, returns: Bool) {
+    init(_ options: MediaInput.Options, returns: Bool, listener: RTMPListener? = nil) {
+        self.listener = listener
         self.options = options
         self.returns = returns
         srtLog = FFmpegURL.log(for: options.location)
@@ -47,7 +49,9 @@ struct ReturningInput: ~Copyable {
     /// Opens the medium; waits for a server.
     mutating func open(context: inout StageContext) throws(StageError) {
         attemptStart = MonotonicClock.now
+        defer { listener?.report(to: &context) }
         do throws(StageError) {
+            try listener?.listen()
             try SRTLog.capture(in: srtLog, endingWaits: true) { () throws(StageError) in
                 medium = try MediaInput(options)
             }
@@ -55,7 +59,7 @@ struct ReturningInput: ~Copyable {
             retryTime = nil
         } catch {
             // The wait was ended to report why no stream arrives. It then begins again.
-            guard srtLog?.hasUrgentNotice == true else {
+            guard srtLog?.hasUrgentNotice == true || error.message == PublishPoint.endedWait.message else {
                 return try miss(error, wasOpen: false, context: &context)
             }
             reportSRTNotices(context: &context)
@@ -73,8 +77,9 @@ struct ReturningInput: ~Copyable {
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
         reportSRTNotices(context: &context)
+        defer { listener?.report(to: &context) }
         if let retryTime {
-            if srtLog != nil, !context.events.isEmpty {
+            if srtLog != nil || listener != nil, !context.events.isEmpty {
                 // A listener may wait for ever, so the loop must take its notices first.
                 self.retryTime = max(retryTime, context.now + ReturningInput.noticeInterval)
             } else if context.now >= retryTime {
@@ -118,7 +123,8 @@ struct ReturningInput: ~Copyable {
         isMissed = true
         medium = nil
         let duration = MonotonicClock.now - attemptStart
-        if ListenerRetry.isImmediate(options.location, hadPublisher: wasOpen, duration: duration) {
+        let hadPublisher = wasOpen || listener?.isListening == true
+        if ListenerRetry.isImmediate(options.location, hadPublisher: hadPublisher, duration: duration) {
             (retryTime, wait) = (context.now, ReturningInput.firstWait)
             return
         }

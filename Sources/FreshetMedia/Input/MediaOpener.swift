@@ -204,6 +204,9 @@ struct MediaOpener {
 
     /// Waits for a publisher. Its bytes are never taken for a playlist or any other format that names files.
     private func open(_ point: PublishPoint) throws(StageError) -> OpenedInput {
+        guard options.rounds == 1, options.formatName.isEmpty else {
+            throw .usage("loop and format cannot be used with a publisher's stream")
+        }
         let (container, bytes) = try point.nextPublisher(timeout: options.timeout ?? .zero)
         if container == .flv {
             return try PublishedFLV.open(bytes, demuxing(isLocal: false, hasBytes: true))

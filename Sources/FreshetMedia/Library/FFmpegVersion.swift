@@ -6,4 +6,12 @@ package enum FFmpegVersion {
     package static var hasGenericURLParser: Bool {
         (LIBAVFORMAT_VERSION_MAJOR, LIBAVFORMAT_VERSION_MINOR) >= (62, 12)
     }
+
+    /// True since FFmpeg 6.1, which reads HEVC, AV1 and VP9 of Enhanced RTMP.
+    package static var readsHEVCInFLV: Bool {
+        (LIBAVFORMAT_VERSION_MAJOR, LIBAVFORMAT_VERSION_MINOR) >= (60, 16)
+    }
+
+    /// True since FFmpeg 8.0, which also reads the audio codecs and the several tracks of Enhanced RTMP v2.
+    package static var readsEnhancedFLV: Bool { LIBAVFORMAT_VERSION_MAJOR >= 62 }
 }

@@ -43,6 +43,8 @@ package final class PublishPoint: Sendable {
 
     /// The input of a channel whose source is `publish`.
     package static let channelLocation = "publish:"
+    /// What opening throws after ``endWait()``.
+    package static let endedWait = StageError.failure("the wait for a publisher was ended")
     /// A publisher that has been silent so long is replaced by the next.
     package static let deadInterval = Nanoseconds.seconds(2)
     /// A publisher that has been silent so long is disconnected, unless the input has a timeout of its own.
@@ -53,9 +55,10 @@ package final class PublishPoint: Sendable {
     package let location: String
     private let state = Mutex(State())
     private let event: ReadEvent
+    private let mustEndWait = Atomic(false)
     private let log: Log
 
-    /// A point without a publisher. `report` gets the messages for the log, on any thread, and must not use the point.
+    /// A point without a publisher. `report` gets messages for the log on any thread, and may only call ``endWait()``.
     package init(location: String, report: @escaping @Sendable (Level, String) -> Void) throws(StageError) {
         event = try ReadEvent()
         self.location = location
@@ -103,6 +106,15 @@ package final class PublishPoint: Sendable {
     /// Disconnects the publisher, if there is one.
     package func disconnect(because problem: String) { state.withLock { $0.latest }?.end(problem) }
 
+    /// Makes the input's wait for a publisher fail with ``endedWait``, so that its thread can report something.
+    package func endWait() {
+        mustEndWait.store(true, ordering: .releasing)
+        event.signal()
+    }
+
+    /// Lets the input wait again; true if ``endWait()`` was called since the last time.
+    package func takeWaitRequest() -> Bool { mustEndWait.exchange(false, ordering: .acquiring) }
+
     /// Waits for the next publisher, up to `timeout` unless that is zero.
     func nextPublisher(timeout: Nanoseconds) throws(StageError) -> (Publisher.Container, MediaBytes) {
         let limit = SilenceTimeout(timeout)
@@ -111,6 +123,7 @@ package final class PublishPoint: Sendable {
                 let silence = timeout > .zero ? timeout : PublishPoint.defaultTimeout
                 return (next.peer.container, PublisherBytes(next, timeout: silence))
             }
+            if mustEndWait.load(ordering: .acquiring) { throw PublishPoint.endedWait }
             guard !limit.isOver, event.wait(milliseconds: limit.milliseconds(upTo: -1)) else {
                 throw .failure("cannot open \(location): no publisher has come")
             }

@@ -82,10 +82,11 @@ package final class Publisher: Sendable {
             return (state.bytes.count == bytes.count, false)
         }
         if mustSignal { event.signal() }
-        if beginsToDrop {
-            log.report(.warning, "\(peer.name) sends faster than the channel plays; dropping bytes")
-        }
+        if beginsToDrop { warn("sends faster than the channel plays; dropping bytes") }
     }
+
+    /// Logs a warning that begins with the publisher's name and goes on with `text`.
+    package func warn(_ text: String) { log.report(.warning, "\(peer.name) \(text)") }
 
     /// Ends it, from any thread. `problem` completes "… was disconnected: "; `nil` when the peer has left by itself.
     package func end(_ problem: String? = nil) {

@@ -155,6 +155,10 @@ package struct FFmpegURLOptions {
             throw error(
                 "FFmpeg ignores what follows a space in an RTMP URL; remove it, or write the space as %20")
         }
+        if URLParts.isRTMPListener(url.text) {
+            guard url.ffmpegOptions.count == 1 else { throw error("an RTMP listener has no other options") }
+            return
+        }
         for (name, _) in url.ffmpegOptions {
             let name = name.lowercased()
             guard let meant = Spelling.nearest(to: name, among: FFmpegURLOptions.rtmpOptions) else {
@@ -168,6 +172,7 @@ package struct FFmpegURLOptions {
             let advice =
                 switch meant {
                 case "ca_file", "cafile", "tls_verify", "insecure": "use --ca-file or --insecure"
+                case "listen": "to wait for a publisher, end an rtmp:// URL with ?listen=1"
                 case "passphrase": "use rtmps:// to encrypt"
                 default: "remove it (the demux stage takes it in options)"
                 }
@@ -193,13 +198,17 @@ extension URLParts {
         }
     }
 
-    /// True when the options in `url` make FFmpeg wait for a peer. Its RTMP, RTSP and HTTP code reads no options from a
-    /// URL: there `listen=1` goes to the server.
+    /// True for an RTMP URL at which Freshet itself waits for a publisher.
+    package static func isRTMPListener(_ url: String) -> Bool { scheme(of: url) == "rtmp" && isListener(url) }
+
+    /// True when the options in `url` mean to wait for a peer. FFmpeg's RTSP and HTTP code reads no options from a URL:
+    /// there `listen=1` goes to the server.
     package static func isListener(_ url: String) -> Bool {
         guard let parts = try? URLParts(url) else { return false }
         let options = parts.ffmpegOptions
         switch parts.scheme {
         case "srt": return options.first { $0.name == "mode" }?.value == "listener"
+        case "rtmp": return options.contains { $0 == ("listen", "1") || $0 == ("mode", "listener") }
         case "tcp", "tls": return options.first { $0.name == "listen" }.map { $0.value != "0" } ?? false
         default: return false
         }

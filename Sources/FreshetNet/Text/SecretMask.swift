@@ -129,7 +129,7 @@ struct SecretMask {
             if bytes[place.upperBound] == UInt8(ascii: ":") {
                 if bytes[start...].starts(with: "//".utf8) {
                     scheme = name
-                    return password(from: start + 2)
+                    return password(from: start + 2) ?? (name == "rtmp" ? listenerKey(from: start + 2) : nil)
                 }
                 let isHeader = name.hasSuffix("authorization") || name == "cookie"
                 guard isHeader, bytes[start...].first == UInt8(ascii: " ") else { return nil }
@@ -188,6 +188,16 @@ struct SecretMask {
             let end = word[sign...].prefix { !$0.isOne(of: "/?") }.lastIndex(of: UInt8(ascii: "@")) ?? sign
             if SecretMask.groupSchemes.contains(scheme ?? ""), isPort(bytes[colon + 1..<end]) { return nil }
             return colon + 1..<end
+        }
+
+        /// The last segment of the path of an RTMP listener, whose authority begins at `start`.
+        private func listenerKey(from start: Int) -> Range<Int>? {
+            let word = bytes[start...].prefix(1024).prefix { !$0.isOne(of: " ") }
+            guard let mark = word.firstIndex(of: UInt8(ascii: "?")), word[mark...].contains("listen".utf8),
+                let last = word[..<mark].lastIndex(where: { !$0.isOne(of: "/") }),
+                let slash = word[..<last].lastIndex(of: UInt8(ascii: "/"))
+            else { return nil }
+            return slash + 1..<last + 1
         }
 
         /// True at the `&`, or the `,` of a list, that the next option follows.

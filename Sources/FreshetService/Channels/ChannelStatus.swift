@@ -72,6 +72,9 @@ struct ChannelStatus: Sendable {
         }
         writer.member("tree", tree != nil)
         if let tree { writer.member("join", SafeText.line(tree.joinURL)) }
+        if let status = publishPoint?.status {
+            writer.object("publish") { ChannelStatus.write(status, hasToken: hasToken, into: &$0) }
+        }
         writer.member("clients", counts.clients)
         writer.member("restarts", restartCount)
         writer.member("bytesOut", counts.sentBytes)
@@ -81,6 +84,19 @@ struct ChannelStatus: Sendable {
         writer.object("statistics") {
             totals.write(elapsed: elapsed, bitRate: bitRate, isFinal: false, into: &$0)
         }
+    }
+
+    private static func write(_ status: PublishPoint.Status, hasToken: Bool, into writer: inout JSONWriter) {
+        writer.member("connected", status.publisher != nil)
+        if let (peer, startTime) = status.publisher {
+            writer.member("protocol", peer.protocolName)
+            if hasToken { writer.member("address", peer.address) }
+            writer.member(
+                "since", ServiceLog.text(of: WallTime(nanoseconds: Int64(startTime) * 1_000_000_000)))
+        }
+        writer.member("admitted", status.admittedCount)
+        writer.member("refused", status.refusedCount)
+        writer.member("droppedBytes", status.droppedByteCount)
     }
 }
 

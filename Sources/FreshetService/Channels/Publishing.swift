@@ -1,3 +1,4 @@
+import FreshetCore
 import FreshetEngine
 import FreshetMedia
 import FreshetNet
@@ -18,6 +19,12 @@ final class Publishing {
 
     /// Opens the ports of `settings`.
     func start(_ settings: PublishSettings) throws(PipelineError) {
+        do throws(StageError) {
+            if let address = settings.rtmp {
+                servers.append(try RTMPServer(at: address, directory: directory))
+                log.write(.info, "taking RTMP publishers at \(address)")
+            }
+        } catch { throw PipelineError(error, at: nil) }
     }
 
     /// Closes the ports and their connections.

@@ -148,6 +148,7 @@ package struct ServiceConfiguration: Sendable {
     package var warnings: [String] {
         var warnings = PipelineWarnings()
         warnings.add(server: fixed.listen, of: "the service")
+        warnings.add(rtmp: fixed.publish.rtmp, srt: fixed.publish.srt, of: "the service")
         for channel in channels { warnings.add(channel.plan.pipeline, of: "channel \(channel.name)") }
         for channel in imports.samples {
             warnings.add(channel.plan.pipeline, of: "\(channel.value.location)")
@@ -163,6 +164,9 @@ package struct ServiceConfiguration: Sendable {
             "\($0.name): \(Redaction.location($0.source)), from \($0.location.file):\($0.location.line)"
         }
         let head = "\(count) at \(fixed.listen.url(port: fixed.listen.port))"
-        return ([head] + channels.map { "\($0.name): \($0.stagesText)" } + imported).joined(separator: "\n")
+        let ports = [("RTMP", fixed.publish.rtmp), ("SRT", fixed.publish.srt)].compactMap { name, address in
+            address.map { "\(name) publishers at \($0)" }
+        }
+        return ([head] + ports + channels.map { "\($0.name): \($0.stagesText)" } + imported).joined(separator: "\n")
     }
 }

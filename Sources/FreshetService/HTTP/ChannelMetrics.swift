@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetEngine
+import FreshetMedia
 
 /// The metrics of channels. Every counter of the statistics is among them, also one that is added later.
 enum ChannelMetrics {
@@ -113,6 +114,7 @@ enum ChannelMetrics {
             }
         }
         writeOutputs(of: channels, into: &writer)
+        writePublishers(of: channels, into: &writer)
         for family in families {
             writer.begin("freshet_" + family.name, family.kind, help: family.help)
             for channel in channels {
@@ -121,6 +123,36 @@ enum ChannelMetrics {
                     writer.add(read(channel.totals.counters), [("channel", channel.definition.name)] + own)
                 }
             }
+        }
+    }
+
+    private static func writePublishers(of channels: [ChannelStatus], into writer: inout PrometheusWriter) {
+        let points = channels.compactMap { channel in
+            channel.publishPoint.map { (channel.definition.name, $0.status) }
+        }
+        func write(
+            _ name: String, _ kind: PrometheusWriter.Kind, _ help: String,
+            _ value: (PublishPoint.Status) -> Int
+        ) {
+            writer.begin("freshet_publisher_" + name, kind, help: help)
+            for (channel, status) in points { writer.add(value(status), [("channel", channel)]) }
+        }
+        writer.begin(
+            "freshet_publisher_info", .gauge, help: "1, with the protocol of the connected publisher.")
+        for (channel, status) in points {
+            guard let peer = status.publisher?.peer else { continue }
+            writer.add(1, [("channel", channel), ("protocol", peer.protocolName)])
+        }
+        write("connected", .gauge, "1 while an encoder publishes.") { $0.publisher == nil ? 0 : 1 }
+        write("start_time_seconds", .gauge, "When it connected, in seconds since 1970; 0 without one.") {
+            $0.publisher?.startTime ?? 0
+        }
+        write("admitted_total", .counter, "Publishers that were admitted.") { $0.admittedCount }
+        write("refused_total", .counter, "Publishers with a wrong key, or while another was sending.") {
+            $0.refusedCount
+        }
+        write("dropped_bytes_total", .counter, "Bytes that came faster than the channel played.") {
+            $0.droppedByteCount
         }
     }
 

@@ -65,9 +65,17 @@ extension Site {
     static let healthTimeout = Nanoseconds.seconds(15)
 
     /// The site of the channels in `directory`.
-    convenience init(_ directory: ChannelDirectory) {
+    convenience init(_ directory: ChannelDirectory, publishing: PublishDirectory) {
         self.init(
-            page: .channels, metrics: { ChannelMetrics.write(directory.statuses, into: &$0) },
+            page: .channels,
+            metrics: { writer in
+                ChannelMetrics.write(directory.statuses, into: &writer)
+                writer.begin(
+                    "freshet_publish_refused_connections_total", .counter,
+                    help: "Refused connections at the ports for publishers, also those that named no channel."
+                )
+                writer.add(publishing.refusedCount)
+            },
             health: { writer in
                 let states = directory.statuses.map(\.state)
                 writer.member("channels", states.count)

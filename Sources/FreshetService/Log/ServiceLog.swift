@@ -55,7 +55,7 @@ final class ServiceLog {
     }
 
     /// RFC 3339 in UTC, with milliseconds.
-    private static func text(of time: WallTime) -> String {
+    static func text(of time: WallTime) -> String {
         var (seconds, parts) = (time_t(time.nanoseconds / 1_000_000_000), tm())
         gmtime_r(&seconds, &parts)
         var buffer = [UInt8](repeating: 0, count: 32)

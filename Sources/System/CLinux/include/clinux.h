@@ -1,7 +1,7 @@
 // Linux calls that the Glibc module does not show to Swift, under names of our own.
 //
 // Calls that can fail give a negative errno. Nothing here allocates, and nothing retries: Swift decides.
-// Processes, routes and TAP devices have headers of their own beside this one.
+// Processes, routes, TCP and TAP devices have headers of their own beside this one.
 #ifndef CLINUX_H
 #define CLINUX_H
 

@@ -1,0 +1,17 @@
+// TCP sockets that do not block and are closed on exec. Calls that fail give a negative errno.
+#ifndef CLINUX_TCP_H
+#define CLINUX_TCP_H
+
+#include "clinux.h"
+
+// A socket that listens at `address`. One of IPv6 takes IPv4 too.
+int clinux_tcp_listen(const struct clinux_address *address);
+// The next connection, without Nagle's delay.
+int clinux_tcp_accept(int listener, struct clinux_address *peer);
+// How many bytes were read, 0 at the end; how many were written. Neither raises SIGPIPE.
+int clinux_tcp_receive(int descriptor, void *bytes, size_t capacity);
+int clinux_tcp_send(int descriptor, const void *bytes, size_t byte_count);
+// Ends the sending direction.
+int clinux_tcp_shut_down(int descriptor);
+
+#endif

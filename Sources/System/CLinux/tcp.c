@@ -1,0 +1,46 @@
+#define _GNU_SOURCE
+#include "clinux_tcp.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+static int or_errno(ssize_t result) { return result < 0 ? -errno : (int)result; }
+
+int clinux_tcp_listen(const struct clinux_address *address) {
+    int family = clinux_address_family(address);
+    int descriptor = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (descriptor < 0) return -errno;
+    int on = 1, off = 0;
+    // Connections of an earlier process may still be in TIME_WAIT.
+    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (family == AF_INET6) setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
+    // Accepted sockets inherit it.
+    setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    if (bind(descriptor, (const struct sockaddr *)address->bytes, address->length) == 0
+        && listen(descriptor, SOMAXCONN) == 0) {
+        return descriptor;
+    }
+    int error = errno;
+    close(descriptor);
+    return -error;
+}
+
+int clinux_tcp_accept(int listener, struct clinux_address *peer) {
+    socklen_t length = sizeof peer->bytes;
+    int result = or_errno(accept4(listener, (struct sockaddr *)peer->bytes, &length, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    peer->length = length;
+    return result;
+}
+
+int clinux_tcp_receive(int descriptor, void *bytes, size_t capacity) {
+    return or_errno(recv(descriptor, bytes, capacity, 0));
+}
+
+int clinux_tcp_send(int descriptor, const void *bytes, size_t byte_count) {
+    return or_errno(send(descriptor, bytes, byte_count, MSG_NOSIGNAL));
+}
+
+int clinux_tcp_shut_down(int descriptor) { return or_errno(shutdown(descriptor, SHUT_WR)); }
