@@ -53,6 +53,9 @@ public struct DemuxStage: Stage, ~Copyable {
     private var medium: ReturningInput
     /// Keeps outputs off the files that will be read.
     private let files: [InputFiles]
+    private let mayWait: Bool
+    /// Packets that it has given are not yet taken.
+    private var isHeldUp = false
     private var isAtEnd = false
     private var isIdle = false
     /// Until then, what a live source had delivered when it was stopped is still read.
@@ -106,6 +109,7 @@ public struct DemuxStage: Stage, ~Copyable {
             throw .usage(
                 "demux: reconnect is for live sources, not \(options.location); loop plays a file again")
         }
+        mayWait = DemuxStage.waiting(arguments: arguments) == .long
         files = (locations + [options.caFile]).map { InputFiles($0, rule: .current) }
         medium = ReturningInput(options, returns: returns, listener: listener)
     }
@@ -137,6 +141,9 @@ public struct DemuxStage: Stage, ~Copyable {
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         if isAtEnd { return }
+        // They would stay here while a read waits, which after a publisher's last frame may be for ever.
+        isHeldUp = mayWait && !output.isEmpty
+        if isHeldUp { return }
         let hasMore = try medium.read(into: &output, context: &context)
         if context.refusesSamples, !output.isEmpty, output[0].unsafeAttachment != nil {
             output.removeAll()
@@ -166,7 +173,7 @@ public struct DemuxStage: Stage, ~Copyable {
     }
 
     /// At once, while a pipe gives nothing: so the loop sees to its other work between two waits.
-    public var nextDeadline: Instant? { isIdle ? .zero : medium.retryTime }
+    public var nextDeadline: Instant? { isHeldUp ? nil : isIdle ? .zero : medium.retryTime }
 }
 
 @section("freshet_stages") @used

@@ -79,7 +79,7 @@ struct ReturningInput: ~Copyable {
         reportSRTNotices(context: &context)
         defer { listener?.report(to: &context) }
         if let retryTime {
-            if srtLog != nil || listener != nil, !context.events.isEmpty {
+            if srtLog != nil || options.publishPoint != nil, !context.events.isEmpty {
                 // A listener may wait for ever, so the loop must take its notices first.
                 self.retryTime = max(retryTime, context.now + ReturningInput.noticeInterval)
             } else if context.now >= retryTime {
@@ -91,7 +91,7 @@ struct ReturningInput: ~Copyable {
             if try readMedium(into: &output, context: &context) { return true }
             let isOver = medium?.isFinite ?? false
             if !returns || isOver || context.isStopping || MediaInterrupt.isRequested { return false }
-            try miss(.failure("\(options.location) has ended"), wasOpen: true, context: &context)
+            try miss(.failure("\(options.name) has ended"), wasOpen: true, context: &context)
         } catch { try miss(error, wasOpen: true, context: &context) }
         return true
     }
@@ -134,7 +134,7 @@ struct ReturningInput: ~Copyable {
 
     private mutating func greet(context: inout StageContext) {
         wait = ReturningInput.firstWait
-        if isMissed { context.report(.notice("\(options.location) is there again")) }
+        if isMissed { context.report(.notice("\(options.name) is there again")) }
         isMissed = false
     }
 }

@@ -209,7 +209,7 @@ struct MediaOpener {
         }
         let (container, bytes) = try point.nextPublisher(timeout: options.timeout ?? .zero)
         if container == .flv {
-            return try PublishedFLV.open(bytes, demuxing(isLocal: false, hasBytes: true))
+            return try PublishedFLV.open(bytes, demuxing(isLocal: false, hasBytes: true), name: options.name)
         }
         let (head, isWhole) = try MediaOpener.head(of: bytes)
         guard transportStream(bytes, head: head, isWhole: isWhole) != nil else {

@@ -130,3 +130,8 @@ package final class PublishPoint: Sendable {
         }
     }
 }
+
+extension MediaInput.Options {
+    /// What messages call the input.
+    package var name: String { location == PublishPoint.channelLocation ? "the published stream" : location }
+}

@@ -31,7 +31,8 @@ struct PublishSettings: Equatable {
     func check(_ channel: ChannelDefinition) throws(PipelineError) {
         guard channel.publishKey != nil, !hasPort else { return }
         throw .usage(
-            "channel \(channel.name): source \"publish\" needs a port; add publish: { rtmp: \"*:1935\" } to the service file",
+            "channel \(channel.name): source \"publish\" needs a port; "
+                + "add publish: { rtmp: \"*:1935\" } to the service file",
             at: channel.value.location)
     }
 
