@@ -43,6 +43,11 @@ public struct PacketizeStage: Stage, ~Copyable {
     /// Made when a transport stream comes and `mux-rate` is set; frames are padded by the muxer.
     private var padder: TSPadder?
     private var padRate = 0
+    /// Its output was full, so muxed datagrams may be ready although no input comes.
+    private var wasFull = false
+    private let isPublished = RunHost.current?.publishPoint != nil
+    /// When a publisher's last frames no longer wait for those of its other tracks.
+    private var drainTime: Instant?
     private let muxer: SampleMuxer
     private var isMuxerFinished = false
     private var delivery = Delivery.stored
@@ -98,6 +103,7 @@ public struct PacketizeStage: Stage, ~Copyable {
             // more.
             guard let packet = input.popFirst() else { return }
             try muxer.take(packet)
+            drainTime = isPublished && input.isEmpty ? context.now + .seconds(1) : nil
             report(context: &context)
         }
     }
@@ -110,6 +116,10 @@ public struct PacketizeStage: Stage, ~Copyable {
         defer { delivery.mark(output, from: given) }
         padder?.advance(through: &packetizer, into: &output, context: &context)
         packetizer.advance(into: &output, context: &context)
+        if let time = drainTime, time <= context.now {
+            drainTime = nil
+            try muxer.drain()
+        }
         _ = giveMuxed(into: &output, context: &context)
     }
 
@@ -130,14 +140,16 @@ public struct PacketizeStage: Stage, ~Copyable {
 
     /// When something is due without new input.
     public var nextDeadline: Instant? {
+        if wasFull { return .zero }
         switch padder {
-        case .some(let padder): earliest(packetizer.nextDeadline, padder.nextDeadline)
-        case .none: packetizer.nextDeadline
+        case .some(let padder): return earliest(packetizer.nextDeadline, padder.nextDeadline)
+        case .none: return earliest(packetizer.nextDeadline, drainTime)
         }
     }
 
     /// Hands what the muxer made to the packetizer; false when not all of it found room.
     private mutating func giveMuxed(into output: inout PacketBatch, context: inout StageContext) -> Bool {
+        defer { wasFull = output.isFull }
         while !muxer.unread.isEmpty {
             let bytes = muxer.unread
             let count = packetizer.take(bytes.bytes, arrival: context.now, context: &context)

@@ -122,6 +122,9 @@ final class MediaMuxer {
     /// Hands what is complete to the bytes' owner.
     func flush() { output?.flush() }
 
+    /// Writes the frames that wait to be interleaved.
+    func drain() throws(StageError) { try output?.drain() }
+
     /// Ends the container.
     func finish() throws(StageError) { try output?.finish() }
 

@@ -85,6 +85,14 @@ final class OutputContainer {
     /// Hands on what the I/O buffer holds.
     func flush() { ffmpeg.calls.avio_flush(bridge.context) }
 
+    /// Writes the frames that wait to be interleaved.
+    func drain() throws(StageError) {
+        if isFinished { return }
+        let code = ffmpeg.calls.av_interleaved_write_frame(context, nil)
+        flush()
+        if code < 0 { throw failure(code, "cannot write") }
+    }
+
     /// Writes the frames that are held, then the trailer.
     func finish() throws(StageError) {
         if isFinished { return }
