@@ -98,8 +98,9 @@ func hex(_ text: String) -> [UInt8] {
     }
 
     @Test func `chunk streams and unfinished messages are limited`() {
-        let streams = (0...ChunkReader.streamLimit).flatMap {
-            [0, UInt8($0)] + hex("000000 000000 08 01000000")
+        var streams: [UInt8] = []
+        for id in 0...UInt8(ChunkReader.streamLimit) {
+            streams += [0, id] + hex("000000 000000 08 01000000")
         }
         #expect(throws: RTMPError("it uses more than 64 chunk streams")) { try read(streams) }
         var large = hex("02 000000 000004 01 00000000 00B00000")
