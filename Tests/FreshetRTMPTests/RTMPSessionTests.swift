@@ -181,8 +181,8 @@ private func amf(_ values: AMFValue...) -> [UInt8] { values.reduce(into: []) { $
             }
             let outcomes = [bytes.count, 1 + Int(random.below(90))].map { size in
                 var client = Client()
-                try? stride(from: 0, to: bytes.count, by: size).forEach {
-                    try client.send(Array(bytes[$0...].prefix(size)))
+                for start in stride(from: 0, to: bytes.count, by: size) {
+                    do { try client.send(Array(bytes[start...].prefix(size))) } catch { break }
                 }
                 return (client.events, client.session.flv)
             }
