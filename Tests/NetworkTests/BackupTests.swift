@@ -116,6 +116,25 @@ struct BackupTests {
         _ = try await recorder.stop()
     }
 
+    @Test(.judgedUndisturbed) func `a second encoder publishes to the backup`() async throws {
+        let (port, out) = (Place.local().port, Place.local())
+        let spare = try await clip("spare.flv", width: 128)
+        let recorder = try await Freshet.startReceiver(
+            "record", out.url(), scratch.file("a.ts"), listeningOn: out)
+        let sender = try Freshet.start(
+            "send", "srt://127.0.0.1:\(Place.local().port)?mode=listener", "--to", out.url(), "--backup",
+            "rtmp://127.0.0.1:\(port)/live/open-sesame?listen=1")
+        try await wait(for: "the listener: \(sender.errors)", within: 30) {
+            sender.errors.contains("waiting for a publisher")
+        }
+        let second = try encoder(spare, format: "flv", to: "rtmp://127.0.0.1:\(port)/live/open-sesame")
+        try await waitForWidths([128], in: ["a.ts"], sender)
+        #expect(!second.hasEnded)
+        let ended = try await sender.stop(within: 30)
+        #expect(ended.status == 0 && !ended.errors.contains("open-sesame"), "\(ended)")
+        _ = try await recorder.stop()
+    }
+
     @Test func `a still picture is a slate, and a source that is not there yet is awaited`() async throws {
         _ = try await run(
             "ffmpeg",

@@ -20,11 +20,14 @@ final class RTMPListener {
     private let directory: PublishDirectory
     private var server: RTMPServer?
 
-    /// The listener that `locations` name; `nil` when they name none. Opens no port.
-    static func named(in locations: [String]) throws(StageError) -> RTMPListener? {
+    /// The listener that `options` name, whose stream they then read; `nil` when they name none. Opens no port.
+    static func attach(to options: inout MediaInput.Options) throws(StageError) -> RTMPListener? {
+        let locations = [options.location] + options.furtherLocations
         guard let url = locations.first(where: URLParts.isRTMPListener) else { return nil }
         guard locations.count == 1 else { throw .usage("an RTMP listener cannot be one of several inputs") }
-        return try RTMPListener(URLParts(url))
+        let listener = try RTMPListener(URLParts(url))
+        (options.location, options.publishPoint) = (listener.point.location, listener.point)
+        return listener
     }
 
     private init(_ url: URLParts) throws(StageError) {

@@ -66,7 +66,9 @@ final class BackupThread {
     private static func play(
         _ options: MediaInput.Options, into feed: FrameFeed, _ control: Control, context: inout StageContext
     ) throws(StageError) {
-        var input = ReturningInput(options, returns: options.rounds != nil)
+        var options = options
+        let listener = try RTMPListener.attach(to: &options)
+        var input = ReturningInput(options, returns: options.rounds != nil, listener: listener)
         var batch = PacketBatch(capacity: 8)
         context.now = MonotonicClock.now
         try input.open(context: &context)

@@ -55,7 +55,7 @@ public struct DemuxStage: Stage, ~Copyable {
     private let files: [InputFiles]
     private let mayWait: Bool
     /// Packets that it has given are not yet taken.
-    private var isHeldUp = false
+    private var hasPendingOutput = false
     private var isAtEnd = false
     private var isIdle = false
     /// Until then, what a live source had delivered when it was stopped is still read.
@@ -77,8 +77,7 @@ public struct DemuxStage: Stage, ~Copyable {
         options.publishPoint = RunHost.current?.publishPoint
         options.furtherLocations = Array(locations.dropFirst())
         for location in locations { try FFmpegURL.check(location) }
-        let listener = try RTMPListener.named(in: locations)
-        if let point = listener?.point { (options.location, options.publishPoint) = (point.location, point) }
+        let listener = try RTMPListener.attach(to: &options)
         options.trust = try TLSTrust(arguments: arguments)
         options.headers = try RequestHeaders(arguments: arguments)
         options.formatName = arguments.text("format")
@@ -142,8 +141,8 @@ public struct DemuxStage: Stage, ~Copyable {
     ) throws(StageError) {
         if isAtEnd { return }
         // They would stay here while a read waits, which after a publisher's last frame may be for ever.
-        isHeldUp = mayWait && !output.isEmpty
-        if isHeldUp { return }
+        hasPendingOutput = mayWait && !output.isEmpty
+        if hasPendingOutput { return }
         let hasMore = try medium.read(into: &output, context: &context)
         if context.refusesSamples, !output.isEmpty, output[0].unsafeAttachment != nil {
             output.removeAll()
@@ -173,7 +172,7 @@ public struct DemuxStage: Stage, ~Copyable {
     }
 
     /// At once, while a pipe gives nothing: so the loop sees to its other work between two waits.
-    public var nextDeadline: Instant? { isHeldUp ? nil : isIdle ? .zero : medium.retryTime }
+    public var nextDeadline: Instant? { hasPendingOutput ? nil : isIdle ? .zero : medium.retryTime }
 }
 
 @section("freshet_stages") @used

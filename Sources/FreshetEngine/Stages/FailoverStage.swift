@@ -43,6 +43,9 @@ struct FailoverStage: Stage, ~Copyable {
         options.isDemuxed = true
         if !location.contains("://") { options.rounds = nil }
         if URLParts.isListener(location) { options.timeout = .zero }
+        // A listener's URL is checked now, though its thread makes it.
+        var checked = options
+        _ = try RTMPListener.attach(to: &checked)
         (self.options, self.timeout) = (options, timeout)
         files = InputFiles(location, rule: .current)
     }

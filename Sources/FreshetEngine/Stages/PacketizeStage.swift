@@ -45,8 +45,7 @@ public struct PacketizeStage: Stage, ~Copyable {
     private var padRate = 0
     /// Its output was full, so muxed datagrams may be ready although no input comes.
     private var wasFull = false
-    private let isPublished = RunHost.current?.publishPoint != nil
-    /// When a publisher's last frames no longer wait for those of its other tracks.
+    /// When a live source's last frames no longer wait for those of its other tracks.
     private var drainTime: Instant?
     private let muxer: SampleMuxer
     private var isMuxerFinished = false
@@ -103,7 +102,7 @@ public struct PacketizeStage: Stage, ~Copyable {
             // more.
             guard let packet = input.popFirst() else { return }
             try muxer.take(packet)
-            drainTime = isPublished && input.isEmpty ? context.now + .seconds(1) : nil
+            drainTime = delivery == .realTime && input.isEmpty ? context.now + .seconds(1) : nil
             report(context: &context)
         }
     }

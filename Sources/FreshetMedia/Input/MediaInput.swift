@@ -97,7 +97,7 @@ public struct MediaInput: ~Copyable {
         let isJudged = delivery == .server || delivery == .realTime
         let clock =
             isJudged
-            ? frames.map { LiveReader($0, name: options.location, isRealTime: delivery == .realTime) } : nil
+            ? frames.map { LiveReader($0, name: options.name, isRealTime: delivery == .realTime) } : nil
         let packer = try frames.map { _ throws(StageError) in FramePacker(try FFmpeg.load()) }
         (self.stream, self.frames, self.packer) = (stream, clock ?? frames, packer)
         (self.delivery, self.clock) = (delivery, clock)

@@ -65,7 +65,10 @@ struct MediaOpener {
             throw .usage("an input is played at least once, not \(rounds) times")
         }
         if let point = options.publishPoint, point.location == options.location {
-            return try MediaOpener(options, location: point.location, mayPassWhole: true).open(point)
+            let opener = MediaOpener(options, location: point.location, mayPassWhole: !options.isDemuxed)
+            var opened = try opener.open(point)
+            opened.delivery = options.isLive == false ? .stored : .realTime
+            return opened
         }
         for location in locations {
             try MediaOpener(options, location: location, mayPassWhole: false).checkRule()

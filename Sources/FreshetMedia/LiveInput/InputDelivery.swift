@@ -3,7 +3,7 @@ import FreshetCore
 extension Delivery {
     /// Protocols whose senders keep to real time.
     private static let realTimeSchemes: Set<String> = [
-        "publish", "rist", "rtmp", "rtmpe", "rtmps", "rtmpt", "rtmpts", "rtp", "rtsp", "rtsps", "sap", "srt",
+        "rist", "rtmp", "rtmpe", "rtmps", "rtmpt", "rtmpts", "rtp", "rtsp", "rtsps", "sap", "srt",
         "srtp", "udp",
     ]
     /// Containers and capture devices that do, by the first of FFmpeg's names for them.
