@@ -107,7 +107,7 @@ struct EngineBuilder {
                 steps[0].stage.context.refusesSamples = !EngineBuilder.takesSamples(stages.dropFirst())
             }
             if let next = rest.first {
-                let ring = try ring()
+                let ring = try ring(followsSource: hasOwnSource)
                 let outlet = RingOutlet(ring, batchInterval: next.kind.descriptor.batchInterval)
                 if hasOwnSource { letGather(steps, next.kind.descriptor.batchInterval) }
                 steps.append(step(StageBox(outlet, context: context(pool)), at: nil))
@@ -177,8 +177,11 @@ struct EngineBuilder {
         PacketPool(slotCount: options.blockingPacketLimit, family: family)
     }
 
-    private func ring() throws(PipelineError) -> ParcelRing {
-        do { return try ParcelRing(capacity: options.ringCapacity, family: family) } catch {
+    private func ring(followsSource: Bool) throws(PipelineError) -> ParcelRing {
+        // Every slot of a ring becomes resident. A publisher's bytes have a buffer that grows only when needed.
+        let isShort = followsSource && environment?.host.publishPoint != nil
+        let capacity = isShort ? options.ringCapacity / 4 : options.ringCapacity
+        do { return try ParcelRing(capacity: capacity, family: family) } catch {
             throw PipelineError(.failure, error.description)
         }
     }
@@ -230,7 +233,7 @@ struct EngineBuilder {
             return try build(stages, inlet: .branch(queue))
         }
         // The tee's end of the branch stays on the tee's thread; a ring leads to the blocking stage.
-        let ring = try ring()
+        let ring = try ring(followsSource: false)
         let inlet = Inlet.branch(queue)
         let outlet = RingOutlet(ring, batchInterval: first.kind.descriptor.batchInterval)
         let steps = [
