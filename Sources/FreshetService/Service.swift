@@ -57,7 +57,8 @@ package final class Service {
                 waker: resources.waker, wakeInterval: Service.writeInterval,
                 handler: Site(directory, publishing: resources.publishing.directory))
         } catch { throw PipelineError(error, at: nil) }
-        try resources.publishing.start(configuration.fixed.publish)
+        try resources.publishing.start(
+            configuration.fixed.publish, channels: directory, waker: resources.waker)
         resources.log.write(.info, "serving at \(configuration.fixed.listen.url(port: server.port))")
         do { try turnUntilStopped() } catch { throw PipelineError(.failure, error.description) }
         resources.publishing.stop()

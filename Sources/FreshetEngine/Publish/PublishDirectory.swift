@@ -68,13 +68,40 @@ package final class PublishDirectory: Sendable {
     package func admit(
         _ peer: Publisher.Peer, to name: String, key: String, wakeServer: @escaping @Sendable () -> Void
     ) throws(PublishPoint.Refusal) -> Publisher {
+        try withPoint(of: name, key: key, for: peer) { point throws(PublishPoint.Refusal) in
+            try point.admit(peer, wakeServer: wakeServer)
+        }
+    }
+
+    /// Throws and logs as ``admit(_:to:key:wakeServer:)`` would, but admits nobody.
+    /// - Parameter isNext: True when the present publisher is about to end, so that only the key matters.
+    package func check(
+        _ peer: Publisher.Peer, to name: String, key: String, isNext: Bool
+    ) throws(PublishPoint.Refusal) {
+        try withPoint(of: name, key: key, for: peer) { point throws(PublishPoint.Refusal) in
+            if !isNext { try point.checkVacancy() }
+        }
+    }
+
+    /// Counts and logs that a server has refused `peer` for a `reason` of its own.
+    package func refuse(_ peer: Publisher.Peer, of name: String, _ reason: String) {
+        refuse(peer, of: name, at: point(of: name), reason)
+    }
+
+    private func refuse(_ peer: Publisher.Peer, of name: String, at point: PublishPoint?, _ reason: String) {
+        refusals.add(1, ordering: .relaxed)
+        point?.countRefusal()
+        log.addRefusal("refused \(peer.name): \(reason)", channel: point == nil ? nil : name)
+    }
+
+    private func withPoint<Result: Sendable>(
+        of name: String, key: String, for peer: Publisher.Peer,
+        _ body: (PublishPoint) throws(PublishPoint.Refusal) -> Result
+    ) throws(PublishPoint.Refusal) -> Result {
         // The lock is held throughout, so that a key that has just changed admits nobody.
         try entries.withLock { entries throws(PublishPoint.Refusal) in
-            func refuse(_ reason: String) {
-                refusals.add(1, ordering: .relaxed)
-                entries[name]?.point.countRefusal()
-                log.addRefusal("refused \(peer.name): \(reason)", channel: entries[name] == nil ? nil : name)
-            }
+            let point = entries[name]?.point
+            func refuse(_ reason: String) { self.refuse(peer, of: name, at: point, reason) }
             guard let entry = entries[name] else {
                 // A name without a key may be a key in the wrong place.
                 let shown = String(String.UnicodeScalarView(name.unicodeScalars.prefix(64)))
@@ -86,7 +113,7 @@ package final class PublishDirectory: Sendable {
                 throw .denied
             }
             do throws(PublishPoint.Refusal) {
-                return try entry.point.admit(peer, wakeServer: wakeServer)
+                return try body(entry.point)
             } catch {
                 if case .busy(let reason) = error { refuse(reason) }
                 throw error

@@ -48,6 +48,7 @@ package final class SRTLog: Sendable {
     ]
 
     private let tag: Int
+    private let onRefusal: (@Sendable (String?) -> Void)?
     private let state = Mutex(State())
     private let isPending = Atomic<Bool>(false)
     private let isUrgentPending = Atomic<Bool>(false)
@@ -55,7 +56,11 @@ package final class SRTLog: Sendable {
 
     /// A log for a caller, or for the listener on `listenerPort`. libsrt keeps a port's threads for the next listener on
     /// that port, so the port decides the tag.
-    package init(listenerPort: UInt16?) {
+    package convenience init(listenerPort: UInt16?) { self.init(listenerPort: listenerPort, onRefusal: nil) }
+
+    /// The same. `onRefusal` is called on libsrt's thread for each caller that is refused, with the reason if known.
+    init(listenerPort: UInt16?, onRefusal: (@Sendable (String?) -> Void)?) {
+        self.onRefusal = onRefusal
         let caller = SRTLog.callerCount.wrappingAdd(1, ordering: .relaxed).newValue % SRTLog.portCount
         tag = SRTLog.firstTag + (listenerPort.map(Int.init) ?? SRTLog.portCount + caller)
         SRTLog.entries.withLock { $0 = $0.filter { $0.log != nil } + [Entry(log: self)] }
@@ -121,6 +126,7 @@ package final class SRTLog: Sendable {
         if line.contains("REJECT reported from") {
             state.withLock { $0.refusal = "the peer refused the connection" + reason }
         } else if line.contains("rsp(REJECT)") {
+            onRefusal?(meaning(SRTLog.reasons))
             post("a caller was refused" + reason, isUrgent: true)
         } else if line.contains("can't decrypt") || line.contains("Decryption failed") {
             post("packets cannot be decrypted; give both sides the same passphrase", isUrgent: true)

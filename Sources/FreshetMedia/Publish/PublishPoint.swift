@@ -24,12 +24,15 @@ package final class PublishPoint: Sendable {
         package var refusedCount = 0
         /// Bytes that came while too many were unread.
         package var droppedByteCount = 0
+        /// Packets that SRT could not recover in time.
+        package var lostPacketCount = 0
     }
 
     /// What a point shares with its publishers.
     final class Log: Sendable {
         let report: @Sendable (Level, String) -> Void
         let droppedByteCount = Atomic(0)
+        let lostPacketCount = Atomic(0)
 
         init(_ report: @escaping @Sendable (Level, String) -> Void) { self.report = report }
     }
@@ -70,6 +73,7 @@ package final class PublishPoint: Sendable {
         var (status, latest) = state.withLock { ($0.status, $0.latest) }
         if let latest, !latest.isEnded { status.publisher = (latest.peer, latest.startTime) }
         status.droppedByteCount = log.droppedByteCount.load(ordering: .relaxed)
+        status.lostPacketCount = log.lostPacketCount.load(ordering: .relaxed)
         return status
     }
 
@@ -79,12 +83,7 @@ package final class PublishPoint: Sendable {
         _ peer: Publisher.Peer, wakeServer: @escaping @Sendable () -> Void
     ) throws(Refusal) -> Publisher {
         try state.withLock { state throws(Refusal) in
-            if let other = state.latest, !other.isEnded, other.silence < PublishPoint.deadInterval {
-                throw .busy("\(other.peer.name) is still sending")
-            }
-            guard state.unread.count < PublishPoint.unreadLimit else {
-                throw .busy("the streams of earlier publishers have not been read yet")
-            }
+            try PublishPoint.checkVacancy(state)
             let publisher: Publisher
             do throws(StageError) { publisher = try Publisher(peer, log: log, wakeServer: wakeServer) } catch
             {
@@ -97,6 +96,20 @@ package final class PublishPoint: Sendable {
             state.status.admittedCount += 1
             event.signal()
             return publisher
+        }
+    }
+
+    /// Throws when a publisher would not be admitted now.
+    package func checkVacancy() throws(Refusal) {
+        try state.withLock { state throws(Refusal) in try PublishPoint.checkVacancy(state) }
+    }
+
+    private static func checkVacancy(_ state: State) throws(Refusal) {
+        if let other = state.latest, !other.isEnded, other.silence < deadInterval {
+            throw .busy("\(other.peer.name) is still sending")
+        }
+        guard state.unread.count < unreadLimit else {
+            throw .busy("the streams of earlier publishers have not been read yet")
         }
     }
 

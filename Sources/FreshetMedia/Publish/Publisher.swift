@@ -69,6 +69,9 @@ package final class Publisher: Sendable {
         append(bytes, limit: Publisher.dropByteCount)
     }
 
+    /// Counts packets that were lost on the network.
+    package func countLoss(packetCount: Int) { log.lostPacketCount.add(packetCount, ordering: .relaxed) }
+
     private func append(_ bytes: UnsafeRawBufferPointer, limit: Int) {
         let (mustSignal, beginsToDrop) = state.withLock { state in
             if state.isEnded || bytes.isEmpty { return (false, false) }

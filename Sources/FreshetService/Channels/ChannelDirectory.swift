@@ -56,6 +56,15 @@ final class ChannelDirectory: Sendable {
     /// The channel called `name`.
     subscript(name: String) -> ChannelHandle? { contents.withLock { $0.byName[name] } }
 
+    /// A client wants `channel`. If that runs on demand, it does so for its linger time, and for `minimum` at least.
+    func demand(_ channel: ChannelHandle, atLeast minimum: Nanoseconds = .zero) {
+        guard let linger = channel.status.definition.linger else { return }
+        let now = MonotonicClock.now
+        let wasDemanded = channel.isDemanded(at: now)
+        channel.demand(until: now + max(linger + .seconds(1), minimum))
+        if !wasDemanded { wakeup.signal() }
+    }
+
     /// Asks for `change`, and answers by `respond` when it has been made or refused.
     func request(_ change: Request.Change, respond: @escaping (Request.Outcome) -> HTTPAnswer) -> HTTPAnswer {
         let request = Request(change)

@@ -37,6 +37,15 @@ struct ChannelStatus: Sendable {
     var elapsed = Nanoseconds.zero
     var bitRate = 0
 
+    /// Why a new reader would wait for its stream in vain.
+    var streamProblem: String? {
+        switch state {
+        case .ended: "the channel has ended"
+        case .failed: "the channel has failed: \(error)"
+        default: routes.board.refusal.withLock { $0 }
+        }
+    }
+
     /// Writes the members of the channel's object in the API, for a reader who `hasToken` or not.
     func write(into writer: inout JSONWriter, hasToken: Bool) {
         // The token does not show a list's URLs.
@@ -97,6 +106,7 @@ struct ChannelStatus: Sendable {
         writer.member("admitted", status.admittedCount)
         writer.member("refused", status.refusedCount)
         writer.member("droppedBytes", status.droppedByteCount)
+        writer.member("lostPackets", status.lostPacketCount)
     }
 }
 

@@ -17,12 +17,19 @@ final class Publishing {
         directory = PublishDirectory(log: PublishLog { wakeup.signal() })
     }
 
-    /// Opens the ports of `settings`.
-    func start(_ settings: PublishSettings) throws(PipelineError) {
+    /// Opens the ports of `settings`. SRT also has readers of the `channels`, which `waker` wakes.
+    func start(
+        _ settings: PublishSettings, channels: ChannelDirectory, waker: ServerWaker
+    ) throws(PipelineError) {
         do throws(StageError) {
             if let address = settings.rtmp {
                 servers.append(try RTMPServer(at: address, directory: directory))
                 log.write(.info, "taking RTMP publishers at \(address)")
+            }
+            if let address = settings.srt {
+                servers.append(
+                    try SRTServer(at: address, channels: channels, points: directory, waker: waker))
+                log.write(.info, "taking SRT publishers and readers at \(address)")
             }
         } catch { throw PipelineError(error, at: nil) }
     }

@@ -51,6 +51,8 @@ struct ChannelDefinition: Sendable {
     let ringByteCount: Int
     /// The stream key of a channel that encoders publish to.
     let publishKey: String?
+    /// What its callers on the service's SRT port must know; `nil`: the service's.
+    let srtPassphrase: String?
     let plan: ChannelPlan
     /// The pipeline as text.
     let stagesText: String
@@ -75,6 +77,7 @@ struct ChannelDefinition: Sendable {
         ringByteCount = try settings.value("http-buffer", ChannelDefinition.ringSize) ?? 1 << 20
         let pipeline = try settings.text("pipeline")
         let key = try settings.text("publish-key")
+        srtPassphrase = try SRTOptions.passphrase(&settings)
         var rule: FolderRule?
         switch author {
         case .file: origin = .file

@@ -10,6 +10,7 @@ struct PublishSettings: Equatable {
 
     private(set) var rtmp: PublishAddress?
     private(set) var srt: PublishAddress?
+    private(set) var srtOptions = SRTOptions()
 
     /// Reads `value`; without one there are no ports.
     init(_ value: JSON5Value?) throws(PipelineError) {
@@ -19,6 +20,7 @@ struct PublishSettings: Equatable {
             try PublishAddress(text, scheme: "rtmp")
         }
         srt = try settings.value("srt") { text throws(StageError) in try PublishAddress(text, scheme: "srt") }
+        srtOptions = try SRTOptions(&settings, hasPort: srt != nil)
         try settings.finish()
         if !hasPort {
             throw .usage("publish needs rtmp or srt, such as rtmp: \"*:1935\"", at: value.location)
@@ -27,8 +29,18 @@ struct PublishSettings: Equatable {
 
     private var hasPort: Bool { rtmp != nil || srt != nil }
 
-    /// Throws for a channel that waits for publishers who have no port.
+    /// True when `other` listens at the same addresses.
+    func hasPorts(of other: PublishSettings) -> Bool { rtmp == other.rtmp && srt == other.srt }
+
+    /// Throws for a channel that waits for publishers who have no port, or whose passphrase protects nothing.
     func check(_ channel: ChannelDefinition) throws(PipelineError) {
+        if channel.srtPassphrase != nil, srt == nil || channel.publishKey == nil && !channel.plan.servesHTTP {
+            let problem =
+                srt == nil
+                ? "needs an SRT port; add publish: { srt: \"*:8890\" } to the service file"
+                : "has no effect, since the channel has neither publishers nor readers"
+            throw .usage("channel \(channel.name): srt-passphrase \(problem)", at: channel.value.location)
+        }
         guard channel.publishKey != nil, !hasPort else { return }
         throw .usage(
             "channel \(channel.name): source \"publish\" needs a port; "

@@ -137,7 +137,7 @@ package struct ServiceConfiguration: Sendable {
             ("listen", fixed.listen != running.fixed.listen),
             ("clients", fixed.clientLimit != running.fixed.clientLimit),
             ("threads", fixed.threadCount != running.fixed.threadCount),
-            ("publish", fixed.publish != running.fixed.publish),
+            ("publish", !fixed.publish.hasPorts(of: running.fixed.publish)),
         ]
         guard let name = changes.first(where: \.1)?.0 else { return }
         throw .usage(

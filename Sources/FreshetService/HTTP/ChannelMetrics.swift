@@ -154,6 +154,9 @@ enum ChannelMetrics {
         write("dropped_bytes_total", .counter, "Bytes that came faster than the channel played.") {
             $0.droppedByteCount
         }
+        write("lost_packets_total", .counter, "Packets that SRT could not recover in time.") {
+            $0.lostPacketCount
+        }
     }
 
     private static func writeOutputs(of channels: [ChannelStatus], into writer: inout PrometheusWriter) {

@@ -47,14 +47,7 @@ struct ChannelRoutes {
         }
         if status.state == .ended { return .sentence(503, "channel \(name) has ended") }
         func demand() {
-            guard let linger = status.definition.linger else { return }
-            let now = MonotonicClock.now
-            let wasDemanded = handle.isDemanded(at: now)
-            handle.demand(
-                until: now
-                    + (file.hasPrefix("stream.")
-                        ? linger + .seconds(1) : max(linger, ChannelRoutes.hlsLinger)))
-            if !wasDemanded { directory.wakeup.signal() }
+            directory.demand(handle, atLeast: file.hasPrefix("stream.") ? .zero : ChannelRoutes.hlsLinger)
         }
         demand()
         let answer = status.routes.answer(file, from: client)

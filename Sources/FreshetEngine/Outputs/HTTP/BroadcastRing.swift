@@ -112,6 +112,9 @@ final class BroadcastRing: @unchecked Sendable {
 
     // MARK: Readers
 
+    /// The bytes that were ever appended.
+    var byteCount: Int { condition.withLock { Int(end) } }
+
     /// Puts the next bytes for `cursor` in `buffer`; waits up to `span` for some.
     func read(
         _ cursor: inout Cursor, into buffer: UnsafeMutableRawBufferPointer, waiting span: Nanoseconds = .zero
@@ -126,6 +129,15 @@ final class BroadcastRing: @unchecked Sendable {
         }
         waiterCount -= 1
         return outcome
+    }
+
+    /// Moves `cursor` to the newest start, if that lies ahead of it.
+    func skipAhead(_ cursor: inout Cursor) {
+        condition.withLock {
+            if cursor.position >= 0, let mark = newestStart(), mark.position > cursor.position {
+                _ = resume(&cursor)
+            }
+        }
     }
 
     private func next(_ cursor: inout Cursor, _ buffer: UnsafeMutableRawBufferPointer) -> Outcome {

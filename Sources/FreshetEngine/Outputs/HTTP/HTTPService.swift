@@ -5,6 +5,7 @@ internal import Synchronization
 /// Wakes a server from any thread, for as long as there is one.
 package final class ServerWaker: Sendable {
     private let server = Mutex<HTTPServer?>(nil)
+    private let wakeOther = Mutex<(@Sendable () -> Void)?>(nil)
 
     /// A waker without a server.
     package init() {}
@@ -13,7 +14,13 @@ package final class ServerWaker: Sendable {
     func set(_ server: HTTPServer?) { self.server.withLock { $0 = server } }
 
     /// Clients that had nothing may have something now.
-    package func wake() { server.withLock { $0?.wake() } }
+    package func wake() {
+        server.withLock { $0?.wake() }
+        wakeOther.withLock { $0?() }
+    }
+
+    /// From now on, also calls `wake` for a second server of the same streams.
+    package func alsoWake(_ wake: (@Sendable () -> Void)?) { wakeOther.withLock { $0 = wake } }
 }
 
 /// An HTTP server on a thread of its own. Ends when it is released.

@@ -1,5 +1,5 @@
 internal import FreshetCore
-internal import FreshetNet
+package import FreshetNet
 internal import Synchronization
 
 /// Limits the clients of one or several streams. No single address gets all places: see ``SharedPlaces``.
@@ -30,18 +30,18 @@ package final class ClientLimit: Sendable {
     fileprivate func remove(_ address: SocketAddress) { places.withLock { $0.giveBack(from: address) } }
 }
 
-/// One client of `stream.ts` or `stream.mp4`. It is counted while it lives.
-final class StreamClient: HTTPStream {
+/// One client of `stream.ts` or `stream.mp4`, or one SRT reader. It is counted while it lives.
+package final class StreamClient: HTTPStream {
     private let board: StreamBoard
-    private let ring: BroadcastRing
+    private var ring: BroadcastRing?
     private let movie: LiveMP4?
     private let address: SocketAddress
     private let limits: [ClientLimit]
     private var cursor = BroadcastRing.Cursor()
 
-    /// A reader of `ring`, which is that of `movie` if there is one.
+    /// A reader of `ring`, which is that of `movie` if there is one. Without a ring it waits for the stream to begin.
     init(
-        of ring: BroadcastRing, movie: LiveMP4? = nil, at address: SocketAddress, _ board: StreamBoard,
+        of ring: BroadcastRing?, movie: LiveMP4? = nil, at address: SocketAddress, _ board: StreamBoard,
         _ limits: [ClientLimit]
     ) {
         self.board = board
@@ -66,7 +66,24 @@ final class StreamClient: HTTPStream {
         board.movieClientCount.add(change, ordering: .relaxed)
     }
 
-    func read(into buffer: UnsafeMutableRawBufferPointer) -> HTTPPiece {
+    private var currentRing: BroadcastRing? {
+        if ring == nil { ring = board.source.withLock { $0?.ring } }
+        return ring
+    }
+
+    /// The length of the stream so far; `nil` until it has begun.
+    package var streamByteCount: Int? { currentRing?.byteCount }
+
+    /// Goes on at the newest keyframe, if that lies ahead.
+    package func skipAhead() {
+        let skipped = cursor.skippedByteCount
+        ring?.skipAhead(&cursor)
+        board.skippedByteCount.add(Int(cursor.skippedByteCount - skipped), ordering: .relaxed)
+    }
+
+    /// Puts the next bytes in `buffer`.
+    package func read(into buffer: UnsafeMutableRawBufferPointer) -> HTTPPiece {
+        guard let ring = currentRing else { return .later }
         let skipped = cursor.skippedByteCount
         let outcome = ring.read(&cursor, into: buffer)
         board.skippedByteCount.add(Int(cursor.skippedByteCount - skipped), ordering: .relaxed)

@@ -65,15 +65,24 @@ package final class StreamRoutes: Sendable {
                 return .sentence(404, "\(file) is unavailable: the stream is not MPEG-TS")
             }
             if file == "index.m3u8" { return playlist(of: ring, waited: waited) }
-            if let refusal = limits.lazy.compactMap({ $0.refusal(of: client) }).first {
-                board.refusedCount.add(1, ordering: .relaxed)
-                return .sentence(503, refusal)
-            }
+            if let refusal = refusal(of: client) { return .sentence(503, refusal) }
             if file == "stream.mp4" { return movie(of: ring, for: client) }
             let type = kind == .bytes ? "application/octet-stream" : "video/mp2t"
             return .stream(type: type, StreamClient(of: ring, at: client, board, limits))
         }
         return attempt() ?? .later(attempt)
+    }
+
+    /// Why the limits allow no further client at `address`, which then counts as refused; `nil` when they do.
+    package func refusal(of address: SocketAddress) -> String? {
+        let refusal = limits.lazy.compactMap { $0.refusal(of: address) }.first
+        if refusal != nil { board.refusedCount.add(1, ordering: .relaxed) }
+        return refusal
+    }
+
+    /// A client of the stream at `address`. It counts from now on, also if the stream has not begun.
+    package func client(at address: SocketAddress) -> StreamClient {
+        StreamClient(of: nil, at: address, board, limits)
     }
 
     /// The error of `remuxer`, while it is too soon for another try.

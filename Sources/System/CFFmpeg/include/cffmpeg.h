@@ -23,6 +23,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "csrt.h"
 #include "csrt_log.h"
 
 #if LIBAVFORMAT_VERSION_INT < AV_VERSION_INT(59, 27, 100)

@@ -1,0 +1,167 @@
+import FreshetCore
+import FreshetEngine
+import FreshetMedia
+import FreshetNet
+import Synchronization
+
+/// An SRT caller whose stream ID was accepted.
+struct SRTAdmission: Sendable {
+    let id: SRTStreamID
+    let address: SocketAddress
+    /// The passphrase that its handshake must prove.
+    let passphrase: String?
+
+    /// The caller as a publisher.
+    var peer: Publisher.Peer {
+        Publisher.Peer(protocolName: "srt", address: address.description, container: .transportStream)
+    }
+
+    /// What the log calls it.
+    var name: String { id.mode == .publish ? peer.name : "the SRT reader at \(address)" }
+}
+
+/// Admits or refuses SRT callers by their stream IDs, and remembers them until their handshakes end.
+///
+/// An admission reserves nothing. libsrt checks the passphrase afterwards, and a caller that fails then must not have
+/// displaced a publisher or started a channel.
+final class SRTHandshakes: SRTGate {
+    private typealias Rejection = SRTListener.Rejection
+
+    private struct State {
+        var pending: [SRTSocket: (admission: SRTAdmission, start: Instant)] = [:]
+        /// The caller that libsrt is answering, if it was admitted.
+        var current: SRTSocket?
+        /// The connection of each channel's SRT publisher.
+        var publishers: [String: SRTSocket] = [:]
+    }
+
+    /// libsrt completes a handshake right after the admission, or not at all.
+    private static let timeout = Nanoseconds.seconds(5)
+    /// A reader sends no stream. This is the least that libsrt allows.
+    private static let readerPacketCount = 32
+
+    private let channels: ChannelDirectory
+    private let points: PublishDirectory
+    private let wake: @Sendable () -> Void
+    private let state = Mutex(State())
+
+    /// Admits to `channels` and their `points`, and calls `wake` after each admission.
+    init(channels: ChannelDirectory, points: PublishDirectory, wake: @escaping @Sendable () -> Void) {
+        self.channels = channels
+        self.points = points
+        self.wake = wake
+    }
+
+    /// True while an admitted caller has not been taken.
+    var hasPending: Bool { state.withLock { !$0.pending.isEmpty } }
+
+    /// The admission of `socket`, whose handshake is complete.
+    func take(_ socket: SRTSocket) -> SRTAdmission? {
+        state.withLock { $0.pending.removeValue(forKey: socket)?.admission }
+    }
+
+    /// Forgets the callers whose handshakes have ended without a report.
+    func expire(at now: Instant) {
+        let expired = state.withLock { $0.pending.filter { now - $0.value.start > SRTHandshakes.timeout } }
+        for socket in expired.keys {
+            if let admission = take(socket) { refuse(admission, "its handshake did not complete") }
+        }
+    }
+
+    /// Notes the connection of the SRT publisher of `channel`, or that it has none.
+    func setPublisher(_ socket: SRTSocket?, of channel: String) {
+        state.withLock { $0.publishers[channel] = socket }
+    }
+
+    /// The passphrase of `channel` now.
+    func passphrase(of channel: String) -> String? {
+        channels[channel]?.status.definition.srtPassphrase ?? options.passphrase
+    }
+
+    private var options: SRTOptions {
+        channels.contents.withLock { $0.configuration.fixed.publish.srtOptions }
+    }
+
+    func rejection(of socket: SRTSocket, at peer: MappedAddress, streamID: String) -> SRTListener.Rejection? {
+        state.withLock { $0.current = nil }
+        if channels.contents.withLock({ $0.lastTurn == nil }) { return .unavailable }
+        let address = SocketAddress(mapped: peer.high, peer.low, port: peer.port)
+        let id: SRTStreamID
+        do { id = try SRTStreamID.parse(streamID) } catch { return refuse(address, error) }
+        let admission = SRTAdmission(id: id, address: address, passphrase: passphrase(of: id.channel))
+        if let rejection = id.mode == .publish
+            ? rejection(ofPublisher: admission) : rejection(ofReader: admission)
+        {
+            return rejection
+        }
+        let options = options
+        let packetCount = id.mode == .publish ? options.publisherPacketCount : SRTHandshakes.readerPacketCount
+        guard
+            socket.configure(
+                passphrase: admission.passphrase, latency: options.latency, receivePacketCount: packetCount)
+        else {
+            return refuse(admission, "libsrt does not take the connection's settings", as: .internalError)
+        }
+        state.withLock { state in
+            state.pending[socket] = (admission, MonotonicClock.now)
+            state.current = socket
+        }
+        wake()
+        return nil
+    }
+
+    func handshakeFailed(reason: String?) {
+        guard let socket = state.withLock({ $0.current.take() }), let admission = take(socket) else { return }
+        refuse(admission, reason ?? "its handshake failed")
+    }
+
+    private func rejection(ofPublisher admission: SRTAdmission) -> Rejection? {
+        // A publisher that has closed its connection keeps the channel only until its last packets are due.
+        let isLeaving = state.withLock { $0.publishers[admission.id.channel] }?.isConnected == false
+        do {
+            try points.check(
+                admission.peer, to: admission.id.channel, key: admission.id.secret, isNext: isLeaving)
+            return nil
+        } catch { return error == .denied ? .forbidden : .conflict }
+    }
+
+    private func rejection(ofReader admission: SRTAdmission) -> Rejection? {
+        // The name is not logged: it may be a key in the wrong place.
+        guard let status = channels[admission.id.channel]?.status else {
+            return refuse(admission, "its stream ID names no channel", as: .notFound)
+        }
+        guard status.definition.plan.servesHTTP else {
+            return refuse(admission, "the channel has no HTTP output, so it has no readers", as: .notFound)
+        }
+        // No channel needs a viewer's token yet. This is the place to check `admission.id.secret`.
+        if let problem = status.streamProblem { return refuse(admission, problem, as: .unavailable) }
+        return status.routes.refusal(of: admission.address).map { refuse(admission, $0, as: .overload) }
+    }
+
+    /// Logs that the caller of `admission` is refused.
+    func refuse(_ admission: SRTAdmission, _ reason: String) {
+        let channel = channels[admission.id.channel] == nil ? nil : admission.id.channel
+        if admission.id.mode == .publish {
+            return points.refuse(admission.peer, of: admission.id.channel, reason)
+        }
+        points.log.addRefusal("refused \(admission.name): \(reason)", channel: channel)
+    }
+
+    private func refuse(_ admission: SRTAdmission, _ reason: String, as rejection: Rejection) -> Rejection {
+        refuse(admission, reason)
+        return rejection
+    }
+
+    private func refuse(_ address: SocketAddress, _ problem: SRTStreamID.Problem) -> Rejection {
+        let help = "use publish:CHANNEL:KEY or read:CHANNEL"
+        let (reason, rejection): (String, Rejection) =
+            switch problem {
+            case .missing: ("it gave no stream ID; \(help)", .badRequest)
+            case .malformed: ("its stream ID has an unknown form; \(help)", .badRequest)
+            case .unsupportedMode: ("m in its stream ID must be publish or request", .badMode)
+            case .unsupportedType: ("t in its stream ID must be stream", .unsupportedMedia)
+            }
+        points.refuse("the SRT caller at \(address)", because: reason)
+        return rejection
+    }
+}

@@ -1,0 +1,94 @@
+import FreshetCore
+import FreshetEngine
+import FreshetMedia
+import FreshetNet
+import Glibc
+import Synchronization
+
+/// The service's SRT port, for the publishers and readers of all channels. It stops when it is released.
+///
+/// One thread serves all connections, in turns. Without publishers it sleeps until a stream grows or a caller comes.
+final class SRTServer {
+    /// The least time between turns. A turn costs about as much whatever it moves, and SRT's latency is much longer.
+    private static let turnInterval = Nanoseconds.milliseconds(20)
+    /// How long readers may take to get the end of their streams.
+    private static let stopTimeout = Nanoseconds.seconds(2)
+
+    /// Wakes the server's thread.
+    private final class Signal: Sendable {
+        let isStopping = Atomic(false)
+        private let isRaised = Atomic(false)
+        private let condition = Condition()
+
+        func raise() {
+            if !isRaised.exchange(true, ordering: .acquiringAndReleasing) {
+                condition.withLock(condition.broadcast)
+            }
+        }
+
+        /// Returns when it was raised since the last wait, or after a second.
+        func wait() {
+            condition.withLock {
+                _ = condition.wait(timeout: .seconds(1)) {
+                    isRaised.exchange(false, ordering: .acquiringAndReleasing)
+                }
+            }
+        }
+    }
+
+    private let signal: Signal
+    private let waker: ServerWaker
+    private let thread: LoopThread
+
+    /// Listens at `address`. `waker` reports that the stream of one of the `channels` has grown.
+    init(
+        at address: PublishAddress, channels: ChannelDirectory, points: PublishDirectory, waker: ServerWaker
+    ) throws(StageError) {
+        let signal = Signal()
+        let handshakes = SRTHandshakes(channels: channels, points: points, wake: signal.raise)
+        let listener = try SRTServer.listen(at: address, gate: handshakes)
+        let thread = LoopThread(name: "freshet-srt") {
+            listener.withOwnLog {
+                SRTServer.run(
+                    SRTConnections(listener, handshakes, channels: channels, points: points), signal)
+            }
+        }
+        guard let thread else { throw .failure("cannot start a thread") }
+        (self.signal, self.waker, self.thread) = (signal, waker, thread)
+        waker.alsoWake(signal.raise)
+    }
+
+    deinit {
+        waker.alsoWake(nil)
+        signal.isStopping.store(true, ordering: .releasing)
+        signal.raise()
+        thread.join()
+    }
+
+    private static func listen(at address: PublishAddress, gate: SRTHandshakes) throws(StageError)
+        -> SRTListener
+    {
+        func listen(at host: SocketAddress) throws(StageError) -> SRTListener {
+            let (high, low) = host.mapped
+            return try SRTListener(
+                at: (high, low, address.port), scope: host.scope, name: address.description, gate: gate)
+        }
+        if let host = address.host { return try listen(at: host) }
+        // A kernel may lack IPv6.
+        let probe = socket(AF_INET6, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        if probe >= 0 { close(probe) }
+        return try listen(at: .any(probe >= 0 ? .ipv6 : .ipv4, port: address.port))
+    }
+
+    private static func run(_ connections: SRTConnections, _ signal: Signal) {
+        func turn() -> Bool {
+            defer { usleep(useconds_t(turnInterval.count / 1000)) }
+            return connections.turn(at: MonotonicClock.now)
+        }
+        while !signal.isStopping.load(ordering: .acquiring) {
+            if !turn() { signal.wait() }
+        }
+        let deadline = MonotonicClock.now + stopTimeout
+        while connections.isSending, MonotonicClock.now < deadline { _ = turn() }
+    }
+}
