@@ -63,7 +63,9 @@ def measure(tools: ModuleType, command: list[str], plan: Plan) -> Plan:
         server.stop(signal.SIGTERM)
         host.close()
     seconds = result["end"] - result["start"]
-    offered = plan["count"] * os.path.getsize(plan["media"]) * seconds / plan["duration"]
+    # Freshet's readers always get MPEG-TS, which is larger than FLV.
+    served = plan["ts"] if plan["system"] == "freshet" else plan["media"]
+    offered = plan["count"] * os.path.getsize(served) * seconds / plan["duration"]
     return {"cpu": server.cpu(result["start"], result["end"]) / seconds, "memory": server.megabytes(),
             "delivered": result["bytes"] / offered, "delays": sorted(1000 * delay for delay in result["delays"])}
 
@@ -109,6 +111,7 @@ def main(tools: ModuleType, words: list[str]) -> int:
     print("| protocol | system | CPU | peak MB | MB a publisher | delivered |\n" + "|---" * 6 + "|")
     with tempfile.TemporaryDirectory() as folder:
         media = make_media(tools, folder, plan["duration"])
+        plan["ts"] = media["srt"]
         results = [compare(tools, commands, plan | {"protocol": name, "media": media[name]}) for name in protocols]
     print("", *(line for lines, _ in results for line in lines), sep="\n")
     return int(any(is_missed for _, is_missed in results))

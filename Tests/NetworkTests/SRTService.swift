@@ -47,7 +47,10 @@ struct SRTService {
 
     /// `srt-live-transmit`, reading `url` into `file`.
     func read(_ url: String, into file: String) throws -> Running {
-        try Running("srt-live-transmit", ["-q", "-a:no", url, "file://con"], output: scratch.file(file))
+        // As its own output, the stream would be decoded as text, which takes very long.
+        try Running(
+            "bash",
+            ["-c", "exec srt-live-transmit -q -a:no \"$0\" file://con >\"$1\"", url, scratch.file(file)])
     }
 
     /// Calls `url`, and returns when the caller has given up and the log has `expected`.

@@ -35,7 +35,6 @@ struct ServeSRTReaderTests {
         let sent = scratch.bytes("sent.ts")
         for name in ["early.ts", "late.ts"] {
             let read = scratch.bytes(name)
-            // An expectation takes many seconds to describe megabytes, so it gets only the results.
             let (count, head) = (read.count, Array(read.prefix(3)))
             #expect(count > 500_000 && head == [0x47, 0x40, 0], "\(name) begins with a PAT")
             // The tables may be copies of earlier ones.
