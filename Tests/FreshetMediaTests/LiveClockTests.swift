@@ -144,6 +144,21 @@ import Testing
         #expect(whole.corrections.count == 24)
     }
 
+    @Test func `a gap in the video that comes with a backlog is no step`() {
+        let camera = Camera(
+            stamp: { track, time in track == 0 && (25..<26).contains(time) ? nil : time },
+            arrival: { $0 < 10 ? $0 : $0 < 24 ? 10 + ($0 - 10) * 1.5 : max(31, $0) })
+        #expect(!Result(camera).isChanged)
+    }
+
+    @Test func `times that jump to and fro do not add up without limit`() {
+        var clock = LiveClock(isTransportStream: false, isRealTime: false)
+        let placed = (0..<Int64(1000)).map {
+            clock.place($0 % 2 << 51, track: 0, audioDuration: 0, arrival: $0, wait: 0)
+        }
+        #expect(placed.allSatisfy { abs($0) <= 1 << 52 })
+    }
+
     @Test func `random timestamps do not trap`() {
         var (clock, random) = (LiveClock(isTransportStream: false, isRealTime: true), PRNG(seed: 3))
         var (now, times): (Int64, [Int64]) = (0, [0, 0, 0])

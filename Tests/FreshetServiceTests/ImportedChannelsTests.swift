@@ -96,7 +96,7 @@ import Testing
             Data(
                 """
                 #EXTM3U url-tvg="http://tv.test/xmltv.php?u=bob&p=hunter2"
-                #EXTINF:-1 tvg-logo="http://tv.test/logos/bob/hunter2/1.png",http://tv.test/bob/hunter2/1.ts
+                #EXTINF:-1 tvg-logo="http://img.test/logos/bob/hunter2/1.png",http://tv.test/bob/hunter2/1.ts
                 http://tv.test/bob/hunter2/1.ts
                 #EXTINF:-1 tvg-logo="http://logo.test/2.png?token=hunter2",
                 http://bob:hunter2@tv.test/hunter2

@@ -135,6 +135,30 @@ struct BackupTests {
         _ = try await recorder.stop()
     }
 
+    @Test(.judgedUndisturbed) func `a source that cannot be demuxed does not end the backup`() async throws {
+        let (main, out) = (Place.local(), Place.local())
+        var scrambled = Array(try Data(contentsOf: URL(filePath: try await clip("show.ts", width: 160))))
+        for start in stride(from: 0, to: scrambled.count, by: 188) where scrambled[start + 1] & 0x1F == 1 {
+            scrambled[start + 3] |= 0x80
+            for index in start + 12..<start + 188 { scrambled[index] = 0x55 }
+        }
+        try Data(scrambled).write(to: URL(filePath: scratch.file("show.ts")))
+        let recorder = try await Freshet.startReceiver(
+            "record", out.url(), scratch.file("a.ts"), listeningOn: out)
+        let slate = try await clip("slate.mp4", width: 128)
+        let relay = try await Freshet.startReceiver(
+            "relay", main.url("udp"), "--backup", slate, "--to", out.url(), listeningOn: main)
+        let sender = try Freshet.start(
+            "send", scratch.file("show.ts"), "--loop", "--speed", "100", "--to", main.url("udp"))
+        try await wait(for: "the notice: \(relay.errors)", within: 90) {
+            relay.errors.contains("cannot play the source")
+        }
+        _ = try await sender.stop()
+        try await waitForWidths([128], in: ["a.ts"], relay)
+        #expect(try await relay.stop(within: 30).status == 0)
+        _ = try await recorder.stop()
+    }
+
     @Test func `a still picture is a slate, and a source that is not there yet is awaited`() async throws {
         _ = try await run(
             "ffmpeg",

@@ -1,12 +1,14 @@
 internal import FreshetCore
 internal import FreshetMedia
 internal import FreshetNet
+internal import Synchronization
 
 /// Reads a backup source into a feed on a thread of its own, and reopens it whenever it ends. Stops when it is released.
 final class BackupThread {
     /// What the thread and its owner share.
     private final class Control: @unchecked Sendable {
-        // Safe to share: the flag is accessed with the condition locked.
+        // Safe to share: `isStopped` is accessed with the condition locked.
+        let hasEnded = Atomic(false)
         private let condition = Condition()
         private var isStopped = false
 
@@ -26,35 +28,44 @@ final class BackupThread {
     /// The pause before a backup that cannot be played, or has an end, is opened again.
     private static let retryInterval = Nanoseconds.seconds(1)
 
-    private let feed: FrameFeed
     private let control = Control()
     private let scope: InterruptScope
-    private let thread: LoopThread
 
     /// Starts to read what `options` say.
     init(_ options: MediaInput.Options, into feed: FrameFeed) throws(StageError) {
         let (scope, control) = (try InterruptScope(), control)
         let thread = LoopThread(name: "freshet-backup") {
             scope.run { BackupThread.run(options, into: feed, control) }
+            control.hasEnded.store(true, ordering: .releasing)
         }
         guard let thread else { throw .failure("cannot start a thread: the system gives no more") }
-        (self.feed, self.scope, self.thread) = (feed, scope, thread)
+        thread.detach()
+        self.scope = scope
     }
 
-    deinit {
+    deinit { stop() }
+
+    /// True when the thread has ended.
+    var hasEnded: Bool { control.hasEnded.load(ordering: .acquiring) }
+
+    /// Ends the thread, once its feed is closed too. Does not wait.
+    func stop() {
         control.stop()
         scope.request()
-        feed.close()
-        thread.join()
     }
 
     private static func run(_ options: MediaInput.Options, into feed: FrameFeed, _ control: Control) {
         var context = StageContext(pool: PacketPool(slotCount: 16), random: PRNG(seed: 0))
-        var lastFailure: String?
+        var (options, lastFailure): (MediaInput.Options, String?) = (options, nil)
         repeat {
             do throws(StageError) {
                 try play(options, into: feed, control, context: &context)
             } catch {
+                // A session description, or a list of one URL, leads to a live source, which cannot be repeated.
+                if error.kind == .usage, options.rounds == nil {
+                    options.rounds = 1
+                    continue
+                }
                 if error.message != lastFailure {
                     feed.send(notice: "cannot play the backup: \(error.message)")
                 }

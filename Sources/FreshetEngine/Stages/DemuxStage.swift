@@ -162,7 +162,7 @@ public struct DemuxStage: Stage, ~Copyable {
     {
         let end = drainEnd ?? context.now + .milliseconds(500)
         drainEnd = end
-        while !isAtEnd, medium.isRealTime, MediaInterrupt.isRequested, MonotonicClock.now < end {
+        while !isAtEnd, medium.isFromNetwork, MediaInterrupt.isRequested, MonotonicClock.now < end {
             isIdle = output.isFull || context.pool.freeCount == 0
             if isIdle { return false }
             isAtEnd = (try? medium.read(into: &output, context: &context)) != true

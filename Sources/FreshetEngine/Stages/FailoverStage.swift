@@ -20,6 +20,8 @@ struct FailoverStage: Stage, ~Copyable {
 
     /// How soon a full demuxer is asked again.
     private static let retryInterval = Nanoseconds.milliseconds(5)
+    /// How long the end waits for the backup's thread, which a name lookup can hold.
+    private static let stopTimeout = Nanoseconds.seconds(1)
 
     private let options: MediaInput.Options
     private let timeout: Nanoseconds
@@ -27,6 +29,7 @@ struct FailoverStage: Stage, ~Copyable {
     private let files: InputFiles
     private var failover: FailoverSwitch?
     private var thread: BackupThread?
+    private var finishLimit: Instant?
     private(set) var nextDeadline: Instant?
 
     init(arguments: StageArguments) throws(StageError) {
@@ -64,8 +67,10 @@ struct FailoverStage: Stage, ~Copyable {
     ) throws(StageError) {
         guard let failover else { return }
         // What the source has read ahead is not played after the user has asked to stop.
-        if context.isStopping, !input.isEmpty, input[0].info.flags.delivery != .realTime { input.removeAll() }
-        try failover.take(&input)
+        if context.isStopping, !input.isEmpty, !input[0].info.flags.delivery.isFromNetwork {
+            input.removeAll()
+        }
+        failover.take(&input, context: &context)
         if !failover.give(into: &output, context: &context) { context.isReadable = false }
         try updateBackup(now: context.now)
         // A frame that waits for its time has a deadline of its own.
@@ -77,8 +82,11 @@ struct FailoverStage: Stage, ~Copyable {
     mutating func finish(into output: inout PacketBatch, context: inout StageContext) throws(StageError)
         -> Bool
     {
-        thread = nil
-        let isDone = failover?.finish(into: &output, context: &context) ?? true
+        thread?.stop()
+        let limit = finishLimit ?? context.now + FailoverStage.stopTimeout
+        finishLimit = limit
+        let hasGivenAll = failover?.finish(into: &output, context: &context) ?? true
+        let isDone = hasGivenAll && (thread?.hasEnded != false || context.now >= limit)
         nextDeadline = isDone ? nil : context.now + FailoverStage.retryInterval
         return isDone
     }
@@ -88,7 +96,7 @@ struct FailoverStage: Stage, ~Copyable {
     private mutating func updateBackup(now: Instant) throws(StageError) {
         guard let failover else { return }
         if isFile, !failover.needsBackup(at: now) {
-            if thread != nil { _ = failover.makeFeed() }
+            if thread != nil { failover.closeFeed() }
             thread = nil
         } else if thread == nil {
             thread = try BackupThread(options, into: failover.makeFeed())

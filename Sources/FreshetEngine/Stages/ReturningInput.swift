@@ -38,10 +38,10 @@ struct ReturningInput: ~Copyable {
         watch = canReopen && (returns || RunHost.current != nil) ? TrackWatch() : nil
     }
 
-    /// True while a source that keeps to real time is open.
-    var isRealTime: Bool {
+    /// True while a source that may be live is open.
+    var isFromNetwork: Bool {
         switch medium {
-        case .some(let medium): medium.delivery == .realTime
+        case .some(let medium): medium.delivery.isFromNetwork
         case .none: false
         }
     }

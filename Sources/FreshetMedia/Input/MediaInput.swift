@@ -94,9 +94,8 @@ public struct MediaInput: ~Copyable {
         if case .frames(let reader) = opened?.source { frames = reader }
         let delivery = opened?.delivery ?? .stored
         // A program behind a pipe may run at any speed, so its timestamps cannot be judged.
-        let isJudged = delivery == .server || delivery == .realTime
         let clock =
-            isJudged
+            delivery.isFromNetwork
             ? frames.map { LiveReader($0, name: options.name, isRealTime: delivery == .realTime) } : nil
         let packer = try frames.map { _ throws(StageError) in FramePacker(try FFmpeg.load()) }
         (self.stream, self.frames, self.packer) = (stream, clock ?? frames, packer)

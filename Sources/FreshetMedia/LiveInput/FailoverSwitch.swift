@@ -15,6 +15,9 @@ package final class FailoverSwitch {
     private var primaryDelivery = Delivery.stored
     /// Demuxes a primary that comes as a transport stream.
     private var demuxer: (worker: RemuxWorker, frames: FrameQueue)?
+    /// A transport stream that cannot be demuxed counts as away, and is dropped until then.
+    private var demuxerRetry = Instant.zero
+    private var demuxerFailure: String?
     private let primaryQueue = FrameQueue(capacity: 64)
     private var backup = TimedFrames()
     private var feed: FrameFeed?
@@ -38,8 +41,8 @@ package final class FailoverSwitch {
     }
 
     deinit {
-        demuxer?.frames.close()
-        demuxer?.worker.end()
+        endDemuxer()
+        closeFeed()
         close(descriptor)
     }
 
@@ -49,11 +52,18 @@ package final class FailoverSwitch {
     /// True while a frame of the primary waits for its time.
     package var holdsFrame: Bool { primary.deadline != nil }
 
-    /// A feed for the backup's frames, in place of any before. It must be closed before this switch is released.
+    /// A feed for the backup's frames, in place of any before.
     package func makeFeed() -> FrameFeed {
+        closeFeed()
         let made = FrameFeed(wakeup: descriptor)
-        (feed, backup) = (made, TimedFrames())
+        feed = made
         return made
+    }
+
+    /// Takes no more frames of the backup.
+    package func closeFeed() {
+        feed.take()?.queue.close()
+        backup = TimedFrames()
     }
 
     /// When ``give(into:context:)`` is to be called if nothing comes.
@@ -63,12 +73,12 @@ package final class FailoverSwitch {
     }
 
     /// Takes packets of the primary as far as there is space: frames, or a transport stream.
-    package func take(_ batch: inout PacketBatch) throws(StageError) {
+    package func take(_ batch: inout PacketBatch, context: inout StageContext) {
         while !primaryQueue.isFull, var packet = batch.popFirst() {
             primaryDelivery = packet.info.flags.delivery
             if let event = FrameEvent.take(from: &packet, ffmpeg) {
                 primaryQueue.append(event)
-            } else if try !startedDemuxer().write(&packet, waiting: 0) {
+            } else if context.now >= demuxerRetry, !demux(&packet, context: &context) {
                 return batch.prepend(packet)
             }
         }
@@ -78,10 +88,12 @@ package final class FailoverSwitch {
     package func give(into batch: inout PacketBatch, context: inout StageContext) -> Bool {
         let given = batch.count
         defer { Delivery.realTime.mark(batch, from: given) }
+        // At a stop, nothing that was received waits for its time.
+        let delivery = context.isStopping && primaryDelivery.isFromNetwork ? .realTime : primaryDelivery
         while FramePacker.canPut(into: batch, context: context) {
             if !ready.isEmpty {
                 packer.put(ready.removeFirst(), into: &batch, context: &context)
-            } else if let event = primary.next(by: primaryDelivery, now: context.now, read: readPrimary) {
+            } else if let event = primary.next(by: delivery, now: context.now, read: readPrimary) {
                 take(event, of: .primary, context: &context)
             } else if let feed,
                 let event = backup.next(
@@ -97,14 +109,32 @@ package final class FailoverSwitch {
 
     /// The primary has ended; true when all of it has been given. Else call again.
     package func finish(into batch: inout PacketBatch, context: inout StageContext) -> Bool {
-        feed = nil
+        closeFeed()
         let isDemuxed = (try? demuxer?.worker.finish(waiting: 0)) ?? true
-        if context.isStopping, primaryDelivery != .realTime { return true }
+        if context.isStopping, !primaryDelivery.isFromNetwork { return true }
         return !give(into: &batch, context: &context) && isDemuxed && !holdsFrame
     }
 
     private func readPrimary() -> FrameEvent? {
         primaryQueue.next(waits: false) ?? demuxer?.frames.next(waits: false)
+    }
+
+    /// False when the demuxer has no space for all of `packet`.
+    private func demux(_ packet: inout Packet, context: inout StageContext) -> Bool {
+        do throws(StageError) { return try startedDemuxer().write(&packet, waiting: 0) } catch {
+            if error.message != demuxerFailure {
+                context.report(.notice("cannot play the source: \(error.message)"))
+            }
+            (demuxerFailure, demuxerRetry) = (error.message, context.now + .seconds(1))
+            endDemuxer()
+            return true
+        }
+    }
+
+    private func endDemuxer() {
+        guard let (worker, frames) = demuxer.take() else { return }
+        frames.close()
+        worker.end()
     }
 
     private func startedDemuxer() throws(StageError) -> RemuxWorker {
@@ -132,8 +162,8 @@ package final class FailoverSwitch {
             let (packet, base) = (frame.sample.packet, format.tracks[frame.sample.track].timeBase)
             ffmpeg.move(packet, in: base, by: offset, .microseconds)
             if format.tracks[frame.sample.track].isPlayed {
-                end = max(
-                    end, ffmpeg.calls.av_rescale_q(packet.pointee.pts, base, .microseconds) + frame.span)
+                let stop = ffmpeg.calls.av_rescale_q(packet.pointee.pts, base, .microseconds) + frame.span
+                end = max(end, min(stop, time + TimestampLine.jumpLimit))
                 last = (time, context.now)
             }
             ready.append(.frame(frame.sample))

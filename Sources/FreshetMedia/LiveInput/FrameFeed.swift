@@ -25,6 +25,4 @@ package final class FrameFeed: Sendable {
     /// Hands over a notice.
     package func send(notice: String) { queue.append(.notice(notice)) }
 
-    /// Ends ``send(_:)``, also one that waits.
-    package func close() { queue.close() }
 }

@@ -1,4 +1,4 @@
-import FreshetCore
+package import FreshetCore
 
 extension Delivery {
     /// Protocols whose senders keep to real time.
@@ -13,6 +13,9 @@ extension Delivery {
     ]
     /// Formats that give data ahead of its time, however they are reached.
     private static let storedFormats: Set<String> = ["concat", "dash", "hls", "lavfi"]
+
+    /// True for a source that may be live and is no local program.
+    package var isFromNetwork: Bool { self == .server || self == .realTime }
 
     /// How an input of unknown length delivers. `scheme` is `nil` for a path; `formatName` is FFmpeg's.
     init(scheme: String?, formatName: String) {

@@ -76,7 +76,7 @@ struct LiveClock {
     private mutating func stepSize(to time: Int64, of track: LiveTrack, _ index: Int, arrival: Int64) -> Int64
     {
         let advance = time - track.time
-        let isEarly = track.lead(of: advance, arrival: arrival) > track.recentLead + LiveClock.stepLimit
+        let isEarly = track.lead(of: advance, arrival: arrival) > track.bestLead + LiveClock.stepLimit
         let isForward =
             advance > max(LiveClock.stepLimit, 4 * track.interval) && isEarly && isMeasuring
             && track.interval > 0

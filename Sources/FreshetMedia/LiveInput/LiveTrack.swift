@@ -7,6 +7,10 @@ struct LiveTrack {
     static let frozenLimit = 5
     /// How many windows a rate must last.
     private static let historyCount = 3
+    /// For how many windows a lead is remembered: a congested network may deliver its backlog that much later.
+    private static let memoryCount = 15
+    /// 142 years. No stream gets there, but damaged times can add up to it.
+    private static let end: Int64 = 1 << 52
 
     /// The frame that was earliest in a window.
     private struct Peak {
@@ -63,7 +67,12 @@ struct LiveTrack {
         leads.isEmpty ? position - windowPosition > 10_000_000 : (lead ?? lastLead) - lastLead > 2_000_000
     }
     /// How much the lead has changed in the last windows.
-    var unsteadiness: Int64 { (leads.max() ?? 0) - (leads.min() ?? 0) }
+    var unsteadiness: Int64 {
+        let recent = leads.suffix(LiveTrack.historyCount + 1)
+        return (recent.max() ?? 0) - (recent.min() ?? 0)
+    }
+    /// The largest lead that is remembered.
+    var bestLead: Int64 { max(recentLead, leads.max() ?? .min) }
     /// True when the timestamps have kept to real time in one of the last windows.
     var keepsRealTime: Bool { rates.contains { abs($0 - 1) <= LiveTrack.rateTolerance } }
 
@@ -100,7 +109,9 @@ struct LiveTrack {
         // Time cannot go back, so a track that is ahead runs at half speed. One that is far behind leaves a gap.
         let part = pending > 500_000 ? pending : max(-max(0, span) / 2, min(pending, max(0, span) / 2))
         pending -= part
-        (time, position, placed, self.arrival) = (next, position + advance, placed + span + part, arrival)
+        func limited(_ value: Int64) -> Int64 { max(-LiveTrack.end, min(LiveTrack.end, value)) }
+        (time, position, self.arrival) = (next, limited(position + advance), arrival)
+        placed = limited(placed + span + part)
     }
 
     /// Adds the last frame to the measurements of this window.
@@ -115,7 +126,7 @@ struct LiveTrack {
     /// Ends a window; false when it had no frame of this track.
     mutating func endWindow() -> Bool {
         guard let lead = lead.take(), let peak = peak.take() else { return false }
-        leads = leads.suffix(LiveTrack.historyCount) + [lead]
+        leads = leads.suffix(LiveTrack.memoryCount) + [lead]
         if let lastPeak {
             // The peaks of two windows may be neighbours.
             let span = max(peak.arrival - lastPeak.arrival, 1_000_000)

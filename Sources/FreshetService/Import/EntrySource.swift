@@ -65,9 +65,7 @@ struct EntrySource {
     func isExposed(by link: String, isStrict: Bool) -> Bool {
         let mayHaveOption = link.utf8.contains { $0 == UInt8(ascii: "=") || $0 == UInt8(ascii: "@") }
         if mayHaveOption, SafeText.hasSecret(link) { return true }
-        guard let url, isStrict || link.utf8.contains(url.host.utf8), let other = try? URLParts(link) else {
-            return false
-        }
+        guard let url, let other = try? URLParts(link) else { return false }
         let shared = Set(EntrySource.words(of: other))
         let folders = url.path.split(separator: "/").dropLast().suffix(2)
         if folders.count == 2, folders.allSatisfy(shared.contains) { return true }

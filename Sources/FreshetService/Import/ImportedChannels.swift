@@ -108,10 +108,11 @@ struct ImportedChannels: Sendable {
         if list.entries.isEmpty { notices.append("\(path) has no entries") }
         // The files that the service file gives these channels may be anywhere.
         let given = settings.samples.flatMap {
-            $0.plan.keyFiles + $0.plan.allStages.map { $0.text(ifAny: "ca-file") }
+            $0.plan.keyFiles + $0.plan.allStages.flatMap { ["ca-file", "backup"].map($0.text(ifAny:)) }
         }
         var allowed = FileLimits(
-            folders: [list.folder] + Set(given).filter { !$0.isEmpty }.map { RealPath.of($0) })
+            folders: [list.folder]
+                + Set(given).filter { !$0.isEmpty && !$0.contains("://") }.map { RealPath.of($0) })
         allowed.name = "the list's folder"
         limits.append((files, allowed))
         paths.append(path)

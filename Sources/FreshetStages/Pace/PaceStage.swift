@@ -142,8 +142,8 @@ public struct PaceStage: Stage, ~Copyable {
         if findsOut, !context.isStopping, !input.isEmpty || context.pool.freeCount == 0 { follows = false }
     }
 
-    /// True when what is held has been received from a live source, and not read ahead.
-    private var isLive: Bool { delivery == .realTime || delivery != .stored && follows }
+    /// True when what is held may have been received from a live source, and was not just read ahead.
+    private var isLive: Bool { delivery == .pipe ? follows : delivery != .stored }
 
     private mutating func move(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
@@ -220,7 +220,7 @@ public struct PaceStage: Stage, ~Copyable {
         // A stage behind may wait for its receivers before it takes anything. A file begins then; a live source does not
         // wait, and what it gave meanwhile is a backlog.
         if beginning == .offered, !output.isEmpty, !isOff {
-            if !isLive, !follows {
+            if delivery != .realTime, !follows {
                 pacer.postpone(now: clock)
                 live?.postpone(now: clock)
             }
