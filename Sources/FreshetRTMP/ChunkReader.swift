@@ -54,7 +54,7 @@ struct ChunkReader {
                 kind: .init(rawValue: header.type), timestamp: header.timestamp, streamID: header.streamID,
                 payload: streams[index].payload[...])
             endMessage(of: index)
-            try obey(message)
+            try apply(message)
             return message
         }
     }
@@ -66,7 +66,7 @@ struct ChunkReader {
         if streams[index].payload.capacity > ChunkReader.keptByteCount { streams[index].payload = [] }
     }
 
-    private mutating func obey(_ message: RTMPMessage) throws(RTMPError) {
+    private mutating func apply(_ message: RTMPMessage) throws(RTMPError) {
         if message.kind == .setChunkSize {
             chunkSize = Int(try message.number() & 0x7FFF_FFFF)
             if chunkSize == 0 { throw RTMPError("it set a chunk size of 0") }

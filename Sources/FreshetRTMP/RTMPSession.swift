@@ -12,7 +12,7 @@ package struct RTMPSession {
         case notice(String)
     }
 
-    private enum State { case new, connected, asking, publishing(FLVWriter) }
+    private enum State { case new, connected, awaitingAuthorization, publishing(FLVWriter) }
 
     /// The most bytes that a client may send while it does not publish, the handshake included.
     package static let setupByteLimit = 32 << 10
@@ -47,7 +47,7 @@ package struct RTMPSession {
     }
 
     /// True once the client has finished the handshake.
-    package var hasShakenHands: Bool { handshake.isDone }
+    package var isHandshakeComplete: Bool { handshake.isDone }
 
     /// Takes bytes from the client.
     package mutating func receive(_ bytes: ArraySlice<UInt8>) {
@@ -65,7 +65,7 @@ package struct RTMPSession {
     /// Reads up to the next event; `nil` when all is read. After an error the session is over.
     package mutating func next() throws(RTMPError) -> Event? {
         while true {
-            if case .asking = state { return nil }
+            if case .awaitingAuthorization = state { return nil }
             guard let message = try nextMessage() else { return nil }
             let event = try handle(message)
             guard replies.bytes.count <= RTMPSession.replyByteLimit else {
@@ -87,7 +87,7 @@ package struct RTMPSession {
     /// Replies that the client cannot publish, or no longer. The session is then over.
     package mutating func refuse(_ description: String) {
         guard handshake.isDone else { return }
-        // OBS gives up at this code, and shows its message about the stream key. It does not know BadName.
+        // OBS gives up at this code, and shows its message about the stream key.
         replies.status("NetStream.Publish.Denied", description, isError: true, streamID: streamID)
     }
 
@@ -150,14 +150,14 @@ package struct RTMPSession {
             createdCount += 1
             replies.result(.number(Double(createdCount)), transaction: transaction)
         case ("publish", .connected):
-            (self.streamID, state) = (streamID, .asking)
+            (self.streamID, state) = (streamID, .awaitingAuthorization)
             return .publish(RTMPPath(application, value(3)?.text ?? ""))
         case ("publish", _): throw RTMPError("it publishes two streams on one connection")
         case ("play", _), ("play2", _):
             replies.status(
-                "NetStream.Play.Failed", "This server only takes publishers.", isError: true,
+                "NetStream.Play.Failed", "This server only accepts publishers.", isError: true,
                 streamID: streamID)
-            throw RTMPError("it asks to play, and this port only takes publishers")
+            throw RTMPError("it asks to play, and this port only accepts publishers")
         case ("deleteStream", .publishing), ("closeStream", .publishing):
             (state, setupByteCount) = (.connected, 0)
             return .unpublish

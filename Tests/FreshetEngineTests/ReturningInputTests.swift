@@ -33,6 +33,8 @@ import Testing
     @Test func `only a listener that had a publisher or waited for one skips the back-off`() {
         let listener = "srt://0.0.0.0:9000?mode=listener"
         #expect(ListenerRetry.isImmediate(listener, hadPublisher: true, duration: .zero))
+        #expect(ListenerRetry.isImmediate("publish:", hadPublisher: true, duration: .zero))
+        #expect(!ListenerRetry.isImmediate("publish:", hadPublisher: false, duration: .milliseconds(5)))
         #expect(ListenerRetry.isImmediate(listener, hadPublisher: false, duration: .seconds(10)))
         #expect(!ListenerRetry.isImmediate(listener, hadPublisher: false, duration: .milliseconds(50)))
         #expect(

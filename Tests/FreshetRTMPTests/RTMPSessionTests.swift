@@ -73,9 +73,9 @@ private func amf(_ values: AMFValue...) -> [UInt8] { values.reduce(into: []) { $
         #expect(
             reply.count == 3073 && reply.starts(with: hex("03 00000000 00000000"))
                 && reply[1537...] == c1[...])
-        #expect(!client.session.hasShakenHands)
+        #expect(!client.session.isHandshakeComplete)
         try client.send(c1)
-        #expect(client.session.hasShakenHands)
+        #expect(client.session.isHandshakeComplete)
     }
 
     @Test(arguments: [RTMPMessage.Kind.command, .amf3Command])

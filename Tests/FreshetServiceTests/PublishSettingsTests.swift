@@ -26,6 +26,15 @@ import Testing
         #expect(error?.message.contains(expected) == true, "\(error?.message ?? "")")
     }
 
+    @Test(arguments: [
+        ("publish: { srt: '*:8890' }", 1), ("publish: { srt: '8890' }", 0),
+        ("listen: '*:8080', publish: { srt: '*:8890' }", 0),
+        ("publish: { srt: '*:8890', 'srt-passphrase': 'open-sesame' }", 0),
+    ])
+    func `an SRT port that is more open than HTTP gets a warning`(settings: String, count: Int) throws {
+        #expect(try configuration("{ \(settings) }").warnings.count { $0.contains("by SRT") } == count)
+    }
+
     @Test func `a published channel needs a port`() {
         let error = #expect(throws: PipelineError.self) {
             try configuration("{ channels: { a: { \(published) } } }")

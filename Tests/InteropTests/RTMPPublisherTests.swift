@@ -122,7 +122,7 @@ struct RTMPPublisherTests {
         #expect(try await ffmpeg(url("show/\(key)")).end().errors.contains("has another publisher"))
         #expect(
             try await run("ffprobe", ["-v", "error", url("show/\(key)")]).errors.contains(
-                "only takes publishers"))
+                "only accepts publishers"))
 
         first.signal(SIGSTOP)
         try await served.channel("show", is: "waiting")

@@ -43,7 +43,7 @@ package final class PublishDirectory: Sendable {
                     entry.point.disconnect(because: "the key has changed")
                     entries[name]?.key = key
                 } else {
-                    entry.point.disconnect(because: "the channel takes no publishers now")
+                    entry.point.disconnect(because: "the channel accepts no publishers now")
                     entries[name] = nil
                 }
             }
@@ -79,7 +79,7 @@ package final class PublishDirectory: Sendable {
         _ peer: Publisher.Peer, to name: String, key: String, isNext: Bool
     ) throws(PublishPoint.Refusal) {
         try withPoint(of: name, key: key, for: peer) { point throws(PublishPoint.Refusal) in
-            if !isNext { try point.checkVacancy() }
+            if !isNext { try point.checkIsFree() }
         }
     }
 
@@ -103,9 +103,8 @@ package final class PublishDirectory: Sendable {
             let point = entries[name]?.point
             func refuse(_ reason: String) { self.refuse(peer, of: name, at: point, reason) }
             guard let entry = entries[name] else {
-                // A name without a key may be a key in the wrong place.
-                let shown = String(String.UnicodeScalarView(name.unicodeScalars.prefix(64)))
-                refuse(key.isEmpty ? "it must give a name and a key" : "nothing is published as '\(shown)'")
+                // The name is not logged: it may be a key in the wrong place.
+                refuse(key.isEmpty ? "it must give a name and a key" : "nothing is published under its name")
                 throw .denied
             }
             guard entry.hasKey(key) else {

@@ -15,6 +15,8 @@ final class RTMPConnection {
     let socket: TCPConnection
     /// When it is closed; `nil` while it publishes.
     private(set) var deadline: Instant?
+    /// When it was accepted.
+    let start: Instant
     private(set) var publisher: Publisher?
     /// The server does not watch it, because its publisher is full.
     var isPaused = false
@@ -27,26 +29,26 @@ final class RTMPConnection {
     /// A client that has connected at `now`. Its publisher signals `wakeup`.
     init(_ socket: TCPConnection, directory: PublishDirectory, wakeup: Wakeup, now: Instant) {
         (self.socket, self.directory, self.wakeup) = (socket, directory, wakeup)
-        deadline = now + RTMPConnection.setupTimeout
+        (start, deadline) = (now, now + RTMPConnection.setupTimeout)
     }
 
     /// True when it has finished the handshake and is not refused.
-    var hasShakenHands: Bool { session?.hasShakenHands ?? false }
+    var isHandshakeComplete: Bool { session?.isHandshakeComplete ?? false }
 
     private var peer: Publisher.Peer {
         Publisher.Peer(protocolName: "rtmp", address: "\(socket.peer)", container: .flv)
     }
 
-    /// Reads once, by way of `buffer`; false when the client has closed the connection.
+    /// Reads once, using `buffer`; false when the client has closed the connection.
     func read(using buffer: inout [UInt8], now: Instant) -> Bool {
         guard let count = socket.receive(into: &buffer) else { return false }
         session?.receive(buffer[..<count])
         do throws(RTMPError) {
             while let event = try session?.next() { handle(event, now: now) }
-            passOn()
+            forward()
             sendReply()
         } catch {
-            passOn()
+            forward()
             end(error.message)
             refuse("Refused: \(error.message).", now: now)
         }
@@ -75,14 +77,14 @@ final class RTMPConnection {
                     now: now)
             }
         case .unpublish:
-            passOn()
+            forward()
             end(nil)
             deadline = now + RTMPConnection.setupTimeout
         case .notice(let text): publisher?.warn(text)
         }
     }
 
-    private func passOn() {
+    private func forward() {
         session?.flv.withUnsafeBytes { publisher?.write($0) }
         let isSmall = session?.flv.capacity ?? 0 <= Publisher.backPressureByteCount
         session?.flv.removeAll(keepingCapacity: isSmall)

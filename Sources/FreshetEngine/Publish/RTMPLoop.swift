@@ -104,7 +104,8 @@ final class RTMPLoop {
         }
     }
 
-    /// Closes a connection of the host that has the most: the oldest without a handshake, or else the oldest.
+    /// Closes a connection of the host that has the most: one that is slow to publish, or else one without a
+    /// handshake, or else the oldest.
     private func evict() {
         // One host has a whole /64 of IPv6.
         func host(_ connection: RTMPConnection) -> UInt64 {
@@ -113,7 +114,10 @@ final class RTMPLoop {
         }
         var counts: [UInt64: Int] = [:]
         for connection in pending.values { counts[host(connection), default: 0] += 1 }
-        let ranks = pending.lazy.map { (-counts[host($1), default: 0], $1.hasShakenHands ? 1 : 0, $0) }
+        let slow = MonotonicClock.now - .seconds(2)
+        let ranks = pending.lazy.map {
+            (-counts[host($1), default: 0], $1.start < slow ? 0 : $1.isHandshakeComplete ? 2 : 1, $0)
+        }
         if let first = ranks.min(by: <) { close(first.2, "too many connections have not begun to publish") }
     }
 }

@@ -9,8 +9,7 @@ package enum ListenerRetry {
 
     /// True when `location` listens, and its last attempt had a publisher or waited for one.
     package static func isImmediate(_ location: String, hadPublisher: Bool, duration: Nanoseconds) -> Bool {
-        // A publish point has no port of its own, and each attempt waits for a publisher.
-        if location == PublishPoint.channelLocation { return true }
-        return URLParts.isListener(location) && (hadPublisher || duration >= openTimeout)
+        let isListener = location == PublishPoint.channelLocation || URLParts.isListener(location)
+        return isListener && (hadPublisher || duration >= openTimeout)
     }
 }

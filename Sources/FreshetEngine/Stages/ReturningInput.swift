@@ -124,7 +124,10 @@ struct ReturningInput: ~Copyable {
         medium = nil
         let duration = MonotonicClock.now - attemptStart
         let hadPublisher = wasOpen || listener?.isListening == true
-        if ListenerRetry.isImmediate(options.location, hadPublisher: hadPublisher, duration: duration) {
+        // A channel's publish point has no port that could fail, and each attempt waits for a publisher.
+        if options.location == PublishPoint.channelLocation
+            || ListenerRetry.isImmediate(options.location, hadPublisher: hadPublisher, duration: duration)
+        {
             (retryTime, wait) = (context.now, ReturningInput.firstWait)
             return
         }

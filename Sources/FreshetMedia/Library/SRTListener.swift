@@ -7,7 +7,7 @@ package typealias MappedAddress = (high: UInt64, low: UInt64, port: UInt16)
 
 /// Decides on the callers of an ``SRTListener``. libsrt calls it on the thread that receives for all connections, so it
 /// must not wait.
-package protocol SRTGate: AnyObject, Sendable {
+package protocol SRTAccessControl: AnyObject, Sendable {
     /// Why the caller at `peer` is refused; `nil` admits it. The handshake may still fail afterwards.
     func rejection(of socket: SRTSocket, at peer: MappedAddress, streamID: String) -> SRTListener.Rejection?
     /// The handshake of the last caller has failed, for `reason` if that is known.
@@ -32,8 +32,8 @@ package final class SRTListener: @unchecked Sendable {
     }
 
     private final class Owner {
-        let gate: any SRTGate
-        init(_ gate: any SRTGate) { self.gate = gate }
+        let access: any SRTAccessControl
+        init(_ access: any SRTAccessControl) { self.access = access }
     }
 
     private let listener: OpaquePointer
@@ -41,18 +41,19 @@ package final class SRTListener: @unchecked Sendable {
     private let log: SRTLog
 
     /// Listens at `address`, which messages call `name`. `::` also takes IPv4.
-    package init(at address: MappedAddress, scope: UInt32, name: String, gate: any SRTGate) throws(StageError)
+    package init(at address: MappedAddress, scope: UInt32, name: String, access: any SRTAccessControl)
+        throws(StageError)
     {
         _ = try FFmpeg.load()
         var message = [CChar](repeating: 0, count: 512)
         guard csrt_load(&message, message.count) == 0 else {
             throw .failure("cannot listen for SRT: \(FFmpeg.text(message))")
         }
-        let owner = Owner(gate)
-        let log = SRTLog(listenerPort: address.port, onRefusal: gate.handshakeFailed)
-        let ask: csrt_gate = { owner, number, peer, streamID in
+        let owner = Owner(access)
+        let log = SRTLog(listenerPort: address.port, onRefusal: access.handshakeFailed)
+        let ask: csrt_access_control = { owner, number, peer, streamID in
             guard let owner, let streamID else { return Rejection.internalError.rawValue }
-            let rejection = Unmanaged<Owner>.fromOpaque(owner).takeUnretainedValue().gate.rejection(
+            let rejection = Unmanaged<Owner>.fromOpaque(owner).takeUnretainedValue().access.rejection(
                 of: SRTSocket(number: number), at: (peer.high, peer.low, peer.port),
                 streamID: String(cString: streamID))
             return rejection?.rawValue ?? 0

@@ -18,7 +18,7 @@ package struct SRTSocket: Hashable, Sendable {
 
     let number: Int32
 
-    /// Sets the options that the handshake uses; only in the listener's gate. False when libsrt refuses one.
+    /// Sets the options that the handshake uses; only in the listen callback. False when libsrt refuses one.
     package func configure(passphrase: String?, latency: Nanoseconds, receivePacketCount: Int) -> Bool {
         csrt_configure(number, passphrase ?? "", Int32(latency.count / 1_000_000), Int32(receivePacketCount))
     }

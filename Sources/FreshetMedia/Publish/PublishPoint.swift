@@ -83,7 +83,7 @@ package final class PublishPoint: Sendable {
         _ peer: Publisher.Peer, wakeServer: @escaping @Sendable () -> Void
     ) throws(Refusal) -> Publisher {
         try state.withLock { state throws(Refusal) in
-            try PublishPoint.checkVacancy(state)
+            try PublishPoint.checkIsFree(state)
             let publisher: Publisher
             do throws(StageError) { publisher = try Publisher(peer, log: log, wakeServer: wakeServer) } catch
             {
@@ -100,11 +100,11 @@ package final class PublishPoint: Sendable {
     }
 
     /// Throws when a publisher would not be admitted now.
-    package func checkVacancy() throws(Refusal) {
-        try state.withLock { state throws(Refusal) in try PublishPoint.checkVacancy(state) }
+    package func checkIsFree() throws(Refusal) {
+        try state.withLock { state throws(Refusal) in try PublishPoint.checkIsFree(state) }
     }
 
-    private static func checkVacancy(_ state: State) throws(Refusal) {
+    private static func checkIsFree(_ state: State) throws(Refusal) {
         if let other = state.latest, !other.isEnded, other.silence < deadInterval {
             throw .busy("\(other.peer.name) is still sending")
         }

@@ -109,7 +109,10 @@ final class Channel {
     /// Does what is due; returns when to call again if nothing happens.
     func advance(to now: Instant) -> Instant? {
         let isWanted = !isRemoved && !isUnwanted(at: now)
-        if !isWanted { stop() }
+        // A channel that was removed and added again in one turn has a new publish point.
+        if !isWanted || status.publishPoint !== resources.publishing.directory.point(of: definition.name) {
+            stop()
+        }
         let isFinished = run?.hosted.poll() ?? false
         report()
         if isFinished { end(at: now) }

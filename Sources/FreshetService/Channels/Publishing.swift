@@ -24,12 +24,12 @@ final class Publishing {
         do throws(StageError) {
             if let address = settings.rtmp {
                 servers.append(try RTMPServer(at: address, directory: directory))
-                log.write(.info, "taking RTMP publishers at \(address)")
+                log.write(.info, "accepting RTMP publishers at \(address)")
             }
             if let address = settings.srt {
                 servers.append(
                     try SRTServer(at: address, channels: channels, points: directory, waker: waker))
-                log.write(.info, "taking SRT publishers and readers at \(address)")
+                log.write(.info, "accepting SRT publishers and readers at \(address)")
             }
         } catch { throw PipelineError(error, at: nil) }
     }

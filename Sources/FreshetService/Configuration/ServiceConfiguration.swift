@@ -153,7 +153,14 @@ package struct ServiceConfiguration: Sendable {
         for channel in imports.samples {
             warnings.add(channel.plan.pipeline, of: "\(channel.value.location)")
         }
-        return warnings.lines + imports.notices
+        let isSRTOpen = fixed.publish.srt.map { $0.host?.isLoopback != true } ?? false
+        let exposure =
+            isSRTOpen && fixed.listen.isLoopback && fixed.publish.srtOptions.passphrase == nil
+            ? [
+                "the service: HTTP is for this host only, but any host can read its channels by SRT; set srt-passphrase"
+            ]
+            : []
+        return warnings.lines + exposure + imports.notices
     }
 
     /// The channels and their stages, for `freshet check`.
@@ -167,6 +174,7 @@ package struct ServiceConfiguration: Sendable {
         let ports = [("RTMP", fixed.publish.rtmp), ("SRT", fixed.publish.srt)].compactMap { name, address in
             address.map { "\(name) publishers at \($0)" }
         }
-        return ([head] + ports + channels.map { "\($0.name): \($0.stagesText)" } + imported).joined(separator: "\n")
+        return ([head] + ports + channels.map { "\($0.name): \($0.stagesText)" } + imported).joined(
+            separator: "\n")
     }
 }

@@ -24,7 +24,7 @@ struct SRTAdmission: Sendable {
 ///
 /// An admission reserves nothing. libsrt checks the passphrase afterwards, and a caller that fails then must not have
 /// displaced a publisher or started a channel.
-final class SRTHandshakes: SRTGate {
+final class SRTHandshakes: SRTAccessControl {
     private typealias Rejection = SRTListener.Rejection
 
     private struct State {
@@ -100,7 +100,7 @@ final class SRTHandshakes: SRTGate {
             socket.configure(
                 passphrase: admission.passphrase, latency: options.latency, receivePacketCount: packetCount)
         else {
-            return refuse(admission, "libsrt does not take the connection's settings", as: .internalError)
+            return refuse(admission, "libsrt does not accept the connection's settings", as: .internalError)
         }
         state.withLock { state in
             state.pending[socket] = (admission, MonotonicClock.now)
@@ -111,7 +111,10 @@ final class SRTHandshakes: SRTGate {
     }
 
     func handshakeFailed(reason: String?) {
-        guard let socket = state.withLock({ $0.current.take() }), let admission = take(socket) else { return }
+        // libsrt also refuses callers without the callback. The last one admitted is connected then.
+        guard let socket = state.withLock({ $0.current.take() }), !socket.isConnected,
+            let admission = take(socket)
+        else { return }
         refuse(admission, reason ?? "its handshake failed")
     }
 

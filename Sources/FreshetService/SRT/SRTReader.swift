@@ -9,13 +9,15 @@ import FreshetNet
 /// newest keyframe.
 final class SRTReader {
     /// What is sent in a turn beyond 1.5 times the stream's growth. A reader begins at a past keyframe, and a burst of all
-    /// that has come since would overflow a narrow link.
+    /// that has come since would overflow a low-bandwidth link.
     private static let catchUpByteCount = 4 * SRTSocket.messageByteCount
     /// How much longer than its latency a reader may take to acknowledge.
     private static let acknowledgeTimeout = Nanoseconds.seconds(1)
     /// A stalled reader gets a null packet at this interval. libsrt drops old packets only when it is given a new one,
     /// and a peer whose buffer was full acknowledges again only when a new one arrives.
     private static let probeInterval = Nanoseconds.seconds(1)
+    /// One that stays stalled for so long is disconnected, as an HTTP client is.
+    private static let stallTimeout = Nanoseconds.seconds(30)
     private static let nullPacket: [UInt8] = [0x47, 0x1F, 0xFF, 0x10] + repeatElement(0xFF, count: 184)
     /// Just below the size of libsrt's send buffer.
     private static let unacknowledgedLimit = 8000
@@ -39,6 +41,7 @@ final class SRTReader {
     private var streamByteCount: Int?
     /// Set while it is stalled.
     private var probeDeadline: Instant?
+    private var stallEnd = Instant.zero
     private var closeDeadline: Instant?
 
     init(_ socket: SRTSocket, _ admission: SRTAdmission, routes: StreamRoutes) {
@@ -46,7 +49,8 @@ final class SRTReader {
         self.admission = admission
         self.routes = routes
         client = routes.client(at: admission.address)
-        latency = socket.sendLatency
+        // The caller chooses it, and it decides how much is kept for one that does not acknowledge.
+        latency = min(socket.sendLatency, .seconds(8))
     }
 
     /// False while it waits for the channel's first packet.
@@ -91,6 +95,7 @@ final class SRTReader {
     private func probe(at now: Instant) -> Progress {
         if let probeDeadline, now < probeDeadline { return .busy }
         let isFirst = probeDeadline == nil
+        if isFirst { stallEnd = now + SRTReader.stallTimeout } else if now >= stallEnd { return .ended }
         probeDeadline = now + SRTReader.probeInterval
         return isFirst || SRTReader.nullPacket.withUnsafeBytes(socket.send) ? .busy : .ended
     }

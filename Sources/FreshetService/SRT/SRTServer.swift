@@ -46,7 +46,7 @@ final class SRTServer {
     ) throws(StageError) {
         let signal = Signal()
         let handshakes = SRTHandshakes(channels: channels, points: points, wake: signal.raise)
-        let listener = try SRTServer.listen(at: address, gate: handshakes)
+        let listener = try SRTServer.listen(at: address, access: handshakes)
         let thread = LoopThread(name: "freshet-srt") {
             listener.withOwnLog {
                 SRTServer.run(
@@ -65,13 +65,13 @@ final class SRTServer {
         thread.join()
     }
 
-    private static func listen(at address: PublishAddress, gate: SRTHandshakes) throws(StageError)
+    private static func listen(at address: PublishAddress, access: SRTHandshakes) throws(StageError)
         -> SRTListener
     {
         func listen(at host: SocketAddress) throws(StageError) -> SRTListener {
             let (high, low) = host.mapped
             return try SRTListener(
-                at: (high, low, address.port), scope: host.scope, name: address.description, gate: gate)
+                at: (high, low, address.port), scope: host.scope, name: address.description, access: access)
         }
         if let host = address.host { return try listen(at: host) }
         // A kernel may lack IPv6.

@@ -50,7 +50,7 @@ enum {
 struct csrt_listener {
     SRTSOCKET socket;
     int epoll;
-    csrt_gate gate;
+    csrt_access_control access;
     void *owner;
 };
 
@@ -107,26 +107,28 @@ static bool bind_to(SRTSOCKET socket, struct csrt_address address, uint32_t scop
     return set(socket, SRTO_IPV6ONLY, 0) && library.srt_bind(socket, (struct sockaddr *)&v6, sizeof v6) == 0;
 }
 
-static int ask_gate(void *opaque, SRTSOCKET socket, int version, const struct sockaddr *peer, const char *stream_id) {
+static int listen_callback(void *opaque, SRTSOCKET socket, int version, const struct sockaddr *peer,
+                           const char *stream_id) {
     (void)version;
     struct csrt_listener *listener = opaque;
-    int reason = listener->gate(listener->owner, socket, from_system(peer), stream_id == NULL ? "" : stream_id);
+    int reason = listener->access(listener->owner, socket, from_system(peer), stream_id == NULL ? "" : stream_id);
     if (reason == 0) return 0;
     library.srt_setrejectreason(socket, reason);
     return -1;
 }
 
-struct csrt_listener *csrt_listen(struct csrt_address address, uint32_t scope, csrt_gate gate, void *owner, int *error) {
+struct csrt_listener *csrt_listen(struct csrt_address address, uint32_t scope, csrt_access_control access,
+                                  void *owner, int *error) {
     struct csrt_listener *listener = malloc(sizeof *listener);
     *error = ENOMEM;
     if (listener == NULL) return NULL;
-    *listener = (struct csrt_listener){library.srt_create_socket(), library.srt_epoll_create(), gate, owner};
+    *listener = (struct csrt_listener){library.srt_create_socket(), library.srt_epoll_create(), access, owner};
     SRTSOCKET socket = listener->socket;
     // Accepted sockets inherit these. With SRTO_REUSEADDR, libsrt would share the port with FFmpeg's sockets.
     // It drops unacknowledged packets 2 s after their latency, so that a sender can stop before that.
     if (set(socket, SRTO_RCVSYN, 0) && set(socket, SRTO_SNDSYN, 0) && set(socket, SRTO_REUSEADDR, 0)
         && set(socket, SRTO_SNDDROPDELAY, 2000) && library.srt_epoll_set(listener->epoll, SRT_EPOLL_ENABLE_EMPTY) >= 0
-        && bind_to(socket, address, scope) && library.srt_listen_callback(socket, ask_gate, listener) == 0
+        && bind_to(socket, address, scope) && library.srt_listen_callback(socket, listen_callback, listener) == 0
         && library.srt_listen(socket, BACKLOG) == 0) {
         return listener;
     }

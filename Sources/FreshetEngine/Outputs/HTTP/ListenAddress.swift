@@ -8,6 +8,9 @@ package struct ListenAddress: Equatable, Sendable {
     /// The port; 0 for any.
     package let port: Int
 
+    /// True when only this host can connect.
+    package var isLoopback: Bool { SocketAddress(address, port: 0)?.isLoopback == true }
+
     /// `port` of the loopback.
     package init(loopbackPort port: Int) { (address, self.port) = ("127.0.0.1", port) }
 

@@ -12,7 +12,7 @@ struct csrt_address {
 };
 
 /// Decides on a caller during its handshake, on a thread of libsrt. Returns 0 to admit it, or a reject reason.
-typedef int (*csrt_gate)(void *owner, int32_t socket, struct csrt_address peer, const char *stream_id);
+typedef int (*csrt_access_control)(void *owner, int32_t socket, struct csrt_address peer, const char *stream_id);
 
 struct csrt_listener;
 
@@ -20,8 +20,9 @@ struct csrt_listener;
 int csrt_load(char *message, size_t capacity);
 
 /// Listens at `address`; `::` also takes IPv4. Returns NULL with an errno value in `error`.
-struct csrt_listener *csrt_listen(struct csrt_address address, uint32_t scope, csrt_gate gate, void *owner, int *error);
-/// Stops listening. The gate is not called afterwards.
+struct csrt_listener *csrt_listen(struct csrt_address address, uint32_t scope, csrt_access_control access,
+                                  void *owner, int *error);
+/// Stops listening. The access control callback is not called afterwards.
 void csrt_listener_close(struct csrt_listener *listener);
 /// The next socket whose handshake is complete, or -1.
 int32_t csrt_accept(struct csrt_listener *listener);
@@ -30,7 +31,7 @@ void csrt_watch(struct csrt_listener *listener, int32_t socket, bool is_watched)
 /// Writes the watched sockets that have a message or are broken, at most 256, and returns their number.
 int csrt_ready(struct csrt_listener *listener, int32_t *sockets, int capacity);
 
-/// Sets up a socket from within the gate. An empty `passphrase` means none. Returns false if libsrt refuses a value.
+/// Sets up a socket from within the access control callback. An empty `passphrase` means none. Returns false if libsrt refuses a value.
 bool csrt_configure(int32_t socket, const char *passphrase, int latency_ms, int receive_packets);
 /// Reads a message and its sequence number. Returns its length, 0 if none is due, or -1 if none is due and the
 /// connection is broken.
