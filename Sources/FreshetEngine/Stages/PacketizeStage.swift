@@ -33,6 +33,9 @@ public struct PacketizeStage: Stage, ~Copyable {
                     "rate", .bitRate, default: "4M",
                     "bit rate for pacing a transport stream that has no PCR"),
                 StageParameter(
+                    "immediate", .flag, default: "false",
+                    "each frame of a camera or encoder leaves at once, for outputs that take bursts"),
+                StageParameter(
                     "ssrc", .integer(0...Int(UInt32.max)), default: "", "RTP SSRC, even; left out: random"),
             ],
             example: "demux input=media/clip.mp4 ! packetize ! pace ! multicast-send group=239.77.1.1:5004")
@@ -50,10 +53,13 @@ public struct PacketizeStage: Stage, ~Copyable {
     private let muxer: SampleMuxer
     private var isMuxerFinished = false
     private var delivery = Delivery.stored
+    private let isImmediate: Bool
+    private var order = FrameOrder()
 
     /// A stage with the given parameters; opens nothing.
     public init(arguments: StageArguments) throws(StageError) {
         self.arguments = arguments
+        isImmediate = arguments.flag("immediate")
         var options = SampleMuxer.Options()
         options.muxRate = arguments.bitRate("mux-rate") ?? 0
         options.programName = arguments.text("program")
@@ -101,7 +107,9 @@ public struct PacketizeStage: Stage, ~Copyable {
             // The muxer holds no more than one hand-over's worth: what it made goes out before it is given
             // more.
             guard let packet = input.popFirst() else { return }
+            if packet.info.flags.contains(.hasMediaTime) { order.take(packet.info.mediaTime) }
             try muxer.take(packet)
+            if isFlushed, order.isInterleaved, input.isEmpty { try muxer.drain() }
             drainTime = delivery == .realTime && input.isEmpty ? context.now + .seconds(1) : nil
             report(context: &context)
         }
@@ -149,6 +157,7 @@ public struct PacketizeStage: Stage, ~Copyable {
     /// Hands what the muxer made to the packetizer; false when not all of it found room.
     private mutating func giveMuxed(into output: inout PacketBatch, context: inout StageContext) -> Bool {
         defer { wasFull = output.isFull }
+        if muxer.unread.isEmpty { return true }
         while !muxer.unread.isEmpty {
             let bytes = muxer.unread
             let count = packetizer.take(bytes.bytes, arrival: context.now, context: &context)
@@ -157,8 +166,11 @@ public struct PacketizeStage: Stage, ~Copyable {
             packetizer.advance(into: &output, context: &context)
             if count == 0 && output.count == before { return false }
         }
+        if isFlushed { packetizer.flush(into: &output) }
         return true
     }
+
+    private var isFlushed: Bool { isImmediate && delivery == .realTime }
 
     private func report(context: inout StageContext) {
         for notice in muxer.notices { context.report(.notice(notice)) }

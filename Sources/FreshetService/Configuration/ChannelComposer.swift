@@ -80,7 +80,9 @@ struct ChannelComposer {
             ? [("input", PublishPoint.channelLocation), ("reconnect", "true")] : urls.map { ("input", $0) }
         if text("pace") == "off" { values.append(("tee.policy", "wait")) }
         // Only datagrams need even spacing.
-        if targets.isEmpty, text("name") == nil { values.append(("pace.smooth", "false")) }
+        if targets.isEmpty, text("name") == nil {
+            values += [("pace.smooth", "false"), ("packetize.immediate", "true")]
+        }
         guard URLParts.scheme(of: urls[0]) != nil else { return values }
         // A server that has gone silent is opened again; receivers are not told that the stream has ended.
         if !urls.contains(where: URLParts.isListener) { values.append(("timeout", "10")) }

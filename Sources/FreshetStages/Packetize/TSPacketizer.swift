@@ -140,6 +140,17 @@ public struct TSPacketizer: ~Copyable {
         release(into: &output)
     }
 
+    /// Gives what is held at the time of the last reference, without waiting for the next one or for a full datagram.
+    package mutating func flush(into output: inout PacketBatch) {
+        guard let known = timeline.knownPosition else { return }
+        isLastOpen = false
+        while timedCount < held.count {
+            held[timedCount].packet.info.mediaTime = timeline.time(at: known)
+            timedCount &+= 1
+        }
+        release(into: &output)
+    }
+
     /// The stream has ended: gives what is held, at the last rate. Call until it returns true.
     public mutating func finish(into output: inout PacketBatch, context: inout StageContext) -> Bool {
         release(into: &output)

@@ -29,6 +29,29 @@ import Testing
         }
     }
 
+    @Test func `a flush gives each frame whole, without the next reference and with times that never fall`() {
+        var context = StageContext(pool: PacketPool(slotCount: 64), random: PRNG(seed: 1))
+        var packetizer = TSPacketizer(TSPacketizer.Configuration())
+        var output = PacketBatch(capacity: 64)
+        var (stream, made) = (MadeStream(seed: 3), Packetized())
+        for frame in 0..<20 {
+            let start = stream.bytes.count
+            stream.reference(pid: 256, ticks: Int64(frame) * 1_080_000)
+            for _ in 0..<frame { stream.payload(pid: 256) }
+            let bytes = Array(stream.bytes[start...])
+            _ = bytes.withUnsafeBytes {
+                packetizer.take(RawSpan(_unsafeBytes: $0), arrival: .zero, context: &context)
+            }
+            packetizer.flush(into: &output)
+            while let packet = output.popFirst() { made.add(packet) }
+            if frame == 0 { continue }
+            #expect(made.bytes == stream.bytes)
+            #expect(made.infos.last?.mediaTime.ticks == Int64(frame) * 1_080_000 || frame == 1)
+        }
+        let times = made.infos.map(\.mediaTime.ticks)
+        #expect(times == times.sorted())
+    }
+
     @Test(arguments: [200_000, 3_000_000, 19_392_658, 60_000_000] as [Int64])
     func constantRateTimesAreExactToTheTick(bitRate: Int64) {
         var stream = MadeStream(seed: 2)
