@@ -84,6 +84,7 @@ final class InputContainer {
         self.context = context
         usedOptions = settings.taken(of: options.settings)
         timeout.watched = context
+        if formatName == "flv" { cffmpeg_release_zero_pages(context) }
         if bridge != nil, options.url.contains("://"), formatName == "mpjpeg" { useArrivalTimes() }
         try probe()
     }

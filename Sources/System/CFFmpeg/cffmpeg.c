@@ -3,11 +3,13 @@
 
 #include <cloader.h>
 #include <errno.h>
+#include <malloc.h>
 #include <poll.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #define TEXT_(x) #x
@@ -235,5 +237,14 @@ int cffmpeg_wait_readable(int descriptor, int milliseconds) {
         if (count == 0) return 0;
         if (waiting[1].revents != 0 || waiting[2].revents != 0) continue;
         return 1;
+    }
+}
+
+void cffmpeg_release_zero_pages(AVFormatContext *context) {
+    uintptr_t size = (uintptr_t)sysconf(_SC_PAGESIZE), start = (uintptr_t)context->priv_data;
+    uintptr_t end = start + malloc_usable_size(context->priv_data);
+    for (uintptr_t page = (start + size - 1) / size * size; page + size <= end; page += size) {
+        char *bytes = (char *)page;
+        if (bytes[0] == 0 && memcmp(bytes, bytes + 1, size - 1) == 0) madvise(bytes, size, MADV_DONTNEED);
     }
 }

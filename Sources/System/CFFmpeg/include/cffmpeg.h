@@ -207,6 +207,10 @@ int cffmpeg_add_stream_side_data(
 /// Removes the side data of `type` from `packet`.
 void cffmpeg_remove_packet_side_data(AVPacket *_Nonnull packet, enum AVPacketSideDataType type);
 
+/// Gives the system those pages of a demuxer's state that hold only zeros, as they still do afterwards. The FLV demuxer
+/// of FFmpeg 5.1 clears 2 MB that it uses only for damaged input.
+void cffmpeg_release_zero_pages(AVFormatContext *_Nonnull context);
+
 enum { CFFMPEG_MATROSKA_KEEPS_ROTATION = LIBAVFORMAT_VERSION_INT >= AV_VERSION_INT(60, 16, 100) };
 
 /// Error codes that are macros in FFmpeg.
