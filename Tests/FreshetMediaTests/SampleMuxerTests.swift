@@ -38,6 +38,23 @@ import Testing
         #expect(try #require(gaps.min()) > 0)
     }
 
+    @Test func `a drain leaves nothing for the end, not even the short frames of silence`() throws {
+        let path = try clips.make("a.mp4", "\(Clips.video) -f lavfi -i anullsrc=d=1.3 \(Clips.h264) -c:a aac")
+        var input = try MediaInput(.init(location: path))
+        var context = StageContext(pool: PacketPool(slotCount: 512), random: PRNG(seed: 1))
+        let muxer = try SampleMuxer(SampleMuxer.Options())
+        var batch = PacketBatch(capacity: 64)
+        var hasMore = true
+        while hasMore {
+            hasMore = try input.read(into: &batch, context: &context)
+            while let packet = batch.popFirst() { try muxer.take(packet) }
+        }
+        try muxer.drain()
+        let byteCount = muxer.unread.count
+        try muxer.finish()
+        #expect(byteCount > 0 && muxer.unread.count == byteCount)
+    }
+
     @Test func atAConstantRateReferencesAreExact() throws {
         let path = try clips.make("a.mp4", "\(Clips.video) \(Clips.audio) \(Clips.h264) -c:a aac")
         var muxing = SampleMuxer.Options()

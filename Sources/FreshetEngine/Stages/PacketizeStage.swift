@@ -110,7 +110,8 @@ public struct PacketizeStage: Stage, ~Copyable {
             if packet.info.flags.contains(.hasMediaTime) { order.take(packet.info.mediaTime) }
             try muxer.take(packet)
             if isFlushed, order.isInterleaved, input.isEmpty { try muxer.drain() }
-            drainTime = delivery == .realTime && input.isEmpty ? context.now + .seconds(1) : nil
+            let wait = Nanoseconds.milliseconds(order.isInterleaved ? 100 : 1000)
+            drainTime = delivery == .realTime && input.isEmpty ? context.now + wait : nil
             report(context: &context)
         }
     }

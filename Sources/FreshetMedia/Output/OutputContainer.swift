@@ -88,7 +88,9 @@ final class OutputContainer {
     /// Writes the frames that wait to be interleaved.
     func drain() throws(StageError) {
         if isFinished { return }
-        let code = ffmpeg.calls.av_interleaved_write_frame(context, nil)
+        var code = ffmpeg.calls.av_interleaved_write_frame(context, nil)
+        // This muxer also holds short audio frames until they fill a TS packet.
+        if code >= 0, container.muxerName == "mpegts" { code = ffmpeg.calls.av_write_frame(context, nil) }
         flush()
         if code < 0 { throw failure(code, "cannot write") }
     }
