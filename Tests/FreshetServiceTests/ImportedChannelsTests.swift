@@ -69,6 +69,15 @@ import Testing
                 == names[4...].reversed()[...])
     }
 
+    @Test func `a User-Agent for all entries keeps those that are files or groups`() throws {
+        let list = "#EXTM3U\nhttp://127.0.0.1/a.ts\nb.ts\nudp://239.77.1.1:5004\n"
+        let imports = try load(list, "import: { file: 'tv.m3u', 'user-agent': 'Box/1' }")
+        #expect(imports.channels.count == 3)
+        #expect(
+            notices(imports).map { $0.hasPrefix("3: user-agent is not applied") && !$0.contains("import:") }
+                == [true])
+    }
+
     @Test func `an entry that does more than name a source is skipped, with its line`() throws {
         try FileManager.default.createSymbolicLink(
             atPath: scratch.file("link.ts"), withDestinationPath: TestMedia.clip("clip.ts"))

@@ -99,7 +99,10 @@ struct ImportedChannels: Sendable {
         }
         try settings.check()
         found += settings.refusals.map {
-            ($0.line, "\($0.name) is not applied to entries like this: \($0.error.message)")
+            (
+                $0.line,
+                "\($0.name) is not applied to entries like this: \($0.error.message.trimmingPrefix("import: "))"
+            )
         }
         if !addGuides(of: list, sources) {
             found.append((1, "url-tvg is left out: it is too long, or has a credential"))

@@ -62,7 +62,7 @@ struct ListSettings {
                     ([member.location, member.value.location] + member.value.items.map(\.location))
                         .contains { $0 == error.location }
                 }
-                guard let index else { throw error }
+                guard let index = index ?? cause(of: error, in: channel) else { throw error }
                 let name = channel.settings.remove(at: index).name
                 if !refusals.contains(where: { $0.name == name }) {
                     var error = error
@@ -70,6 +70,18 @@ struct ListSettings {
                     refusals.append((name, channel.location.line, error))
                 }
             }
+        }
+    }
+
+    /// The setting without which `error`, which names no location of one, does not occur.
+    private func cause(of error: PipelineError, in channel: ImportedChannel) -> Int? {
+        channel.settings.indices.first { index in
+            var without = channel
+            without.settings.remove(at: index)
+            do throws(PipelineError) { _ = try without.definition() } catch let other {
+                return other.message != error.message
+            }
+            return true
         }
     }
 
