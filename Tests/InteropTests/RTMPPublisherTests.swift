@@ -180,6 +180,23 @@ struct RTMPPublisherTests {
         #expect(try await frames(scratch.file("one.ts")) == frames(clip))
     }
 
+    @Test func `a listener whose publisher freezes fails, and keeps what has come`() async throws {
+        let listener = try Freshet.start(
+            "record", url("live/k3y?listen=1"), "--timeout", "5", scratch.file("cut.ts"))
+        try await log(of: listener, has: "waiting for a publisher")
+        let publisher = try ffmpeg(url("live/k3y"), isLooped: true)
+        try await wait(for: "a recording", within: 60) {
+            FileManager.default.contents(atPath: scratch.file("cut.ts"))?.count ?? 0 > 10_000
+        }
+        publisher.signal(SIGSTOP)
+        let outcome = try await listener.end(within: 60)
+        #expect(
+            outcome.status == 1 && outcome.errors.contains("broke off") && !outcome.errors.contains("k3y"),
+            "\(outcome)")
+        #expect(try await !frames(scratch.file("cut.ts"))[0].isEmpty)
+        _ = try await publisher.stop(SIGKILL)
+    }
+
     @Test func `a listener that stays keeps its port between publishers`() async throws {
         let listener = try Freshet.start(
             "record", url("live/k3y?listen=1"), "--stay", scratch.file("two.ts"))

@@ -134,7 +134,9 @@ package final class PublishPoint: Sendable {
         while true {
             if let next = state.withLock({ $0.unread.isEmpty ? nil : $0.unread.removeFirst() }) {
                 let silence = timeout > .zero ? timeout : PublishPoint.defaultTimeout
-                return (next.peer.container, PublisherBytes(next, timeout: silence))
+                // A channel logs the disconnection, and waits for the next publisher.
+                let name = location == PublishPoint.channelLocation ? nil : location
+                return (next.peer.container, PublisherBytes(next, timeout: silence, name: name))
             }
             if mustEndWait.load(ordering: .acquiring) { throw PublishPoint.endedWait }
             guard !limit.isOver, event.wait(milliseconds: limit.milliseconds(upTo: -1)) else {

@@ -6,9 +6,12 @@ final class PublisherBytes: MediaBytes {
     private let timeout: Nanoseconds
     private var bytes: [UInt8] = []
     private var position = 0
+    private let name: String?
+    private var failure: StageError?
 
-    /// Reads `publisher`, which may be silent for `timeout`.
-    init(_ publisher: Publisher, timeout: Nanoseconds) {
+    /// Reads `publisher`, which may be silent for `timeout`. With a `name`, longer silence is a failure of that input.
+    init(_ publisher: Publisher, timeout: Nanoseconds, name: String?) {
+        self.name = name
         self.publisher = publisher
         self.timeout = timeout
     }
@@ -18,6 +21,7 @@ final class PublisherBytes: MediaBytes {
     override func read(into buffer: UnsafeMutableRawBufferPointer) throws(StageError) -> Int {
         while !fill(within: .max) {}
         let count = min(buffer.count, bytes.count - position)
+        if count == 0, let failure { throw failure }
         bytes.withUnsafeBytes { buffer.copyMemory(from: .init(rebasing: $0[position..<position + count])) }
         position += count
         return count
@@ -31,7 +35,11 @@ final class PublisherBytes: MediaBytes {
     private func fill(within milliseconds: Int32) -> Bool {
         if refill() { return true }
         let left = timeout - publisher.silence
-        if left <= .zero { publisher.end("nothing came for \(timeout.count / 1_000_000) ms") }
+        if left <= .zero {
+            let problem = "nothing came for \(timeout.count / 1_000_000) ms"
+            publisher.end(problem)
+            failure = name.map { .failure("\($0) broke off: \(problem)") }
+        }
         let limit = Int32(clamping: max(0, left.count) / 1_000_000 + 1)
         let isInterrupted = !publisher.wait(milliseconds: min(milliseconds, limit))
         return refill() || isInterrupted
