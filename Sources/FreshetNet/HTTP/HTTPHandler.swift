@@ -17,6 +17,12 @@ package struct HTTPRequest: Sendable {
     package let path: String
     /// The client's address.
     package let client: SocketAddress
+    /// The query's parameters, percent escapes resolved. Of several with one name, the first counts.
+    package var query: [String: String] = [:]
+    /// True when the client used HTTPS.
+    package var isSecure = false
+    /// True when it asks for an upgrade to WebSocket.
+    package var isWebSocket = false
     /// The `Host` header; empty without one.
     package var host = ""
     /// The `Authorization` header; empty without one.
@@ -63,6 +69,7 @@ package struct HTTPAnswer {
     package enum Body {
         case bytes([UInt8])
         case stream(any HTTPStream)
+        case webSocket(any WebSocketSession)
         /// The response is not ready.
         case later(() -> HTTPAnswer?)
     }
@@ -93,6 +100,11 @@ package struct HTTPAnswer {
     /// A response whose body is streamed.
     package static func stream(type: String, _ stream: any HTTPStream) -> HTTPAnswer {
         HTTPAnswer(status: 200, body: .stream(stream)).with(header: "content-type", type)
+    }
+
+    /// Accepts a request for a WebSocket.
+    package static func webSocket(_ session: any WebSocketSession) -> HTTPAnswer {
+        HTTPAnswer(status: 101, body: .webSocket(session))
     }
 
     /// A response that is not ready. The server calls `poll` every 50 ms until it gives one, which it must in time.

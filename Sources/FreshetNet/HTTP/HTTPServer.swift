@@ -73,6 +73,9 @@ package final class HTTPServer: @unchecked Sendable {
     /// Streamed bodies that had nothing may have something now. Cheap while an earlier wake is on its way.
     package func wake() { cws_wake(server) }
 
+    /// WebSockets that had nothing may have something now. This does not wait for the `wakeInterval`.
+    package func wakeWebSockets() { cws_wake(server) }
+
     /// Ends ``run()``.
     package func stop() { cws_stop(server) }
 
