@@ -32,6 +32,7 @@ let package = Package(
         .target(name: "CLoader", path: "Sources/System/CLoader"),
         .target(name: "CFFmpeg", dependencies: ["CLoader"], path: "Sources/System/CFFmpeg"),
         .target(name: "CWebSockets", dependencies: ["CLoader"], path: "Sources/System/CWebSockets"),
+        .target(name: "CHTTPServer", dependencies: ["CLoader"], path: "Sources/System/CHTTPServer"),
         .target(name: "CISAL", dependencies: ["CLoader"], path: "Sources/System/CISAL"),
         .target(name: "CCurl", dependencies: ["CLoader"], path: "Sources/System/CCurl"),
         .target(name: "CSodium", dependencies: ["CLoader"], path: "Sources/System/CSodium"),
@@ -61,7 +62,7 @@ let package = Package(
         .target(name: "FreshetThreads", dependencies: ["FreshetCore", "CLinux"], swiftSettings: house),
         .target(
             name: "FreshetNet",
-            dependencies: ["FreshetCore", "FreshetThreads", "CLinux", "CWebSockets", "CCurl"],
+            dependencies: ["FreshetCore", "FreshetThreads", "CLinux", "CWebSockets", "CHTTPServer", "CCurl"],
             swiftSettings: house),
         .target(
             name: "FreshetMedia",

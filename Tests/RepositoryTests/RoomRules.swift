@@ -12,7 +12,7 @@ enum RoomRules {
         "FreshetOverlay": ["FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages"],
         "FreshetTrust": ["FreshetCore", "FreshetWire", "CSodium"],
         "FreshetThreads": ["FreshetCore", "CLinux"],
-        "FreshetNet": ["FreshetCore", "FreshetThreads", "CLinux", "CWebSockets", "CCurl"],
+        "FreshetNet": ["FreshetCore", "FreshetThreads", "CLinux", "CWebSockets", "CHTTPServer", "CCurl"],
         "FreshetMedia": ["FreshetCore", "FreshetWire", "FreshetThreads", "CFFmpeg", "CLinux"],
         "FreshetSimulator": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",

@@ -15,7 +15,9 @@ package struct HTTPRequest: Sendable {
     package let method: Method
     /// The path without its query, percent escapes resolved.
     package let path: String
-    /// The client's address.
+    /// The path as it was sent.
+    package var rawPath: String
+    /// The client's address; behind a trusted proxy, the one that it reports.
     package let client: SocketAddress
     /// The query's parameters, percent escapes resolved. Of several with one name, the first counts.
     package var query: [String: String] = [:]
@@ -27,13 +29,14 @@ package struct HTTPRequest: Sendable {
     package var host = ""
     /// The `Authorization` header; empty without one.
     package var authorization = ""
-    /// The body of a PUT or PATCH; `nil` when it is over 64 KiB or has no stated length.
+    /// The body; `nil` when it is over 64 KiB.
     package var body: [UInt8]? = []
 
     /// A request of `client`.
     package init(method: Method, path: String, client: SocketAddress) {
         self.method = method
         self.path = path
+        rawPath = path
         self.client = client
     }
 

@@ -31,6 +31,16 @@ public struct SharedPlaces: Sendable {
         count -= 1
     }
 
+    /// A proxy, which speaks for many addresses, takes a slot. Returns false when none is free.
+    mutating func takeForProxy() -> Bool {
+        guard count < limit else { return false }
+        count += 1
+        return true
+    }
+
+    /// A proxy gives its slot back.
+    mutating func giveBackFromProxy() { count -= 1 }
+
     /// What counts as one host: the address, or of IPv6 its first 64 bits.
     static func host(of address: SocketAddress) -> SocketAddress {
         let (high, low) = address.mapped

@@ -30,7 +30,7 @@ static int start(void) {
 #define SYMBOL(name) {#name, &functions.name},
 static const struct cloader_symbol symbols[] = {CWS_FUNCTIONS(SYMBOL) {0}};
 static struct cloader_library library = {
-    .soname = SONAME, .symbols = symbols, .subject = "HTTP and the control channel need " SONAME ", which",
+    .soname = SONAME, .symbols = symbols, .subject = "the control channel needs " SONAME ", which",
     .package = "the libwebsockets package that has it", .start = start};
 
 const struct cws_functions *cws_load(char *message, size_t capacity) {

@@ -29,11 +29,9 @@
     F(lws_finalize_write_http_header) \
     F(lws_frame_is_binary) \
     F(lws_get_context) \
-    F(lws_get_network_wsi) \
     F(lws_get_opaque_user_data) \
     F(lws_get_protocol) \
     F(lws_get_socket_fd) \
-    F(lws_hdr_copy) \
     F(lws_hdr_copy_fragment) \
     F(lws_http_get_uri_and_method) \
     F(lws_http_transaction_completed) \

@@ -19,6 +19,9 @@ package final class ServerWaker: Sendable {
         wakeOther.withLock { $0?() }
     }
 
+    /// WebSockets that had nothing may have something now. They are resumed at once.
+    package func wakeWebSockets() { server.withLock { $0?.wakeWebSockets() } }
+
     /// From now on, also calls `wake` for a second server of the same streams.
     package func alsoWake(_ wake: (@Sendable () -> Void)?) { wakeOther.withLock { $0 = wake } }
 }
