@@ -52,7 +52,8 @@ package final class Service {
         let server: HTTPService
         do {
             server = try HTTPService(
-                at: configuration.fixed.listen,
+                at: configuration.fixed.listen, identity: configuration.http.identity,
+                proxies: configuration.http.proxies,
                 connectionLimit: configuration.fixed.clientLimit * 5 / 4 + Service.spareConnectionCount,
                 waker: resources.waker, wakeInterval: Service.writeInterval,
                 handler: Site(directory, publishing: resources.publishing.directory))
@@ -60,21 +61,21 @@ package final class Service {
         try resources.publishing.start(
             configuration.fixed.publish, channels: directory, waker: resources.waker)
         resources.log.write(.info, "serving at \(configuration.fixed.listen.url(port: server.port))")
-        do { try turnUntilStopped() } catch { throw PipelineError(.failure, error.description) }
+        do { try turnUntilStopped(server) } catch { throw PipelineError(.failure, error.description) }
         resources.publishing.stop()
         // The clients get the end of their streams.
         usleep(useconds_t(Service.writeInterval.count / 1000 * 3))
         withExtendedLifetime(server) { resources.log.write(.info, "stopped") }
     }
 
-    private func turnUntilStopped() throws(SystemCallError) {
+    private func turnUntilStopped(_ server: HTTPService) throws(SystemCallError) {
         var poller = try Poller()
         try poller.add(signals.number, tag: 0)
         try poller.add(resources.wakeup.number, tag: 1, onEdge: true)
         var sampleDeadline = MonotonicClock.now + Service.sampleInterval
         while true {
             while let number = signals.nextNumber() {
-                if number != SIGHUP { stop() } else if stopStart == nil { reload() }
+                if number != SIGHUP { stop() } else if stopStart == nil { reload(server) }
             }
             let now = MonotonicClock.now
             channels.serveRequests(at: now, isStopping: stopStart != nil)
@@ -82,7 +83,7 @@ package final class Service {
                 sampleDeadline = now + Service.sampleInterval
                 channels.sample(at: now)
                 directory.contents.withLock { $0.lastTurn = stopStart == nil ? now : nil }
-                // The server closes stalled and departed clients when it is woken.
+                // The clients of silent channels are looked after too.
                 resources.waker.wake()
             }
             resources.publishing.writeLog()
@@ -105,10 +106,11 @@ package final class Service {
         return channels.apply(configuration)
     }
 
-    private func reload() {
+    private func reload(_ server: HTTPService) {
         do {
             let configuration = try ServiceConfiguration(path: path, read: read)
             try configuration.checkReload(of: directory.configuration)
+            server.update(identity: configuration.http.identity, proxies: configuration.http.proxies)
             let changes = apply(configuration)
             resources.log.write(.info, "reloaded \(path): \(changes)")
         } catch { resources.log.write(.error, "not reloaded: \(error)") }

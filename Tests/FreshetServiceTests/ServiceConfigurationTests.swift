@@ -52,6 +52,13 @@ func configuration(_ text: String) throws(PipelineError) -> ServiceConfiguration
         ),
         ("{ channels: { a: { pipeline: 'demux input=x.ts ! pase' } } }", "1:50: there is no stage 'pase'"),
         ("{ udpxy: { groups: '192.0.2.0/24' } }", "1:20: groups has multicast addresses"),
+        ("{ listen: 'https://*:443' }", "1:11: listen is an https:// URL, which needs tls"),
+        ("{ tls: { key: 'k.pem' } }", "1:8: tls needs both certificate and key"),
+        (
+            "{ tls: { certificate: 'none.pem', key: 'k.pem' } }",
+            "1:8: cannot read the TLS certificate none.pem"
+        ),
+        ("{ 'trusted-proxies': ['10.0.0.0/33'] }", "1:23: trusted-proxies has addresses or subnets"),
         ("{ api: { token: '' } }", "1:17: token is empty"),
     ])
     func `a mistake is named with its line and column`(text: String, expected: String) {

@@ -36,7 +36,8 @@ package struct PipelineWarnings {
         for stage in stages {
             for claim in PortClaim.all(of: stage) { add(claim, of: owner) }
             found +=
-                missingFiles(of: stage) + unknownNames(of: stage) + [shortKeep(of: stage)].compactMap { $0 }
+                missingFiles(of: stage) + unknownNames(of: stage)
+                + [shortKeep(of: stage), TLSFiles.problem(of: stage)].compactMap { $0 }
             let folder = stage.text(ifAny: "cache")
             if !folder.isEmpty,
                 let other = caches.updateValue(owner, forKey: RealPath.of(folder))

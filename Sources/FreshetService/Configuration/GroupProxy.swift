@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetEngine
 import FreshetNet
+import Glibc
 
 /// The `udpxy` section: which multicast groups clients may ask for by `/udp/GROUP:PORT` and `/rtp/GROUP:PORT`.
 struct GroupProxy: Sendable {
@@ -11,20 +12,39 @@ struct GroupProxy: Sendable {
         /// The sender, for source-specific multicast.
         let source: SocketAddress?
 
-        /// Reads `[SOURCE@]GROUP:PORT`. As in udpxy, any of `~+-^` may stand for the colon.
-        init?(scheme: String, _ text: Substring) {
-            let parts = text.split(separator: "@")
-            guard let place = parts.last, parts.count <= 2,
-                let cut = place.lastIndex(where: ":~+-^ ".contains),
-                let port = UInt16(place[cut...].dropFirst()),
-                port > 0,
-                let address = SocketAddress(place[..<cut].filter { !"[]".contains($0) }, port: port),
-                address.isMulticast
-            else { return nil }
-            source = parts.count == 2 ? SocketAddress(parts[0].filter { !"[]".contains($0) }, port: 0) : nil
-            if parts.count == 2, source == nil { return nil }
-            self.scheme = scheme
-            self.address = address
+        /// Reads `/SCHEME/[SOURCE@]GROUP:PORT`. As in udpxy, any of `%~+-^` may stand for the colon, and what follows
+        /// the port is ignored. udpxy resolves no percent escapes, so they are tried second.
+        init?(scheme: String, rawPath: String) {
+            let text = rawPath.split(separator: "/").dropFirst().first ?? ""
+            guard let found = Group.read(text) ?? Group.read(PercentText.lenient(text)[...]) else {
+                return nil
+            }
+            (self.scheme, address, source) = (scheme, found.group, found.source)
+        }
+
+        private static func read(_ label: Substring) -> (group: SocketAddress, source: SocketAddress?)? {
+            // Two IPv6 addresses and a port fit in this. They have colons too, so the last separator that fits counts.
+            let text = label.prefix(128)
+            for cut in text.indices.reversed() where ":%~+-^ ".contains(text[cut]) {
+                let digits = text[cut...].dropFirst().prefix { $0.isASCII && $0.isNumber }
+                let hosts = text[..<cut].split(separator: "@")
+                // `%3A` is an escaped colon, not port 3.
+                guard let port = UInt16(digits), port > 0, text[cut] != "%" || digits.count > 1,
+                    let group = hosts.last.flatMap(host), group.isMulticast, hosts.count <= 2
+                else { continue }
+                let source = hosts.count == 2 ? host(hosts[0]) : nil
+                if hosts.count == 1 || source != nil { return (group.with(port: port), source) }
+            }
+            return nil
+        }
+
+        /// udpxy reads IPv4 by `inet_aton`, which also takes `239.001.001.001`.
+        private static func host(_ text: Substring) -> SocketAddress? {
+            var ip = in_addr()
+            guard !text.contains(where: \.isWhitespace), inet_aton(String(text), &ip) == 1 else {
+                return SocketAddress(text.filter { !"[]".contains($0) }, port: 0)
+            }
+            return SocketAddress(mapped: 0, 0xFFFF_0000_0000 | UInt64(UInt32(bigEndian: ip.s_addr)), port: 0)
         }
 
         /// The name of its channel.
@@ -34,31 +54,25 @@ struct GroupProxy: Sendable {
         }
     }
 
-    /// Addresses that share their first bits, on one port or on any.
-    private struct Range: Equatable {
-        var bytes: [UInt8]
-        var bitCount: Int
-        var port: UInt16?
+    /// A subnet of groups, on one port or on any.
+    private struct Range {
+        let subnet: Subnet
+        let family: SocketAddress.Family
+        let port: UInt16?
 
         /// Reads `GROUP`, `GROUP:PORT` or `GROUP/BITS`.
         init?(_ text: String) {
-            let parts = text.split(separator: "/", omittingEmptySubsequences: false)
-            var address = SocketAddress(String(parts[0]), port: 0)
-            if address == nil, let (host, port) = SocketAddress.split(String(parts[0])) {
-                (address, self.port) = (SocketAddress(host, port: port), port)
-            }
-            guard let address, address.isMulticast, parts.count <= 2 else { return nil }
-            bytes = address.ipBytes
-            guard let bits = parts.count == 2 ? Int(parts[1]) : bytes.count * 8,
-                (0...bytes.count * 8).contains(bits)
+            let base = String(text.prefix { $0 != "/" })
+            let pair = SocketAddress(base, port: 0) == nil ? SocketAddress.split(base) : nil
+            let host = pair?.host ?? base
+            guard let address = SocketAddress(host, port: 0), address.isMulticast,
+                let subnet = Subnet(host + text.dropFirst(base.count))
             else { return nil }
-            bitCount = bits
+            (self.subnet, family, port) = (subnet, address.family, pair?.port)
         }
 
         func contains(_ address: SocketAddress) -> Bool {
-            let other = address.ipBytes
-            return other.count == bytes.count && (port ?? address.port) == address.port
-                && (0..<bitCount).allSatisfy { (other[$0 / 8] ^ bytes[$0 / 8]) & (0x80 >> ($0 % 8)) == 0 }
+            address.family == family && (port ?? address.port) == address.port && subnet.contains(address)
         }
     }
 

@@ -22,6 +22,7 @@ package struct ServiceConfiguration: Sendable {
     }
 
     let fixed: Fixed
+    let http: HTTPSettings
     /// Where each member of the file stands.
     private let locations: [String: SourceLocation]
     /// What stands before the paths in `/channels.m3u`; `nil`: the request's `Host`.
@@ -54,9 +55,10 @@ package struct ServiceConfiguration: Sendable {
         }
         locations[""] = root.location
         self.locations = locations
+        let http = try HTTPSettings(&settings)
+        self.http = http
         fixed = Fixed(
-            listen: try settings.value("listen", ServiceConfiguration.address)
-                ?? ListenAddress(loopbackPort: 8080),
+            listen: try http.address(in: &settings),
             clientLimit: try settings.integer("clients", in: 1...50_000) ?? 1000,
             threadCount: try settings.integer("threads", in: 1...256),
             publish: try PublishSettings(settings.take("publish")))
@@ -79,17 +81,8 @@ package struct ServiceConfiguration: Sendable {
         }
         folders.limits.addSecrets(ofServiceFile: path, channels: channels + imports.samples)
         folders.limits.secrets.formUnion(imports.paths)
+        folders.limits.secrets.formUnion(http.paths)
         imports.protect(secretsOf: folders.limits)
-    }
-
-    /// `ADDRESS:PORT`, with or without `http://`; a port alone is one of the loopback.
-    private static func address(_ text: String) throws(StageError) -> ListenAddress {
-        if let port = UInt16(text) { return ListenAddress(loopbackPort: Int(port)) }
-        let scheme = URLParts.scheme(of: text)
-        guard scheme == nil || scheme == "http" else {
-            throw .usage("listen must be ADDRESS:PORT, not '\(text)'; for TLS, put a proxy in front")
-        }
-        return try ListenAddress(scheme == nil ? "http://" + text : text)
     }
 
     private static func baseURL(_ text: String) throws(StageError) -> String {
@@ -133,6 +126,11 @@ package struct ServiceConfiguration: Sendable {
 
     /// Throws when this file differs from the `running` one in what a reload cannot change.
     func checkReload(of running: ServiceConfiguration) throws(PipelineError) {
+        if fixed.listen.isSecure != running.fixed.listen.isSecure {
+            throw .usage(
+                "tls cannot be added or removed in a reload; restart the service",
+                at: locations["tls"] ?? locations[""])
+        }
         let changes = [
             ("listen", fixed.listen != running.fixed.listen),
             ("clients", fixed.clientLimit != running.fixed.clientLimit),

@@ -85,7 +85,7 @@ struct ChannelAPI {
         var change = ChannelDirectory.Request.Change.delete(name)
         if request.method != .delete {
             guard let body = request.body else {
-                return ChannelAPI.error(413, "the body must have a Content-Length of at most 64 KiB")
+                return ChannelAPI.error(413, "the body is larger than 64 KiB")
             }
             guard let text = String(validating: body, as: UTF8.self) else {
                 return ChannelAPI.error(400, "the body is not UTF-8")

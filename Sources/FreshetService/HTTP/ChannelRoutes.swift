@@ -14,9 +14,9 @@ struct ChannelRoutes {
         let parts = request.path.split(separator: "/")
         let respond: () -> HTTPAnswer
         if parts == ["channels.m3u"] {
-            respond = { playlist(host: request.host) }
-        } else if parts.count == 2, parts[0] == "udp" || parts[0] == "rtp" {
-            respond = { group(parts[1], scheme: String(parts[0]), for: request.client) }
+            respond = { playlist(host: request.host, isSecure: request.isSecure) }
+        } else if parts.count >= 2, parts[0] == "udp" || parts[0] == "rtp" {
+            respond = { group(request.rawPath, scheme: String(parts[0]), for: request.client) }
         } else if parts.count == 2, StreamRoutes.has(String(parts[1])) {
             respond = { open(String(parts[1]), of: String(parts[0]), for: request.client) }
         } else {
@@ -58,11 +58,11 @@ struct ChannelRoutes {
         }
     }
 
-    private func group(_ text: Substring, scheme: String, for client: SocketAddress) -> HTTPAnswer {
+    private func group(_ rawPath: String, scheme: String, for client: SocketAddress) -> HTTPAnswer {
         guard let proxy = directory.configuration.udpxy else {
             return .sentence(403, "no groups are allowed: the service file has no udpxy section")
         }
-        guard let group = GroupProxy.Group(scheme: scheme, text) else {
+        guard let group = GroupProxy.Group(scheme: scheme, rawPath: rawPath) else {
             return .sentence(
                 400, "write /\(scheme)/GROUP:PORT with a multicast group, such as /\(scheme)/239.1.1.1:5004")
         }
@@ -75,13 +75,14 @@ struct ChannelRoutes {
         }
     }
 
-    private func playlist(host: String) -> HTTPAnswer {
+    private func playlist(host: String, isSecure: Bool) -> HTTPAnswer {
         let configuration = directory.configuration
         let isPlain = host.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_:[]".contains($0)) }
         let listen = configuration.fixed.listen
         let base =
             configuration.publicURL
-            ?? (isPlain && !host.isEmpty ? "http://\(host)/" : listen.url(port: listen.port))
+            ?? (isPlain && !host.isEmpty
+                ? "\(isSecure ? "https" : "http")://\(host)/" : listen.url(port: listen.port))
         let guides = configuration.imports.guides.joined(separator: ",")
         var text = "#EXTM3U" + (guides.isEmpty ? "" : ChannelLabels.attribute("url-tvg", guides)) + "\n"
         let own = directory.statuses.map(\.definition).filter { $0.origin != .list }

@@ -143,6 +143,9 @@ struct CoordinateCommand {
             throw .usage(
                 "coordinate: --http '\(text)': write a numeric address and a port, as in 127.0.0.1:8080")
         }
+        if address.isSecure {
+            throw .usage("coordinate: --http serves no HTTPS; put a reverse proxy in front")
+        }
         return address
     }
 

@@ -13,7 +13,10 @@ public struct HTTPServeStage: Stage, ~Copyable {
             parameters: [
                 StageParameter(
                     "listen", .text, default: "http://127.0.0.1:8080",
-                    "http://ADDRESS:PORT to listen on; * is all addresses, port 0 any free port"),
+                    "http:// or https://ADDRESS:PORT to listen on; * is all addresses, port 0 any free port"),
+                StageParameter(
+                    "tls-certificate", .text, default: "", "the certificate chain for https://, a PEM file"),
+                StageParameter("tls-key", .text, default: "", "the certificate's private key, a PEM file"),
                 StageParameter(
                     "clients", .integer(1...4096), default: "64",
                     "maximum number of clients; more get status 503"),
@@ -40,6 +43,7 @@ public struct HTTPServeStage: Stage, ~Copyable {
     private static let spareConnectionCount = 32
 
     private let place: ListenAddress
+    private let tlsFiles: TLSFiles?
     private let clientLimit: Int
     private let board: StreamBoard
     private let servesMP4: Bool
@@ -54,7 +58,9 @@ public struct HTTPServeStage: Stage, ~Copyable {
 
     /// A stage with the given parameters; opens nothing.
     public init(arguments: StageArguments) throws(StageError) {
-        place = try ListenAddress(arguments.text("listen"))
+        let place = try ListenAddress(arguments.text("listen"))
+        tlsFiles = try TLSFiles(arguments, isSecure: place.isSecure)
+        self.place = place
         clientLimit = arguments.integer("clients") ?? 64
         board = StreamBoard(ringByteCount: arguments.integer("cache") ?? 8 << 20, waker: ServerWaker())
         servesMP4 = arguments.flag("mp4")
@@ -63,7 +69,8 @@ public struct HTTPServeStage: Stage, ~Copyable {
     /// Serves from now on.
     public mutating func start(context: inout StageContext) throws(StageError) {
         let opened = try HTTPService(
-            at: place, connectionLimit: clientLimit + HTTPServeStage.spareConnectionCount, waker: board.waker,
+            at: place, identity: try tlsFiles?.read(),
+            connectionLimit: clientLimit + HTTPServeStage.spareConnectionCount, waker: board.waker,
             handler: WatchHandler(board, clientLimit: clientLimit, servesMP4: servesMP4))
         server = opened
         context.report(.notice("watch at \(place.url(port: opened.port))"))

@@ -34,11 +34,18 @@ package final class HTTPService: Sendable {
     private let server: HTTPServer
     private let thread: LoopThread
 
-    /// Serves at `place` from now on. `waker` resumes its streams, at most every `wakeInterval`.
+    /// Serves at `place` from now on. `waker` resumes its streams, at most every `wakeInterval`. An
+    /// `https://` address needs an `identity`.
     package init(
-        at place: ListenAddress, connectionLimit: Int, waker: ServerWaker = ServerWaker(),
+        at place: ListenAddress, identity: TLSIdentity? = nil, proxies: TrustedProxies = TrustedProxies(),
+        connectionLimit: Int, waker: ServerWaker = ServerWaker(),
         wakeInterval: Nanoseconds = .zero, handler: any HTTPHandler
     ) throws(StageError) {
+        guard place.isSecure == (identity != nil) else {
+            throw .usage(
+                "\(place.url(port: place.port)) \(place.isSecure ? "needs a" : "cannot use a") TLS certificate"
+            )
+        }
         let server: HTTPServer
         do throws(SystemCallError) {
             server = try HTTPServer(
@@ -49,6 +56,8 @@ package final class HTTPService: Sendable {
                 error.errno == .addressInUse ? ": another program listens there; choose another port" : ""
             throw .failure(error.message + hint)
         }
+        if let identity { server.use(identity) }
+        server.trust(proxies)
         guard let thread = LoopThread(name: "freshet-http", { server.run() }) else {
             throw .failure("cannot start a thread")
         }
@@ -60,6 +69,12 @@ package final class HTTPService: Sendable {
     }
 
     deinit { stop() }
+
+    /// Renews the certificate of an HTTPS server, and replaces the trusted proxies. Open connections stay.
+    package func update(identity: TLSIdentity?, proxies: TrustedProxies) {
+        if let identity { server.use(identity) }
+        server.trust(proxies)
+    }
 
     /// Ends serving, and waits for the thread.
     func stop() {

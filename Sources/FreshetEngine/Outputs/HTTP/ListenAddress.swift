@@ -1,24 +1,30 @@
 package import FreshetCore
 internal import FreshetNet
 
-/// Where to serve: `http://ADDR:PORT`, the address as numbers, `localhost`, or `*` or nothing for all of IPv4.
+/// Where to serve: `http://ADDR:PORT` or `https://ADDR:PORT`. The address is numeric, `localhost`, or `*` or nothing for
+/// all of IPv4.
 package struct ListenAddress: Equatable, Sendable {
     /// The address as numbers.
     let address: String
     /// The port; 0 for any.
     package let port: Int
+    /// True for HTTPS.
+    package let isSecure: Bool
 
     /// True when only this host can connect.
     package var isLoopback: Bool { SocketAddress(address, port: 0)?.isLoopback == true }
 
     /// `port` of the loopback.
-    package init(loopbackPort port: Int) { (address, self.port) = ("127.0.0.1", port) }
+    package init(loopbackPort port: Int, isSecure: Bool = false) {
+        (address, self.port, self.isSecure) = ("127.0.0.1", port, isSecure)
+    }
 
     /// Reads `text`; says what is wrong with it.
     package init(_ text: String) throws(StageError) {
         let help = "write http://ADDRESS:PORT, such as http://127.0.0.1:8080 or http://*:8080"
-        guard URLParts.scheme(of: text) == "http" else {
-            throw .usage("http-serve: listen must be an http:// URL, not '\(text)'; \(help)")
+        isSecure = URLParts.scheme(of: text) == "https"
+        guard isSecure || URLParts.scheme(of: text) == "http" else {
+            throw .usage("http-serve: listen must be an http:// or https:// URL, not '\(text)'; \(help)")
         }
         let parts = try URLParts(text)
         guard parts.user == nil, parts.path.isEmpty, parts.query.isEmpty else {
@@ -40,6 +46,7 @@ package struct ListenAddress: Equatable, Sendable {
     /// The URL that a player on this host opens, with the port that was given.
     package func url(port: Int) -> String {
         let host = address == "0.0.0.0" ? "127.0.0.1" : address == "::" ? "[::1]" : address
-        return "http://\(host.contains(":") && !host.hasPrefix("[") ? "[\(host)]" : host):\(port)/"
+        let scheme = isSecure ? "https" : "http"
+        return "\(scheme)://\(host.contains(":") && !host.hasPrefix("[") ? "[\(host)]" : host):\(port)/"
     }
 }

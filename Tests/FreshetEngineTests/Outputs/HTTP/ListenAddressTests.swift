@@ -11,6 +11,7 @@ import Testing
         ("http://:0", "0.0.0.0", 0, "http://127.0.0.1:0/"),
         ("http://[::1]:80", "::1", 80, "http://[::1]:80/"),
         ("http://[::]:80", "::", 80, "http://[::1]:80/"),
+        ("https://*:443", "0.0.0.0", 443, "https://127.0.0.1:443/"),
     ])
     func anAddressIsReadAndShown(text: String, address: String, port: Int, url: String) throws {
         let place = try ListenAddress(text)
