@@ -22,6 +22,7 @@ final class Demuxer: FrameReader {
     private let ffmpeg: FFmpeg
     private let options: Options
     private let container: InputContainer
+    private var immediate: ImmediateFrames?
     /// By libavformat's number; `nil` for one that is not selected.
     private var streams: [Stream?] = []
     private var tracks = TrackSet(MediaFormat([], .init()), streams: [])
@@ -38,6 +39,7 @@ final class Demuxer: FrameReader {
         self.ffmpeg = ffmpeg
         self.options = options
         container = try InputContainer(ffmpeg, options, bytes: bytes)
+        if options.isImmediate { immediate = ImmediateFrames(ffmpeg) }
         super.init()
         let context = container.context
         let (selected, notice) = try options.selection.streams(ffmpeg, of: context, name: options.name)
@@ -158,7 +160,8 @@ final class Demuxer: FrameReader {
     private func read() -> [TrackFrame] {
         var ready: [TrackFrame] = []
         do throws(StageError) {
-            if let sample = try container.read() {
+            if let sample = options.isImmediate ? try immediate?.read(from: container) : try container.read()
+            {
                 let index = sample.track
                 while streams.count <= index { try addLateStream() }
                 guard let follower = streams[index]?.follower else { return [] }

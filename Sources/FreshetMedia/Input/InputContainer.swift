@@ -27,6 +27,9 @@ final class InputContainer {
         var startMicroseconds: Int64 = 0
         /// True when nothing interrupts it: a local file, or bytes that end by themselves.
         var isLocal = false
+        /// True for a transport stream that is neither probed nor parsed, both of which wait for later frames. Its packets
+        /// are PES packets, and its tracks are unknown until their frames describe them.
+        var isImmediate = false
 
         /// The defaults for `url`, which messages call `name`.
         init(url: String, name: String? = nil) {
@@ -69,7 +72,8 @@ final class InputContainer {
         context.pointee.pb = bridge?.context
         if !options.isLocal { context.pointee.interrupt_callback = timeout.callback }
         // Frames that a container leaves without a presentation time get the one their order implies.
-        context.pointee.flags |= AVFMT_FLAG_GENPTS
+        context.pointee.flags |=
+            options.isImmediate ? AVFMT_FLAG_NOPARSE | AVFMT_FLAG_NOFILLIN : AVFMT_FLAG_GENPTS
         if let span = options.analyzeMicroseconds { context.pointee.max_analyze_duration = span }
         let nested = NestedInputs(
             ffmpeg, of: context, connection: options.connection, rule: options.fileRule, timeout: timeout)
@@ -86,7 +90,7 @@ final class InputContainer {
         timeout.watched = context
         if formatName == "flv" { cffmpeg_release_zero_pages(context) }
         if bridge != nil, options.url.contains("://"), formatName == "mpjpeg" { useArrivalTimes() }
-        try probe()
+        if !options.isImmediate { try probe() }
     }
 
     deinit {

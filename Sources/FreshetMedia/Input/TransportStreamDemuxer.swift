@@ -13,6 +13,8 @@ final class TransportStreamDemuxer: FrameReader {
         self.ffmpeg = ffmpeg
         self.options = options
         self.options.formatName = "mpegts"
+        // libavformat cuts a longer PES packet in two; by default at 200 KB.
+        if options.isImmediate { self.options.settings.append(("max_packet_size", "4000000")) }
         parts = StreamParts(bytes)
         super.init()
         demuxer = try open()
@@ -37,10 +39,10 @@ final class TransportStreamDemuxer: FrameReader {
         parts.isKeeping = true
         var demuxer = try probe(ReplayedBytes(tables, then: parts), seconds: 5, byteCount: 20_000_000)
         let early = tables + parts.takeKept()
-        if parts.isScrambled, !demuxer.format.hasKnownPlayed {
+        if parts.isScrambled, !options.isImmediate, !demuxer.format.hasKnownPlayed {
             throw .failure("\(options.name) is scrambled; descramble it first")
         }
-        if demuxer.format.lacksPicture, parts.hasPicture {
+        if !options.isImmediate, demuxer.format.lacksPicture, parts.hasPicture {
             demuxer = try probe(ReplayedBytes(early, then: parts), seconds: 30, byteCount: 64_000_000)
         }
         parts.program.neededPIDs = demuxer.format.playedIdentifiers

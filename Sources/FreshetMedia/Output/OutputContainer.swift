@@ -82,6 +82,13 @@ final class OutputContainer {
         return fragmentStart?.write() ?? 0
     }
 
+    /// Writes the frames so far as a fragment, where the muxer leaves that to its caller.
+    func endFragment() throws(StageError) {
+        let code = ffmpeg.calls.av_write_frame(context, nil)
+        flush()
+        if code < 0 { throw failure(code, "cannot write") }
+    }
+
     /// Hands on what the I/O buffer holds.
     func flush() { ffmpeg.calls.avio_flush(bridge.context) }
 

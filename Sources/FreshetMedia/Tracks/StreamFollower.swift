@@ -201,9 +201,12 @@ final class StreamFollower {
             ffmpeg.forgetLog()
         }
         guard let decoder = try? Decoder(ffmpeg, next, threadCount: 1) else { return false }
-        var sampleCount: Int32 = 0
+        var (sampleCount, isInterlaced): (Int32, Bool) = (0, false)
         for sample in samples + [nil] {
-            _ = try? decoder.decode(sample) { sampleCount = max(sampleCount, $0.pointee.nb_samples) }
+            _ = try? decoder.decode(sample) { frame in
+                sampleCount = max(sampleCount, frame.pointee.nb_samples)
+                isInterlaced = cffmpeg_is_interlaced(frame) != 0
+            }
         }
         let known = decoder.context.pointee
         guard next.isVideo ? known.width > 0 : sampleCount > 0 else { return false }
@@ -227,6 +230,13 @@ final class StreamFollower {
         parameters.pointee.sample_aspect_ratio =
             next.attributes.containerAspect?.ratio ?? known.sample_aspect_ratio
         parameters.pointee.video_delay = max(before.video_delay, known.has_b_frames)
+        if before.width == 0 {
+            // libavformat has not probed it.
+            if isInterlaced, before.field_order == AV_FIELD_UNKNOWN {
+                parameters.pointee.field_order = AV_FIELD_TT
+            }
+            if next.attributes.frameRate.num == 0 { next.attributes.frameRate = known.framerate }
+        }
         parameters.pointee.color_range = known.color_range
         parameters.pointee.color_space = known.colorspace
         parameters.pointee.color_primaries = known.color_primaries

@@ -15,6 +15,8 @@ package struct TranscodeOptions: Sendable {
     /// Bits per second of each re-encoded track; `nil` for a rate that fits the source.
     let videoRate: Int?
     let audioRate: Int?
+    /// True when only audio is re-encoded.
+    var keepsVideo = false
 
     /// Re-encodes only what must be.
     package static let auto = TranscodeOptions(unchecked: .auto)
@@ -49,7 +51,8 @@ package struct TranscodeOptions: Sendable {
         var wanted = format.tracks.indices.filter {
             let track = format.tracks[$0]
             let isWanted =
-                track.isAudio || (track.isVideo && !track.isAttachedPicture && !container.isAudioOnly)
+                track.isAudio
+                || (track.isVideo && !track.isAttachedPicture && !container.isAudioOnly && !keepsVideo)
             return isWanted && track.isKnown
         }
         if container.isElementary {

@@ -211,6 +211,15 @@ void cffmpeg_remove_packet_side_data(AVPacket *_Nonnull packet, enum AVPacketSid
 /// of FFmpeg 5.1 clears 2 MB that it uses only for damaged input.
 void cffmpeg_release_zero_pages(AVFormatContext *_Nonnull context);
 
+/// Not 0 for an interlaced picture. FFmpeg 6.1 made that a flag.
+static inline int cffmpeg_is_interlaced(const AVFrame *_Nonnull frame) {
+#ifdef AV_FRAME_FLAG_INTERLACED
+    return frame->flags & AV_FRAME_FLAG_INTERLACED;
+#else
+    return frame->interlaced_frame;
+#endif
+}
+
 enum { CFFMPEG_MATROSKA_KEEPS_ROTATION = LIBAVFORMAT_VERSION_INT >= AV_VERSION_INT(60, 16, 100) };
 
 /// Error codes that are macros in FFmpeg.

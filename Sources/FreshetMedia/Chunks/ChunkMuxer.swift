@@ -1,0 +1,96 @@
+import FreshetCore
+
+/// Makes chunks of at most one video and one audio track. A change of their coding begins a new run, at a keyframe.
+final class ChunkMuxer: FrameWriter {
+    /// Audio may begin this much before the first picture.
+    private static let leadMicroseconds: Int64 = 2_000_000
+    /// So much audio makes a chunk of its own.
+    private static let audioMicroseconds: Int64 = 40_000
+    /// Chunks wait for the first audio, which the header needs. The audio is declared stopped long before this many.
+    private static let waitingLimit = 2048
+
+    /// The stream's own tracks, from the next format on.
+    var source: [CodecLabel] = []
+    private let isTranscoded: Bool
+    private let output: (ChunkRemuxer.Output) -> Void
+    private var header = ChunkHeader()
+    private var tracks: [MediaTrack] = []
+    private var timeline = Timeline()
+    /// The tracks that chunks are made of.
+    private var (videoTrack, audioTrack): (Int?, Int?)
+    private var (video, audio): (FragmentMuxer?, FragmentMuxer?)
+    /// The time that is 0 in the run's fragments; `nil` before its first keyframe.
+    private var zero: Int64?
+    /// The chunks before the header; `nil` once that is given.
+    private var waiting: [MediaChunk]?
+
+    /// A muxer into `output`. Where the tracks are `isTranscoded`, audio that no browser takes is left out.
+    init(isTranscoded: Bool, output: @escaping (ChunkRemuxer.Output) -> Void) {
+        (self.isTranscoded, self.output) = (isTranscoded, output)
+    }
+
+    override func take(_ event: FrameEvent) throws(StageError) -> Bool {
+        switch event {
+        case .format(let format): begin(format)
+        case .frame(let sample): try write(sample)
+        case .notice: break
+        }
+        return true
+    }
+
+    private func begin(_ format: MediaFormat) {
+        let isSame = source == header.source && format.tracks.elementsEqual(tracks) { $0.isCoded(like: $1) }
+        tracks = format.tracks
+        if !isSame { timeline = Timeline() }
+        timeline.begin(format)
+        if isSame { return }
+        let carried = tracks.indices.filter {
+            tracks[$0].isVideo || !isTranscoded || CodecLabel(tracks[$0]).codec != nil
+        }
+        header = ChunkHeader()
+        (header.source, header.tracks) = (source, carried.map { CodecLabel(tracks[$0]) })
+        (video, audio, zero, waiting) = (nil, nil, nil, [])
+        (videoTrack, audioTrack) = (
+            carried.first { tracks[$0].isVideo }, carried.first { tracks[$0].isAudio }
+        )
+        guard carried.isEmpty || header.tracks.contains(where: { $0.codec == nil }) else { return }
+        // The header alone tells viewers what to ask for.
+        (videoTrack, audioTrack) = (nil, nil)
+        output(.header(header))
+    }
+
+    private func write(_ sample: Sample) throws(StageError) {
+        let (number, isKeyframe) = (sample.track, sample.isKeyframe)
+        let time = timeline.place(sample).decode
+        if zero == nil, number == videoTrack ?? audioTrack, isKeyframe || videoTrack == nil {
+            let zero = time - ChunkMuxer.leadMicroseconds
+            video = videoTrack.map { FragmentMuxer(tracks[$0], zero: zero) }
+            audio = audioTrack.map { FragmentMuxer(tracks[$0], zero: zero) }
+            self.zero = zero
+        }
+        guard let zero else { return }
+        if number == videoTrack, let video {
+            try video.write(sample, in: tracks[number].timeBase)
+            try give(MediaChunk(isKeyframe: isKeyframe, microseconds: time - zero, video: try video.take()))
+        } else if number == audioTrack, let audio {
+            try audio.write(sample, in: tracks[number].timeBase)
+            guard audio.pendingMicroseconds >= ChunkMuxer.audioMicroseconds else { return }
+            try give(MediaChunk(isKeyframe: video == nil, microseconds: time - zero))
+        }
+    }
+
+    /// Gives `chunk` with the audio so far.
+    private func give(_ chunk: MediaChunk) throws(StageError) {
+        var chunk = chunk
+        chunk.audio = try audio?.take() ?? []
+        guard waiting != nil else { return output(.chunk(chunk)) }
+        waiting?.append(chunk)
+        if video?.initialization.isEmpty == true || audio?.initialization.isEmpty == true {
+            guard waiting?.count ?? 0 > ChunkMuxer.waitingLimit else { return }
+            throw .failure("a track has no frame that fits into MP4")
+        }
+        (header.video, header.audio) = (video?.initialization ?? [], audio?.initialization ?? [])
+        output(.header(header))
+        for chunk in waiting.take() ?? [] { output(.chunk(chunk)) }
+    }
+}

@@ -1,0 +1,38 @@
+import FreshetCore
+import FreshetWire
+
+/// The first program of a live transport stream, with an end marker behind each video frame (``PESEndMarker``).
+final class ImmediateBytes: MediaBytes {
+    private let ends: LiveRemuxerEnds
+    private var program = ProgramWatch()
+    private var marker = PESEndMarker()
+    private var packets = [UInt8](repeating: 0, count: 64 * TSPacket.byteCount)
+
+    /// The packets that `ends` give.
+    init(_ ends: LiveRemuxerEnds) { self.ends = ends }
+
+    override func read(into buffer: UnsafeMutableRawBufferPointer) throws(StageError) -> Int {
+        let size = TSPacket.byteCount
+        // Each packet may become two.
+        let limit = min(packets.count, buffer.count / 2 / size * size)
+        var count = 0
+        packets.withUnsafeMutableBytes { packets in
+            while count == 0 {
+                let readCount = ends.read(into: .init(rebasing: packets[..<limit]))
+                if readCount == 0 { return }
+                for offset in stride(from: 0, through: readCount - size, by: size) {
+                    let bytes = UnsafeRawBufferPointer(rebasing: packets[offset..<offset + size])
+                    guard let packet = TSPacket(parsing: bytes.bytes) else { continue }
+                    _ = program.take(packet, at: 0, of: bytes.bytes)
+                    guard program.includes(packet) else { continue }
+                    buffer[count..<count + size].copyBytes(from: bytes)
+                    count += size
+                    guard marker.isLast(packet, bytes: bytes.bytes) else { continue }
+                    PESEndMarker.end(after: packet, into: .init(rebasing: buffer[count..<count + size]))
+                    count += size
+                }
+            }
+        }
+        return count
+    }
+}
