@@ -134,9 +134,9 @@ let package = Package(
         .target(
             name: "FreshetWeb",
             resources: [
-                "dashboard.html", "watch.html", "style.css", "dashboard.js", "watch.js", "page.js",
-                "player.js",
-                "plots.js", "tree.js",
+                "dashboard.html", "watch.html", "buffers.js", "chunk.js", "clock.js", "codecs.js",
+                "controls.js", "dashboard.js", "feed.js", "page.js", "playback.js", "player.js", "plots.js",
+                "sentences.js", "steering.js", "target.js", "tree.js", "watch.js", "player.css", "style.css",
             ].map { .embedInCode("Files/\($0)") },
             swiftSettings: house),
         .target(

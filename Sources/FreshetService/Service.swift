@@ -101,6 +101,7 @@ package final class Service {
     private func apply(_ configuration: ServiceConfiguration) -> String {
         (resources.log.format, resources.log.level) = (configuration.logFormat, configuration.logLevel)
         resources.defaultHook = configuration.hook
+        resources.transcodes.limit = configuration.browserTranscodeLimit
         resources.files.apply(configuration.folders.limits)
         resources.hooks.timeout = configuration.hookTimeout
         return channels.apply(configuration)

@@ -6,7 +6,7 @@ package struct WebFile: Sendable {
         case channels
         /// The dashboard of a coordinator's streams.
         case streams
-        /// One player.
+        /// The viewer's page.
         case watch
     }
 
@@ -17,13 +17,27 @@ package struct WebFile: Sendable {
 
     /// The `Content-Security-Policy` to send with it: a page runs its own server's scripts and no others.
     package static let policy =
-        "default-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'"
+        "default-src 'self'; img-src 'self' data:; media-src 'self' blob:; base-uri 'none'; form-action 'none'"
 
     private static let assets = [
-        "/assets/style.css": PackageResources.style_css, "/assets/page.js": PackageResources.page_js,
-        "/assets/player.js": PackageResources.player_js, "/assets/plots.js": PackageResources.plots_js,
-        "/assets/tree.js": PackageResources.tree_js, "/assets/watch.js": PackageResources.watch_js,
+        "/assets/buffers.js": PackageResources.buffers_js,
+        "/assets/chunk.js": PackageResources.chunk_js,
+        "/assets/clock.js": PackageResources.clock_js,
+        "/assets/codecs.js": PackageResources.codecs_js,
+        "/assets/controls.js": PackageResources.controls_js,
         "/assets/dashboard.js": PackageResources.dashboard_js,
+        "/assets/feed.js": PackageResources.feed_js,
+        "/assets/page.js": PackageResources.page_js,
+        "/assets/playback.js": PackageResources.playback_js,
+        "/assets/player.js": PackageResources.player_js,
+        "/assets/plots.js": PackageResources.plots_js,
+        "/assets/sentences.js": PackageResources.sentences_js,
+        "/assets/steering.js": PackageResources.steering_js,
+        "/assets/target.js": PackageResources.target_js,
+        "/assets/tree.js": PackageResources.tree_js,
+        "/assets/watch.js": PackageResources.watch_js,
+        "/assets/player.css": PackageResources.player_css,
+        "/assets/style.css": PackageResources.style_css,
     ]
 
     /// The file at `path` of a server that shows `page`; `nil` when there is none.
@@ -34,14 +48,19 @@ package struct WebFile: Sendable {
             return
         }
         guard path == "/" || path == "/index.html" else { return nil }
+        self =
+            page == .watch
+            ? .viewer(root: "") : WebFile(page: PackageResources.dashboard_html, filling: page.rawValue)
+    }
+
+    /// The viewer's page, for a path from which `root` leads to `/`.
+    package static func viewer(root: String) -> WebFile {
+        WebFile(page: PackageResources.watch_html, filling: root)
+    }
+
+    /// `page` with `text` for each `$`.
+    private init(page: [UInt8], filling text: String) {
         type = "text/html; charset=utf-8"
-        if page == .watch {
-            body = PackageResources.watch_html
-        } else {
-            // The one `$` of the page stands for the list that it shows.
-            body = Array(
-                PackageResources.dashboard_html.split(separator: UInt8(ascii: "$")).joined(
-                    separator: page.rawValue.utf8))
-        }
+        body = Array(page.split(separator: UInt8(ascii: "$")).joined(separator: text.utf8))
     }
 }

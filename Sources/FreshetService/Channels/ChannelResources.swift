@@ -22,6 +22,7 @@ final class ChannelResources {
     let files = FileRule.Shared()
     /// The hook of channels that have none of their own.
     var defaultHook: String?
+    let transcodes = TranscodeLimit(1)
     private let clientLimit: ClientLimit
     private let threadLimit: Int
     private var loops: [SharedLoop] = []
@@ -55,7 +56,7 @@ final class ChannelResources {
         StreamRoutes(
             StreamBoard(ringByteCount: definition.ringByteCount, waker: waker),
             limits: (definition.clientLimit.map { [ClientLimit($0)] } ?? []) + [clientLimit],
-            startTimeout: ChannelResources.startTimeout)
+            startTimeout: ChannelResources.startTimeout, transcodes: transcodes)
     }
 
     /// Queues the channel's hook, if it has one.

@@ -27,6 +27,8 @@ package struct ServiceConfiguration: Sendable {
     private let locations: [String: SourceLocation]
     /// What stands before the paths in `/channels.m3u`; `nil`: the request's `Host`.
     let publicURL: String?
+    /// The most channels whose video is transcoded for browsers at once.
+    let browserTranscodeLimit: Int
     let logFormat: ServiceLog.Format
     let logLevel: ServiceLog.Level
     /// The command for events of channels that have none of their own.
@@ -63,6 +65,7 @@ package struct ServiceConfiguration: Sendable {
             threadCount: try settings.integer("threads", in: 1...256),
             publish: try PublishSettings(settings.take("publish")))
         publicURL = try settings.value("public-url", ServiceConfiguration.baseURL)
+        browserTranscodeLimit = try settings.integer("browser-transcodes", in: 0...1000) ?? 1
         logFormat = try settings.choice("log") ?? .text
         logLevel = try settings.choice("log-level") ?? .info
         hook = try settings.text("hook")?.text

@@ -1,8 +1,9 @@
 import FreshetCore
 import FreshetEngine
 import FreshetNet
+import FreshetWeb
 
-/// The paths for players: the files of each channel, `/channels.m3u`, and udpxy's `/udp/…` and `/rtp/…`.
+/// The paths for players: the page and the files of each channel, `/channels.m3u`, and udpxy's `/udp/…` and `/rtp/…`.
 struct ChannelRoutes {
     /// An HLS player is not connected between its requests.
     private static let hlsLinger = Nanoseconds.seconds(30)
@@ -16,28 +17,35 @@ struct ChannelRoutes {
         if parts == ["channels.m3u"] {
             respond = { playlist(host: request.host, isSecure: request.isSecure) }
         } else if parts.count >= 2, parts[0] == "udp" || parts[0] == "rtp" {
-            respond = { group(request.rawPath, scheme: String(parts[0]), for: request.client) }
-        } else if parts.count == 2, StreamRoutes.has(String(parts[1])) {
-            respond = { open(String(parts[1]), of: String(parts[0]), for: request.client) }
+            respond = { group(request.rawPath, scheme: String(parts[0]), for: request) }
+        } else if parts.count == 2, StreamRoutes.has(String(parts[1])) || parts[1] == "live" {
+            respond = { open(String(parts[1]), of: String(parts[0]), for: request) }
+        } else if parts.count == 1, hasPage(String(parts[0])) {
+            let depth = request.path.count { $0 == "/" } - 1
+            respond = { .file(.viewer(root: String(repeating: "../", count: depth))) }
         } else {
             return nil
         }
         return (request.isReading ? respond() : .methods("GET, HEAD, OPTIONS", for: request)).forAnyOrigin
     }
 
+    private func hasPage(_ name: String) -> Bool {
+        directory[name]?.status.definition.plan.servesHTTP ?? (directory.configuration.imports[name] != nil)
+    }
+
     /// An imported channel that nobody wants may be absent or about to be removed, so the service is asked for it.
-    private func open(_ file: String, of name: String, for client: SocketAddress) -> HTTPAnswer {
+    private func open(_ file: String, of name: String, for request: HTTPRequest) -> HTTPAnswer {
         let isWanted = directory[name]?.isDemanded(at: MonotonicClock.now + .milliseconds(500)) == true
         guard !isWanted, directory.configuration.imports[name] != nil else {
-            return self.file(file, of: name, for: client)
+            return self.file(file, of: name, for: request)
         }
         return directory.request(.open(name)) { outcome in
             outcome.status == 200
-                ? self.file(file, of: name, for: client) : .sentence(outcome.status, outcome.message)
+                ? self.file(file, of: name, for: request) : .sentence(outcome.status, outcome.message)
         }
     }
 
-    private func file(_ file: String, of name: String, for client: SocketAddress) -> HTTPAnswer {
+    private func file(_ file: String, of name: String, for request: HTTPRequest) -> HTTPAnswer {
         guard let handle = directory[name] else {
             return .sentence(404, "there is no channel '\(name.prefix(64))'; /channels.m3u lists them")
         }
@@ -45,12 +53,13 @@ struct ChannelRoutes {
         guard status.definition.plan.servesHTTP else {
             return .sentence(404, "channel \(name) has no HTTP output")
         }
+        if file == "live" { return live(handle, status.routes, for: request) }
         if status.state == .ended { return .sentence(503, "channel \(name) has ended") }
         func demand() {
             directory.demand(handle, atLeast: file.hasPrefix("stream.") ? .zero : ChannelRoutes.hlsLinger)
         }
         demand()
-        let answer = status.routes.answer(file, from: client)
+        let answer = status.routes.answer(file, from: request.client)
         guard case .later(let poll) = answer.body else { return answer }
         return .later {
             demand()
@@ -58,7 +67,21 @@ struct ChannelRoutes {
         }
     }
 
-    private func group(_ rawPath: String, scheme: String, for client: SocketAddress) -> HTTPAnswer {
+    /// The client stays while the channel has these `routes`. It reconnects after that, and is admitted afresh.
+    private func live(_ handle: ChannelHandle, _ routes: StreamRoutes, for request: HTTPRequest) -> HTTPAnswer
+    {
+        if request.isWebSocket { directory.demand(handle) }
+        return routes.live(request) { [directory] in
+            let status = handle.status
+            guard status.routes === routes, directory[status.definition.name] === handle else { return nil }
+            let definition = status.definition
+            return Programme(
+                title: definition.title.isEmpty ? definition.name : definition.title,
+                hasEnded: status.state == .ended)
+        }
+    }
+
+    private func group(_ rawPath: String, scheme: String, for request: HTTPRequest) -> HTTPAnswer {
         guard let proxy = directory.configuration.udpxy else {
             return .sentence(403, "no groups are allowed: the service file has no udpxy section")
         }
@@ -71,7 +94,7 @@ struct ChannelRoutes {
         }
         return directory.request(.join(group)) { outcome in
             guard outcome.status == 200 else { return .sentence(outcome.status, outcome.message) }
-            return file("stream.ts", of: group.channelName, for: client)
+            return file("stream.ts", of: group.channelName, for: request)
         }
     }
 

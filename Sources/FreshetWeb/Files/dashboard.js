@@ -4,15 +4,8 @@ import { Player } from "./player.js";
 import { History, drawPlots } from "./plots.js";
 import { drawTree } from "./tree.js";
 
-const ABSENCE = {
-  starting: "The channel is starting.",
-  waiting: "The source is away; waiting for it.",
-  failed: "The channel has failed and will restart.",
-  ended: "The stream has ended.",
-  stopping: "The channel is stopping.",
-};
 const list = document.body.dataset.list;
-const player = new Player(document.querySelector("video"), byId("word"));
+const player = new Player(byId("screen"), { isMuted: true });
 /** By name: the latest entry, its card and its history. */
 const items = new Map();
 /** The on-demand channel that the user has started. */
@@ -36,6 +29,7 @@ function fromChannel(channel) {
       ["Received by", paths.filter(([, count]) => count > 0).map((pair) => pair.join(" ")).join(", ")],
       ["HTTP clients", channel.clients], ["Restarts", channel.restarts || undefined],
       ["Recording", channel.recording ? "yes" : undefined],
+      ["Page", channel.http ? absolute(`${name}/`) : undefined],
       ["MPEG-TS", channel.http ? absolute(`${name}/stream.ts`) : undefined],
       ["HLS", channel.http ? channel.hlsError || absolute(`${name}/index.m3u8`) : undefined],
     ],
@@ -117,8 +111,7 @@ async function showDetail() {
   const asks = entry.onDemand && started !== entry.name;
   byId("player").hidden = !entry.http;
   byId("play").hidden = !asks;
-  player.open(entry.http && !asks ? `${entry.name}/stream.mp4` : undefined);
-  player.setAbsence(ABSENCE[entry.state] ?? "");
+  player.open(entry.http && !asks ? `${entry.name}/` : undefined);
   const page = entry.treePath && await getJSON(entry.treePath).catch((error) => ({ error: error.message }));
   if (item === selected()) showTree(page);
 }

@@ -1,4 +1,4 @@
-// What both pages need. Text from the server only ever becomes text nodes.
+// What the pages share. Text from the server only ever becomes text nodes.
 
 export const byId = (id) => document.getElementById(id);
 

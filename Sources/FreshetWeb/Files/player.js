@@ -1,152 +1,221 @@
-// Plays a live MP4 stream, reconnects, and says why there is no picture or sound.
-import { setText } from "./page.js";
+// @ts-check
+// Plays a channel's feed, or its HLS where the browser has no MediaSource, and says why there is no picture.
+import { Source } from "./buffers.js";
+import { ChunkOrder } from "./chunk.js";
+import { Codecs } from "./codecs.js";
+import { Controls } from "./controls.js";
+import { Feed } from "./feed.js";
+import { Playback } from "./playback.js";
+import { sentence } from "./sentences.js";
+import { AdaptiveTarget, FixedTarget, parseDelay } from "./target.js";
 
-// Names and RFC 6381 codec strings, by MP4 sample entry, and for mp4v and mp4a by object type.
-const CODECS = {
-  avc1: ["H.264", "avc1.42E01E"], avc3: ["H.264", "avc1.42E01E"],
-  hvc1: ["HEVC", "hvc1.1.6.L93.B0"], hev1: ["HEVC", "hev1.1.6.L93.B0"],
-  av01: ["AV1", "av01.0.04M.08"], vp09: ["VP9", "vp09.00.10.08"],
-  "ac-3": ["AC-3", "ac-3"], "ec-3": ["E-AC-3", "ec-3"], Opus: ["Opus", "opus"], fLaC: ["FLAC", "flac"],
-  "mp4v.20": ["MPEG-4", "mp4v.20.8"], "mp4v.6a": ["MPEG-1", "mp4v.6a"], mp4v: ["MPEG-2", "mp4v.61"],
-  "mp4a.69": ["MPEG", "mp4a.69"], "mp4a.6b": ["MPEG", "mp4a.6B"], "mp4a.a9": ["DTS", "dtsc"],
-  mp4a: ["AAC", "mp4a.40.2"],
-};
-const HEADER_LIMIT = 1 << 20;
-const STALL_MILLISECONDS = 8000;
+/** @import { Chunk } from "./chunk.js" */
+/** @import { Transcoding } from "./codecs.js" */
+/** @import { Run } from "./feed.js" */
+/** @import { Status } from "./sentences.js" */
 
-const letters = (bytes) => String.fromCharCode(...bytes);
+const HLS_RETRY_MILLISECONDS = 2000;
 
-/** The contents of each complete box called `name` in `bytes`, and then of the boxes `path` within those. */
-function boxes(bytes, name, ...path) {
-  const found = [];
-  for (let at = 0, size; at + 8 <= bytes.length; at += size) {
-    size = new DataView(bytes.buffer, bytes.byteOffset + at).getUint32(0);
-    if (size < 8 || at + size > bytes.length) break;
-    if (letters(bytes.subarray(at + 4, at + 8)) === name) found.push(bytes.subarray(at + 8, at + size));
-  }
-  return path.length ? found.flatMap((box) => boxes(box, ...path)) : found;
-}
+/** One channel in a video element, until it is closed. */
+class Session {
+  #video;
+  #controls;
+  #url;
+  #target;
+  #feed;
+  #codecs = new Codecs((type) => Source?.isTypeSupported(type) ?? false);
+  #closing = new AbortController();
+  /** @type {Transcoding} */
+  #transcoding = "off";
+  /** @type {Status | undefined} */
+  #status;
+  /** @type {Run & { order: ChunkOrder, initialization?: Chunk } | undefined} */
+  #run;
+  /** @type {Playback | undefined} */
+  #playback;
+  #refusal = "";
+  #isConnected = false;
+  #isHopeless = false;
+  #isPaused = false;
 
-/** The object type in an esds box (ISO/IEC 14496-1 §7.2.6), in hexadecimal. */
-function objectType(esds) {
-  let at = 4;
-  const skipHeader = () => { do at += 1; while (esds[at] & 0x80); at += 1; };
-  skipHeader();
-  at += 3;
-  skipHeader();
-  return esds[at]?.toString(16);
-}
-
-/** The video and audio tracks of a moov box. */
-function tracks(moov) {
-  return boxes(moov, "trak", "mdia").flatMap((media) => {
-    const kind = { vide: "video", soun: "audio" }[letters(boxes(media, "hdlr")[0].subarray(8, 12))];
-    if (!kind) return [];
-    const entry = boxes(media, "minf", "stbl", "stsd")[0].subarray(8);
-    const format = letters(entry.subarray(4, 8));
-    const [esds] = boxes(entry.subarray(kind === "video" ? 86 : 36), "esds");
-    const [name, codec] = CODECS[`${format}.${esds && objectType(esds)}`] ?? CODECS[format] ?? [format, format];
-    return [{ kind, name, codec }];
-  });
-}
-
-/** Reads the stream's header. A video element does not tell which tracks it leaves out. */
-async function readTracks(url, signal) {
-  const response = await fetch(url, { cache: "no-store", signal });
-  if (!response.ok) throw new Error(`Cannot play: ${(await response.text()).trim()}.`);
-  const reader = response.body.getReader();
-  let bytes = new Uint8Array();
-  try {
-    while (bytes.length < HEADER_LIMIT) {
-      const { value } = await reader.read();
-      if (!value) break;
-      bytes = new Uint8Array(await new Blob([bytes, value]).arrayBuffer());
-      const [moov] = boxes(bytes, "moov");
-      if (moov) return tracks(moov);
+  /**
+   * @param {Controls} controls
+   * @param {(file: string) => string} url Gives the URL of a file of the channel.
+   * @param {number | undefined} delay
+   */
+  constructor(controls, url, delay) {
+    this.#controls = controls;
+    this.#video = controls.video;
+    this.#url = url;
+    this.#target = delay === undefined ? new AdaptiveTarget() : new FixedTarget(delay);
+    this.#feed = new Feed(url("live"), {
+      connected: () => {
+        [this.#isConnected, this.#refusal] = [true, ""];
+        this.#request();
+      },
+      disconnected: (refusal) => {
+        [this.#isConnected, this.#refusal] = [false, refusal];
+        this.#show();
+      },
+      status: (status) => this.#noteStatus(status),
+      run: (run) => this.#begin(run),
+      chunk: (chunk) => this.#take(chunk),
+    });
+    const video = this.#video, options = { signal: this.#closing.signal };
+    video.addEventListener("pause", () => video.error || video.ended || this.#setPaused(video.paused), options);
+    video.addEventListener("play", () => this.#setPaused(false), options);
+    for (const name of ["loadeddata", "emptied"]) video.addEventListener(name, () => this.#show(), options);
+    for (const name of Source ? [] : ["error", "ended"]) {
+      video.addEventListener(name, () => setTimeout(() => this.#playHLS(), HLS_RETRY_MILLISECONDS), options);
     }
-  } finally {
-    reader.cancel().catch(() => {});
+    this.#show();
   }
-  throw new Error("The stream was interrupted; reconnecting.");
-}
 
-export class Player {
-  #video; #status; #url; #attempt; #retry; #progressAt;
-  #tracks = [];
-  #notice = "";
-  #absence = "";
+  close() {
+    this.#closing.abort();
+    this.#feed.close();
+    this.#playback?.close();
+    this.#video.removeAttribute("src");
+    this.#video.load();
+  }
 
-  constructor(video, status) {
-    this.#video = video;
+  /** Asks for chunks: those that follow the last one, if there was one. */
+  #request() {
+    if (!Source) return;
+    const order = this.#run?.order;
+    this.#feed.send(
+      this.#isPaused ? { type: "stop" } : { type: "play", transcode: this.#transcoding, run: order?.run, from: order?.next },
+    );
+  }
+
+  /** @param {boolean} isPaused */
+  #setPaused(isPaused) {
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    // It goes on at the live edge.
+    if (this.#run) this.#run.order = new ChunkOrder(this.#run.run);
+    if (Source) this.#request();
+    else if (!isPaused) this.#playHLS();
+    this.#show();
+  }
+
+  /** @param {Status} status */
+  #noteStatus(status) {
+    const hasBegun = status.state === "live" && this.#status?.state !== "live";
     this.#status = status;
-    video.addEventListener("timeupdate", () => { this.#progressAt = performance.now(); });
-    video.addEventListener("playing", () => this.#say(""));
-    video.addEventListener("ended", () => this.#again("The stream was interrupted; reconnecting."));
-    video.addEventListener("error", () => {
-      const isCodec = this.#tracks.length && video.error?.code !== MediaError.MEDIA_ERR_NETWORK;
-      const names = this.#tracks.map(({ name, kind }) => `${name} ${kind}`).join(", ");
-      if (isCodec) this.#again(`This browser cannot decode the stream (${names}); trying again.`, 5000);
-      else this.#again("The stream was interrupted; reconnecting.");
+    if (hasBegun && !Source) this.#playHLS();
+    this.#show();
+  }
+
+  #playHLS() {
+    if (this.#closing.signal.aborted || this.#status?.state !== "live" || this.#isPaused) return;
+    this.#video.src = this.#url("index.m3u8");
+    this.#play();
+  }
+
+  /** @param {Run} run */
+  #begin(run) {
+    this.#playback?.close();
+    this.#playback = undefined;
+    this.#run = { ...run, order: new ChunkOrder(run.run) };
+    this.#chooseTranscoding();
+    this.#show();
+  }
+
+  /** Asks for other chunks if this browser cannot decode those of the run, or does not need them transcoded. */
+  #chooseTranscoding() {
+    if (!this.#run) return;
+    const wanted = this.#codecs.transcoding(this.#run.source);
+    const isRight = wanted === this.#transcoding;
+    this.#isHopeless = isRight && this.#codecs.undecodable(this.#run.tracks, true).length > 0;
+    if (isRight && !this.#isHopeless) return;
+    [this.#transcoding, this.#run.order] = [wanted, new ChunkOrder(-1)];
+    if (!isRight) this.#feed.send({ type: "play", transcode: wanted });
+  }
+
+  /** @param {Chunk} chunk */
+  #take(chunk) {
+    const run = this.#run;
+    if (run && chunk.isInitialization) run.initialization = chunk;
+    if (chunk.isInitialization || this.#isPaused || !run?.initialization || !run.order.accepts(chunk)) return;
+    if (!this.#playback) {
+      this.#playback = new Playback(this.#video, run.tracks, run.initialization, this.#target, (message, hasPlayed) => {
+        this.#playback = undefined;
+        run.order.awaitKeyframe();
+        this.#codecs.noteFailure(run.source, message, hasPlayed);
+        this.#chooseTranscoding();
+      });
+      this.#play();
+    }
+    const time = this.#feed.clock.toLocal(chunk.gatewayTime);
+    if (time !== undefined && this.#target instanceof FixedTarget) this.#target.noteGatewayTime(chunk.mediaTime, time);
+    this.#playback?.append(chunk);
+  }
+
+  /** Plays with sound if the browser allows that, and else without. */
+  #play() {
+    this.#video.play().catch((error) => {
+      if (error.name !== "NotAllowedError" || this.#closing.signal.aborted) return;
+      if (this.#video.muted) return this.#setPaused(true);
+      this.#video.muted = true;
+      this.#play();
     });
   }
 
-  /** Plays `url`; without one, stops. */
-  open(url) {
-    if (url === this.#url) return;
-    this.#url = url;
-    this.#tracks = [];
-    this.#say(url ? "Connecting…" : "");
-    this.#connect();
+  #show() {
+    const tracks = this.#run?.tracks;
+    this.#controls.show({
+      title: this.#status?.title,
+      hasAudio: tracks?.some(({ kind }) => kind === "audio") ?? !Source,
+      hasVideo: tracks?.some(({ kind }) => kind === "video") ?? true,
+      isPaused: this.#isPaused,
+      sentence: sentence({
+        status: this.#status,
+        refusal: this.#refusal,
+        isConnected: this.#isConnected,
+        undecodable: this.#codecs.undecodable(this.#run?.source ?? []),
+        isHopeless: this.#isHopeless,
+        hasMedia: this.#isPaused || this.#video.readyState >= HTMLMediaElement.HAVE_CURRENT_DATA,
+      }),
+    });
+  }
+}
+
+export class Player {
+  #controls;
+  /** @type {string | undefined} */
+  #folder;
+  /** @type {Session | undefined} */
+  #session;
+
+  /**
+   * A player in `element`. It takes `token` and `delay` from the page's own query.
+   * @param {HTMLElement} element
+   * @param {{ isMuted?: boolean, onTitle?: (title: string) => void }} options
+   */
+  constructor(element, { isMuted = false, onTitle } = {}) {
+    this.#controls = new Controls(element, onTitle);
+    this.#controls.video.muted = isMuted;
   }
 
-  /** Call this each second, with a sentence while the source is away and with "" while it sends. */
-  setAbsence(sentence) {
-    if (sentence) this.#progressAt = performance.now();
-    this.#absence = sentence;
-    const isStalled = this.#url && !this.#video.paused && performance.now() - this.#progressAt > STALL_MILLISECONDS;
-    if (isStalled) this.#again("Playback has stalled; reconnecting.");
-    this.#say(this.#notice);
-  }
-
-  async #connect() {
-    clearTimeout(this.#retry);
-    this.#retry = undefined;
-    this.#attempt?.abort();
-    this.#video.removeAttribute("src");
-    this.#video.load();
-    if (!this.#url) return;
-    const { signal } = (this.#attempt = new AbortController());
+  /**
+   * Plays the channel whose files are in `folder`, a URL that ends with a slash; without one, stops.
+   * @param {string} [folder]
+   */
+  open(folder) {
+    if (folder === this.#folder) return;
+    this.#session?.close();
+    [this.#folder, this.#session] = [folder, undefined];
+    this.#controls.show({});
+    if (folder === undefined) return;
+    const query = new URLSearchParams(location.search.replaceAll("+", "%2B"));
+    const token = query.get("token");
+    const url = (/** @type {string} */ file) =>
+      new URL(folder + file + (token ? `?token=${encodeURIComponent(token)}` : ""), location.href).href;
     try {
-      const found = await readTracks(this.#url, signal);
-      if (signal.aborted) return;
-      this.#tracks = found;
-      this.#progressAt = performance.now();
-      // A URL of its own each time, or the browser plays what it has cached.
-      this.#video.src = `${this.#url}?${Date.now()}`;
-      this.#video.play().catch((error) => { if (error.name === "NotAllowedError") this.#say("Press play to start."); });
+      this.#session = new Session(this.#controls, url, parseDelay(query.get("delay")));
     } catch (error) {
-      if (!signal.aborted) this.#again(error instanceof TypeError ? "The server is not responding." : error.message);
+      this.#controls.show({ sentence: /** @type {Error} */ (error).message });
     }
-  }
-
-  #again(notice, milliseconds = 1000) {
-    if (!this.#url) return;
-    this.#say(notice);
-    this.#retry ??= setTimeout(() => this.#connect(), milliseconds);
-  }
-
-  #say(notice) {
-    this.#notice = notice;
-    setText(this.#status, this.#absence || this.#undecodable() || notice);
-  }
-
-  #undecodable() {
-    const video = this.#video;
-    const hasNoPicture = video.currentTime > 0 && video.videoWidth === 0;
-    const missing = this.#tracks.filter(({ kind, codec }) =>
-      kind === "video" && video.videoWidth > 0 ? false
-        : (kind === "video" && hasNoPicture) || !video.canPlayType(`${kind}/mp4; codecs="${codec}"`));
-    const names = [...new Set(missing.map(({ name, kind }) => `${name} ${kind}`))].join(" or ");
-    return names && `This browser cannot decode the ${names}. Open the stream in a player, or send it with --transcode all.`;
   }
 }

@@ -32,6 +32,7 @@ struct ChannelServeStage: Stage, ~Copyable {
             context.counters.add(.bytesIn, packet.byteCount)
         }
         context.counters[.continuityErrors] = feed?.missingCount ?? 0
+        board.notePackets(at: context.now)
         board.wakeClients()
     }
 }

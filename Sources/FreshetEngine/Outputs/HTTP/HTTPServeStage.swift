@@ -25,7 +25,8 @@ public struct HTTPServeStage: Stage, ~Copyable {
                     "cache size in bytes; new and slow clients start at its latest keyframe"
                 ),
                 StageParameter(
-                    "mp4", .flag, default: "on", "remux to fragmented MP4 while a browser is connected"),
+                    "mp4", .flag, default: "on",
+                    "remux to fragmented MP4 for the page and /stream.mp4, while they have clients"),
             ],
             example:
                 "multicast-receive url=rtp://239.77.1.1:5004 ! jitter ! depacketize ! http-serve listen=http://*:8080"
@@ -90,6 +91,7 @@ public struct HTTPServeStage: Stage, ~Copyable {
         }
         context.counters.add(.bytesIn, byteCount)
         board.byteCount.add(byteCount, ordering: .relaxed)
+        board.notePackets(at: context.now)
         waitingByteCount += byteCount
         if waitingByteCount >= HTTPServeStage.wakeByteCount {
             wake(context: &context)
@@ -132,6 +134,7 @@ public struct HTTPServeStage: Stage, ~Copyable {
             board.isOpen.store(false, ordering: .relaxed)
             feed?.ring.close()
             board.waker.wake()
+            board.waker.wakeWebSockets()
         }
         count(context: &context)
         let sent = board.sentByteCount.load(ordering: .relaxed)

@@ -24,7 +24,9 @@ final class LiveHLS: RemuxThread, @unchecked Sendable {
         // The earlier thread may still add a segment, which no client has seen.
         let kept = earlier?.files.withLock { $0.segments.dropLast($0.nextNumber - firstNumber) } ?? []
         files = Mutex(Files(segments: Array(kept), nextNumber: firstNumber))
-        super.init(of: source, as: .hls(firstNumber: firstNumber))
+        super.init(of: source) { thread throws(StageError) in
+            try LiveRemuxer.run(thread, as: .hls(firstNumber: firstNumber))
+        }
     }
 
     /// The playlist; `nil` before the first segment is complete.

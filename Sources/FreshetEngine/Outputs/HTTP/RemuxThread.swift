@@ -9,15 +9,13 @@ internal import Synchronization
 class RemuxThread: LiveRemuxerEnds, @unchecked Sendable {
     // Safe to share: what the thread alone touches is set before it starts; the rest is atomic or locked.
 
-    /// Without clients for so long it ends.
-    private static let idleTimeout = Nanoseconds.seconds(30)
-
     /// Clients that are connected.
     let readerCount = Atomic<Int>(0)
     /// When it was started.
     let start = MonotonicClock.now
     /// The ring that it reads.
     let source: BroadcastRing
+    private let idleTimeout: Nanoseconds
     private var cursor = BroadcastRing.Cursor.atKeyframe
     private let isStopped = Atomic<Bool>(false)
     private let isOver = Atomic<Bool>(false)
@@ -25,12 +23,17 @@ class RemuxThread: LiveRemuxerEnds, @unchecked Sendable {
     private let lastUse = Atomic<Int64>(MonotonicClock.now.nanoseconds)
     private var thread: LoopThread?
 
-    /// A remuxer of `source` to `format`, whose thread starts now and keeps this object until ``stop()``.
-    init(of source: BroadcastRing, as format: LiveRemuxer.Format) {
+    /// Runs `remux` on a thread that starts now and keeps this object until ``stop()``. Without clients for
+    /// `idleTimeout`, the stream of `source` ends for it.
+    init(
+        of source: BroadcastRing, idleTimeout: Nanoseconds = .seconds(30),
+        remux: @escaping @Sendable (RemuxThread) throws(StageError) -> Void
+    ) {
         self.source = source
+        self.idleTimeout = idleTimeout
         super.init()
         thread = LoopThread(name: "freshet-remux") {
-            do throws(StageError) { try LiveRemuxer.run(self, as: format) } catch { self.fail(error) }
+            do throws(StageError) { try remux(self) } catch { self.fail(error) }
             self.finish()
         }
         if thread == nil {
@@ -58,7 +61,7 @@ class RemuxThread: LiveRemuxerEnds, @unchecked Sendable {
 
     /// True when no client has wanted it for a while.
     var isIdle: Bool {
-        MonotonicClock.now - Instant(nanoseconds: lastUse.load(ordering: .relaxed)) > RemuxThread.idleTimeout
+        MonotonicClock.now - Instant(nanoseconds: lastUse.load(ordering: .relaxed)) > idleTimeout
     }
 
     /// Ends it, and waits for its thread.
@@ -73,6 +76,9 @@ class RemuxThread: LiveRemuxerEnds, @unchecked Sendable {
         isStopped.store(true, ordering: .releasing)
         if let thread = thread.take() { _ = BackgroundJob(name: "freshet-stop") { thread.join() } }
     }
+
+    /// Goes on at the newest keyframe; for its own thread only.
+    func skipAhead() { source.skipAhead(&cursor) }
 
     override func read(into buffer: UnsafeMutableRawBufferPointer) -> Int {
         while !isStopped.load(ordering: .acquiring) {

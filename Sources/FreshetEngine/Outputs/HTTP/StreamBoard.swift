@@ -3,6 +3,9 @@ package import Synchronization
 
 /// A stream on its way to HTTP clients: what the pipeline's thread and the server's tell each other.
 package final class StreamBoard: Sendable {
+    /// Without packets for so long, the source is away.
+    private static let silenceLimit = Nanoseconds.milliseconds(2500)
+
     /// The size of the stream's ring, and of the ring of its MP4.
     let ringByteCount: Int
     let waker: ServerWaker
@@ -12,6 +15,7 @@ package final class StreamBoard: Sendable {
     let byteCount = Atomic<Int>(0)
     let missingCount = Atomic<Int>(0)
     let isOpen = Atomic<Bool>(true)
+    private let liveUntil = Atomic<Int64>(0)
     /// Bytes given to clients, and bytes they were too slow for.
     let sentByteCount = Atomic<Int>(0)
     let skippedByteCount = Atomic<Int>(0)
@@ -27,7 +31,7 @@ package final class StreamBoard: Sendable {
 
     /// What the clients of a stream have got.
     package struct Counts: Sendable {
-        /// Clients of `stream.ts` and `stream.mp4`: now, in all, and turned away.
+        /// Clients of `stream.ts`, `stream.mp4` and `live`: now, in all, and turned away.
         package var clients = 0, served = 0, refused = 0
         /// Bytes given to clients, and bytes they were too slow for.
         package var sentBytes = 0, skippedBytes = 0
@@ -58,6 +62,15 @@ package final class StreamBoard: Sendable {
         return feed
     }
 
+    /// Packets have been added to the ring at `now`.
+    func notePackets(at now: Instant) {
+        let before = liveUntil.exchange((now + StreamBoard.silenceLimit).nanoseconds, ordering: .relaxed)
+        if before <= now.nanoseconds { waker.wakeWebSockets() }
+    }
+
+    /// True while packets come.
+    func isLive(at now: Instant) -> Bool { now.nanoseconds < liveUntil.load(ordering: .relaxed) }
+
     /// Tells the server that there is something new, if anybody waits for it.
     func wakeClients() {
         if clientCount.load(ordering: .relaxed) > 0 { waker.wake() }
@@ -66,6 +79,7 @@ package final class StreamBoard: Sendable {
     /// Ends the stream for its clients, and frees the ring once they have gone. Another stream may follow.
     package func endStream() {
         source.withLock { $0.take() }?.ring.close()
+        liveUntil.store(0, ordering: .relaxed)
         waker.wake()
     }
 

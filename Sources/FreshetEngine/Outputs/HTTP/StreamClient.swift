@@ -30,13 +30,31 @@ package final class ClientLimit: Sendable {
     fileprivate func remove(_ address: SocketAddress) { places.withLock { $0.giveBack(from: address) } }
 }
 
+/// Counts a client of a stream, also against its limits, while it lives.
+final class ClientSlot {
+    private let board: StreamBoard
+    private let address: SocketAddress
+    private let limits: [ClientLimit]
+
+    init(at address: SocketAddress, _ board: StreamBoard, _ limits: [ClientLimit]) {
+        (self.address, self.board, self.limits) = (address, board, limits)
+        for limit in limits { limit.add(address) }
+        board.servedCount.add(1, ordering: .relaxed)
+        board.clientCount.add(1, ordering: .relaxed)
+    }
+
+    deinit {
+        for limit in limits { limit.remove(address) }
+        board.clientCount.subtract(1, ordering: .relaxed)
+    }
+}
+
 /// One client of `stream.ts` or `stream.mp4`, or one SRT reader. It is counted while it lives.
 package final class StreamClient: HTTPStream {
     private let board: StreamBoard
     private var ring: BroadcastRing?
     private let movie: LiveMP4?
-    private let address: SocketAddress
-    private let limits: [ClientLimit]
+    private let slot: ClientSlot
     private var cursor = BroadcastRing.Cursor()
 
     /// A reader of `ring`, which is that of `movie` if there is one. Without a ring it waits for the stream to begin.
@@ -47,20 +65,13 @@ package final class StreamClient: HTTPStream {
         self.board = board
         self.ring = ring
         self.movie = movie
-        self.address = address
-        self.limits = limits
-        for limit in limits { limit.add(address) }
-        board.servedCount.add(1, ordering: .relaxed)
+        slot = ClientSlot(at: address, board, limits)
         count(1)
     }
 
-    deinit {
-        for limit in limits { limit.remove(address) }
-        count(-1)
-    }
+    deinit { count(-1) }
 
     private func count(_ change: Int) {
-        board.clientCount.add(change, ordering: .relaxed)
         guard let movie else { return }
         movie.readerCount.add(change, ordering: .relaxed)
         board.movieClientCount.add(change, ordering: .relaxed)

@@ -2,7 +2,7 @@ package import FreshetCore
 package import FreshetNet
 internal import Synchronization
 
-/// The files of one stream: `stream.ts`, `stream.mp4`, and `index.m3u8` with its segments.
+/// The files of one stream: `stream.ts`, `stream.mp4`, the WebSocket `live`, and `index.m3u8` with its segments.
 package final class StreamRoutes: Sendable {
     /// How long a request for the playlist waits for the first segment.
     private static let playlistTimeout = Nanoseconds.seconds(30)
@@ -20,6 +20,7 @@ package final class StreamRoutes: Sendable {
 
     /// The stream.
     package let board: StreamBoard
+    private let feed: BrowserFeed
     private let limits: [ClientLimit]
     private let servesMP4: Bool
     private let startTimeout: Nanoseconds
@@ -27,8 +28,11 @@ package final class StreamRoutes: Sendable {
 
     /// Routes for the stream of `board`. A request waits `startTimeout` for its first packet.
     package init(
-        _ board: StreamBoard, limits: [ClientLimit], servesMP4: Bool = true, startTimeout: Nanoseconds = .zero
+        _ board: StreamBoard, limits: [ClientLimit], servesMP4: Bool = true,
+        startTimeout: Nanoseconds = .zero,
+        transcodes: TranscodeLimit = TranscodeLimit(1)
     ) {
+        feed = BrowserFeed(board, transcodes: transcodes)
         self.board = board
         self.limits = limits
         self.servesMP4 = servesMP4
@@ -71,6 +75,21 @@ package final class StreamRoutes: Sendable {
             return .stream(type: type, StreamClient(of: ring, at: client, board, limits))
         }
         return attempt() ?? .later(attempt)
+    }
+
+    /// The response to a request for `live`. The client is disconnected when `programme` gives `nil`.
+    package func live(_ request: HTTPRequest, programme: @escaping () -> Programme?) -> HTTPAnswer {
+        guard servesMP4 else {
+            return .sentence(404, "MP4 is disabled (mp4=off); open stream.ts in a player")
+        }
+        // A page cannot see why its WebSocket was refused, so it asks again without the upgrade.
+        if let refusal = refusal(of: request.client) { return .sentence(503, refusal) }
+        guard request.isWebSocket else {
+            return .sentence(426, "live is a WebSocket; open the page, or stream.ts in a player")
+                .with(header: "upgrade", "websocket")
+        }
+        return .webSocket(
+            BrowserSession(feed, slot: ClientSlot(at: request.client, board, limits), programme: programme))
     }
 
     /// Why the limits allow no further client at `address`, which then counts as refused; `nil` when they do.
@@ -146,6 +165,7 @@ package final class StreamRoutes: Sendable {
 
     /// Frees the remuxers that have ended and that nobody asks for.
     package func releaseIdle() {
+        feed.releaseIdle()
         remuxers.withLock { remuxers in
             if let movie = remuxers.movie, movie.hasEnded, movie.isIdle { remuxers.movie.take()?.stop() }
             if let hls = remuxers.hls, hls.hasEnded, hls.isIdle {

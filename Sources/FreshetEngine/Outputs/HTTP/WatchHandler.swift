@@ -25,9 +25,13 @@ final class WatchHandler: HTTPHandler {
         if let file = HTTPAnswer.file(request.path, of: .watch) { return file }
         switch String(request.path.dropFirst()) {
         case "stats.json": return .json(statistics)
+        case "live":
+            return routes.live(request) { [board = routes.board] in
+                Programme(title: "", hasEnded: !board.isOpen.load(ordering: .relaxed))
+            }
         case let file where StreamRoutes.has(file): return routes.answer(file, from: request.client)
         default:
-            let paths = "/, /stream.ts, /stream.mp4, /index.m3u8 and /stats.json"
+            let paths = "/, /live, /stream.ts, /stream.mp4, /index.m3u8 and /stats.json"
             return .sentence(404, "\(request.path.prefix(60)) was not found; the paths are \(paths)")
         }
     }

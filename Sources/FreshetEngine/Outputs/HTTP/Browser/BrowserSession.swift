@@ -1,0 +1,105 @@
+internal import FreshetCore
+internal import FreshetMedia
+internal import FreshetNet
+internal import FreshetWire
+internal import Synchronization
+
+/// What the owner of a stream knows of it, beside its packets.
+package struct Programme: Sendable {
+    let title: String
+    let hasEnded: Bool
+
+    /// A programme called `title`, which may be empty.
+    package init(title: String, hasEnded: Bool) { (self.title, self.hasEnded) = (title, hasEnded) }
+}
+
+/// One browser on `/NAME/live`. It stays connected while the stream comes and goes.
+final class BrowserSession: WebSocketSession {
+    private static let statusInterval = Nanoseconds.milliseconds(250)
+    /// Status codes of RFC 6455 §7.4.1.
+    private static let (goingAway, policyViolation): (UInt16, UInt16) = (1001, 1008)
+
+    private let feed: BrowserFeed
+    private let slot: ClientSlot
+    private let programme: () -> Programme?
+    /// What it has asked for; `nil` while it wants no chunks.
+    private var transcoding: ChunkRemuxer.Transcoding?
+    private var thread: ChunkThread? {
+        didSet {
+            oldValue?.readerCount.subtract(1, ordering: .relaxed)
+            thread?.readerCount.add(1, ordering: .relaxed)
+        }
+    }
+    private var cursor = ChunkRing.Cursor()
+    private var timeRequest: Int64?
+    private var status: BrowserStatus?
+    private var statusDeadline = Instant.zero
+    private var closeCode: UInt16?
+
+    /// A client of `feed`. It is disconnected when `programme` gives `nil`.
+    init(_ feed: BrowserFeed, slot: ClientSlot, programme: @escaping () -> Programme?) {
+        (self.feed, self.slot, self.programme) = (feed, slot, programme)
+    }
+
+    deinit { thread?.readerCount.subtract(1, ordering: .relaxed) }
+
+    func receive(_ message: UnsafeRawBufferPointer, isText: Bool) {
+        let request: BrowserRequest?
+        do { request = try BrowserRequest(parsing: message.bytes) } catch {
+            closeCode = BrowserSession.policyViolation
+            return
+        }
+        switch request {
+        case .play(let wanted, let run, let number):
+            (transcoding, thread, statusDeadline) = (wanted, nil, .zero)
+            cursor = number.map { ChunkRing.Cursor(run: run, number: $0) } ?? ChunkRing.Cursor()
+        case .stop: (transcoding, thread) = (nil, nil)
+        case .time(let id): timeRequest = id
+        case nil: break
+        }
+    }
+
+    func next() -> WebSocketOutput {
+        if let closeCode { return .close(code: closeCode) }
+        let (board, now) = (feed.board, MonotonicClock.now)
+        if let id = timeRequest.take() { return .message(BrowserMessage.time(id: id, now: now)) }
+        let hasReturned = (status?.state == .waiting || status?.state == .away) && board.isLive(at: now)
+        if now >= statusDeadline || hasReturned {
+            guard let programme = programme() else { return .close(code: BrowserSession.goingAway) }
+            let next = update(programme, now: now)
+            statusDeadline = now + BrowserSession.statusInterval
+            if next != status {
+                status = next
+                return .message(BrowserMessage.status(next))
+            }
+        }
+        guard let message = thread?.next(&cursor, now: now) else {
+            // A stage that ends waits for its clients.
+            let isOver = status?.state == .ended && !board.isOpen.load(ordering: .relaxed)
+            return isOver && thread?.hasEnded != false ? .close(code: BrowserSession.goingAway) : .later
+        }
+        board.sentByteCount.add(message.bytes.count, ordering: .relaxed)
+        board.skippedByteCount.add(cursor.skippedByteCount, ordering: .relaxed)
+        cursor.skippedByteCount = 0
+        return .message(message)
+    }
+
+    /// The status now. Joins a thread if the client wants chunks and the stream is live.
+    private func update(_ programme: Programme, now: Instant) -> BrowserStatus {
+        func status(_ state: BrowserStatus.State, _ reason: String = "") -> BrowserStatus {
+            BrowserStatus(title: programme.title, state: state, reason: SafeText.line(reason))
+        }
+        let board = feed.board
+        if programme.hasEnded { return status(.ended) }
+        if let refusal = board.refusal.withLock({ $0 }) { return status(.unavailable, refusal) }
+        guard let (ring, kind) = board.source.withLock({ $0 }) else { return status(.waiting) }
+        if kind == .bytes { return status(.unavailable, "the stream is not MPEG-TS") }
+        // The ring still has the last seconds before the source left, which a new viewer must not see.
+        guard board.isLive(at: now) else { return status(.away) }
+        guard let transcoding, thread?.hasEnded != false else { return status(.live) }
+        do { thread = try feed.thread(transcoding, of: ring) } catch {
+            return status(.unavailable, error.message)
+        }
+        return status(.live)
+    }
+}

@@ -1,0 +1,104 @@
+internal import FreshetCore
+internal import FreshetMedia
+internal import FreshetNet
+
+/// The newest chunks of a run, as messages that all clients share. Each client has a ``Cursor``.
+struct ChunkRing {
+    /// What a client gets next.
+    struct Cursor {
+        fileprivate var run: UInt32?
+        /// How many of the run's first messages it has.
+        fileprivate var beginningCount = 0
+        /// Its next chunk; `nil` for the newest keyframe.
+        fileprivate var number: Int?
+        /// Bytes that it was too slow for, until they are taken.
+        var skippedByteCount = 0
+
+        /// A client that begins at the newest keyframe.
+        init() {}
+
+        /// A client that has the beginning of `run`, and its chunks before `number`.
+        init(run: UInt32, number: Int) { (self.run, beginningCount, self.number) = (run, .max, number) }
+    }
+
+    private struct Entry {
+        let message: WebSocketMessage
+        let isKeyframe: Bool
+        let arrival: Instant
+        /// The bytes of the run's chunks before it.
+        let position: Int
+    }
+
+    /// A client that is so far behind skips to a newer keyframe.
+    private static let lagLimit = Nanoseconds.seconds(3)
+
+    private let capacity: Int
+    private var run: UInt32 = 0
+    private var beginning: [WebSocketMessage] = []
+    private var entries: [Entry] = []
+    private var firstNumber = 0
+    private var newestKeyframe: Int?
+    private var byteCount = 0
+    private var clock = ArrivalClock()
+
+    /// A ring that keeps at most `capacity` bytes, or one chunk.
+    init(capacity: Int) { self.capacity = capacity }
+
+    /// Begins run number `run`. The chunks of the last one are dropped.
+    mutating func begin(run: UInt32, _ header: ChunkHeader) {
+        self = ChunkRing(capacity: capacity)
+        (self.run, beginning) = (run, BrowserMessage.beginning(of: run, header))
+    }
+
+    /// Adds `chunk`, which has arrived at `now`.
+    mutating func append(_ chunk: MediaChunk, now: Instant) {
+        let number = firstNumber + entries.count
+        let time = clock.time(of: chunk.microseconds, arrivingAt: now)
+        let message = BrowserMessage.chunk(chunk, run: run, number: number, time: time)
+        entries.append(
+            Entry(message: message, isKeyframe: chunk.isKeyframe, arrival: now, position: byteCount))
+        byteCount += message.bytes.count
+        if chunk.isKeyframe {
+            newestKeyframe = number
+            drop(before: entries.firstIndex { now - $0.arrival <= ChunkRing.lagLimit })
+        }
+        if byteCount - entries[0].position > capacity {
+            drop(before: entries.firstIndex { byteCount - $0.position <= capacity * 3 / 4 })
+        }
+    }
+
+    private mutating func drop(before index: Int?) {
+        let count = index ?? entries.count - 1
+        entries.removeFirst(count)
+        firstNumber += count
+        if newestKeyframe ?? 0 < firstNumber { newestKeyframe = nil }
+    }
+
+    /// The next message for `cursor`; `nil` when there is none now.
+    func next(_ cursor: inout Cursor, now: Instant) -> WebSocketMessage? {
+        if beginning.isEmpty { return nil }
+        if cursor.run != run { (cursor.run, cursor.beginningCount, cursor.number) = (run, 0, nil) }
+        if cursor.beginningCount < beginning.count {
+            cursor.beginningCount += 1
+            return beginning[cursor.beginningCount - 1]
+        }
+        guard let number = number(for: &cursor, now: now) else { return nil }
+        cursor.number = number + 1
+        return entries[number - firstNumber].message
+    }
+
+    private func number(for cursor: inout Cursor, now: Instant) -> Int? {
+        guard let wanted = cursor.number else { return newestKeyframe }
+        let index = wanted - firstNumber
+        if index == entries.count { return nil }
+        let isKept = entries.indices.contains(index)
+        if isKept, now - entries[index].arrival <= ChunkRing.lagLimit || newestKeyframe ?? 0 <= wanted {
+            return wanted
+        }
+        guard let newestKeyframe else { return nil }
+        // The size of what has left the ring is not known.
+        let from = entries[isKept ? index : 0].position
+        cursor.skippedByteCount += entries[newestKeyframe - firstNumber].position - from
+        return newestKeyframe
+    }
+}

@@ -1,0 +1,115 @@
+// @ts-check
+// A MediaSource with one SourceBuffer for each track of a run.
+import { mediaType } from "./codecs.js";
+
+/** @import { Chunk } from "./chunk.js" */
+/** @import { Track } from "./codecs.js" */
+
+/** The browser's kind of MediaSource; iPhones have only the managed one. @type {typeof MediaSource | undefined} */
+export const Source = globalThis.MediaSource ?? Reflect.get(globalThis, "ManagedMediaSource");
+
+/** Seconds before the playback position that are removed at once. */
+const TRIM_INTERVAL = 8;
+
+/** @param {Uint8Array<ArrayBuffer>[]} parts */
+function joined(parts) {
+  if (parts.length === 1) return parts[0];
+  const whole = new Uint8Array(parts.reduce((size, part) => size + part.length, 0));
+  parts.reduce((offset, part) => (whole.set(part, offset), offset + part.length), 0);
+  return whole;
+}
+
+export class Buffers {
+  /** @type {{ kind: Track["kind"], buffer: SourceBuffer }[]} */
+  #tracks = [];
+  /** @type {Chunk | undefined} */
+  #initialization;
+  /** @type {Chunk[]} */
+  #queue = [];
+  /** The times of the buffered keyframes. @type {number[]} */
+  #keyframes = [];
+  #video;
+  #listener;
+  #closing = new AbortController();
+
+  /**
+   * Attaches to `video`. `updated` is called whenever all tracks have taken what they were given.
+   * @param {HTMLVideoElement} video
+   * @param {Track[]} tracks
+   * @param {Chunk} initialization
+   * @param {{ updated: () => void, failed: (message: string) => void }} listener
+   */
+  constructor(video, tracks, initialization, listener) {
+    this.#video = video;
+    this.#initialization = initialization;
+    this.#listener = listener;
+    const source = new (/** @type {typeof MediaSource} */ (Source))();
+    const { signal } = this.#closing;
+    const url = URL.createObjectURL(source);
+    signal.addEventListener("abort", () => URL.revokeObjectURL(url));
+    source.addEventListener("sourceopen", () =>
+      this.#attempt(() => {
+        source.duration = Infinity;
+        this.#tracks = tracks.map((track) => ({ kind: track.kind, buffer: source.addSourceBuffer(mediaType(track)) }));
+        for (const { buffer } of this.#tracks) buffer.addEventListener("updateend", () => this.#update(), { signal });
+        this.#update();
+      }), { once: true, signal });
+    // A ManagedMediaSource opens only where AirPlay is ruled out.
+    video.disableRemotePlayback = true;
+    video.src = url;
+  }
+
+  /** @param {Chunk} chunk */
+  append(chunk) {
+    // A tab that has never been shown does not open its source.
+    if (this.#tracks.length === 0 && chunk.isKeyframe) this.#queue = [];
+    this.#queue.push(chunk);
+    if (this.#isIdle) this.#attempt(() => this.#write());
+  }
+
+  close() {
+    this.#closing.abort();
+  }
+
+  get #isIdle() {
+    return this.#tracks.length > 0 && !this.#tracks.some(({ buffer }) => buffer.updating);
+  }
+
+  #update() {
+    if (!this.#isIdle) return;
+    this.#listener.updated();
+    this.#attempt(() => this.#trim() || this.#write());
+  }
+
+  #write() {
+    const chunks = this.#queue.splice(0);
+    for (const chunk of chunks) if (chunk.isKeyframe) this.#keyframes.push(chunk.mediaTime);
+    if (this.#initialization) chunks.unshift(this.#initialization);
+    this.#initialization = undefined;
+    for (const { kind, buffer } of this.#tracks) {
+      const parts = chunks.map((chunk) => chunk[kind]).filter((part) => part.length > 0);
+      if (parts.length > 0) buffer.appendBuffer(joined(parts));
+    }
+  }
+
+  /** Removes what has been played, up to a keyframe: a removal also takes all frames that depend on it. */
+  #trim() {
+    const position = this.#video.currentTime;
+    const index = this.#keyframes.findLastIndex((time) => time < position - 2);
+    if (index < 1 || this.#keyframes[index] - this.#keyframes[0] < TRIM_INTERVAL) return false;
+    // A frame behind a gap may begin up to a second before its chunk's time.
+    for (const { buffer } of this.#tracks) buffer.remove(0, this.#keyframes[index] - 1);
+    this.#keyframes.splice(0, index);
+    return true;
+  }
+
+  /** @param {() => unknown} action */
+  #attempt(action) {
+    if (this.#closing.signal.aborted) return;
+    try {
+      action();
+    } catch (error) {
+      this.#listener.failed(this.#video.error?.message || String(error));
+    }
+  }
+}

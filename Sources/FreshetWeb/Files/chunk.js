@@ -1,0 +1,64 @@
+// @ts-check
+// The binary messages of the feed, and the order of its chunks.
+
+/**
+ * @typedef {object} Chunk
+ * @property {boolean} isInitialization It holds the run's initialisation segments instead of fragments.
+ * @property {boolean} isKeyframe
+ * @property {number} run
+ * @property {number} number
+ * @property {number} mediaTime Its decoding time, in seconds.
+ * @property {number} gatewayTime The gateway's time for `mediaTime`, in seconds.
+ * @property {Uint8Array<ArrayBuffer>} video
+ * @property {Uint8Array<ArrayBuffer>} audio
+ */
+
+const HEADER_SIZE = 30;
+const CHUNK = 1, INITIALIZATION = 2;
+
+/**
+ * Reads a binary message; undefined for one that is damaged or of an unknown kind.
+ * @param {ArrayBuffer} message
+ * @returns {Chunk | undefined}
+ */
+export function parseChunk(message) {
+  if (message.byteLength < HEADER_SIZE) return undefined;
+  const view = new DataView(message);
+  const kind = view.getUint8(0), videoSize = view.getUint32(26);
+  if ((kind !== CHUNK && kind !== INITIALIZATION) || videoSize > message.byteLength - HEADER_SIZE) return undefined;
+  return {
+    isInitialization: kind === INITIALIZATION,
+    isKeyframe: (view.getUint8(1) & 1) === 1,
+    run: view.getUint32(2),
+    number: view.getUint32(6),
+    mediaTime: Number(view.getBigInt64(10)) / 1e6,
+    gatewayTime: Number(view.getBigInt64(18)) / 1e6,
+    video: new Uint8Array(message, HEADER_SIZE, videoSize),
+    audio: new Uint8Array(message, HEADER_SIZE + videoSize),
+  };
+}
+
+/** Lets through the chunks of one run that can be decoded: each once, and after a gap from a keyframe on. */
+export class ChunkOrder {
+  /** The number that follows the newest chunk; undefined before the first. @type {number | undefined} */
+  next;
+  #needsKeyframe = true;
+
+  /** @param {number} run */
+  constructor(run) {
+    this.run = run;
+  }
+
+  /** The decoder has lost its state. */
+  awaitKeyframe() {
+    this.#needsKeyframe = true;
+  }
+
+  /** @param {Pick<Chunk, "run" | "number" | "isKeyframe">} chunk */
+  accepts({ run, number, isKeyframe }) {
+    if (run !== this.run || number < (this.next ?? 0)) return false;
+    this.#needsKeyframe = !isKeyframe && (this.#needsKeyframe || number !== this.next);
+    this.next = number + 1;
+    return !this.#needsKeyframe;
+  }
+}

@@ -1,0 +1,29 @@
+// @ts-check
+// The offset between the gateway's clock and the page's, measured as NTP does. Times are in seconds.
+
+const SAMPLE_COUNT = 10;
+
+export class ClockOffset {
+  /** @type {{ offset: number, roundTrip: number }[]} */
+  #samples = [];
+
+  /**
+   * The gateway has answered with `gatewayTime` between the page's times `sent` and `received`.
+   * @param {number} sent
+   * @param {number} gatewayTime
+   * @param {number} received
+   */
+  add(sent, gatewayTime, received) {
+    const sample = { offset: (sent + received) / 2 - gatewayTime, roundTrip: received - sent };
+    this.#samples = [...this.#samples.slice(1 - SAMPLE_COUNT), sample];
+  }
+
+  /**
+   * The page's time at `gatewayTime`, by the answer that waited least in queues; undefined before the first.
+   * @param {number} gatewayTime
+   */
+  toLocal(gatewayTime) {
+    if (this.#samples.length === 0) return undefined;
+    return gatewayTime + this.#samples.reduce((best, each) => each.roundTrip < best.roundTrip ? each : best).offset;
+  }
+}

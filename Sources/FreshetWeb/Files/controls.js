@@ -1,0 +1,159 @@
+// @ts-check
+// The player's elements: the video, its title and sentence, and controls for mouse, touch and keyboard.
+import { setText, svg } from "./page.js";
+
+const SPEAKER = "M3 9v6h4l5 5V4L7 9z";
+const ICONS = {
+  play: "M7 4v16l13-8z",
+  pause: "M7 5v14M17 5v14",
+  sound: `${SPEAKER}M16 9q3 3 0 6M19 6q5.5 6 0 12`,
+  muted: `${SPEAKER}M16 9l6 6M22 9l-6 6`,
+  enter: "M4 9V4h5M15 4h5v5M20 15v5h-5M9 20H4v-5",
+  leave: "M9 4v5H4M20 9h-5V4M15 20v-5h5M4 15h5v5",
+};
+/** The controls disappear when the pointer rests for so long. */
+const REST_MILLISECONDS = 3000;
+
+/**
+ * @template {keyof HTMLElementTagNameMap} Name
+ * @param {Name} name
+ * @param {Record<string, string>} attributes
+ * @param {(Node | string)[]} children
+ */
+function html(name, attributes = {}, ...children) {
+  const element = document.createElement(name);
+  for (const [key, value] of Object.entries(attributes)) element.setAttribute(key, value);
+  element.append(...children);
+  return element;
+}
+
+/** @param {keyof typeof ICONS} name */
+const icon = (name) => svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: ICONS[name] }));
+
+/**
+ * @param {HTMLButtonElement} button
+ * @param {keyof typeof ICONS} name
+ * @param {string} label
+ */
+function setButton(button, name, label) {
+  if (button.title === label) return;
+  button.title = button.ariaLabel = label;
+  button.replaceChildren(icon(name));
+}
+
+export class Controls {
+  video = html("video", { playsinline: "" });
+  #title = html("h2", { class: "title" });
+  #sentence = html("p", { id: "word", role: "status" });
+  #unmute = html("button", { class: "unmute", type: "button" }, icon("muted"), "Turn sound on");
+  #pause = html("button", { type: "button", "aria-keyshortcuts": "k" });
+  #mute = html("button", { type: "button", "aria-keyshortcuts": "m" });
+  #volume = html("input", { type: "range", min: "0", max: "1", step: "0.05", "aria-label": "Volume" });
+  #fullScreen = html("button", { class: "last", type: "button", "aria-keyshortcuts": "f" });
+  #element;
+  #onTitle;
+  #state = { hasAudio: false, hasVideo: true, isPaused: false, sentence: "" };
+  /** The viewer has turned the sound on or off, and so knows how. */
+  #hasChosenSound = false;
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #resting;
+
+  /**
+   * Fills `element`. With `onTitle`, it shows the programme's title and passes it on.
+   * @param {HTMLElement} element
+   * @param {(title: string) => void} [onTitle]
+   */
+  constructor(element, onTitle) {
+    this.#element = element;
+    this.#onTitle = onTitle;
+    element.classList.add("player");
+    element.tabIndex = 0;
+    const bar = html("div", { class: "bar" }, this.#pause, this.#mute, this.#volume, this.#fullScreen);
+    element.append(this.video, this.#title, this.#sentence, this.#unmute, bar);
+    this.#pause.onclick = () => this.#togglePause();
+    this.#mute.onclick = this.#unmute.onclick = () => this.#toggleSound();
+    this.#volume.oninput = () => this.#setVolume(this.#volume.valueAsNumber);
+    this.#fullScreen.onclick = this.video.ondblclick = () => this.#toggleFullScreen();
+    this.video.onclick = () => this.#unmute.hidden || this.#toggleSound();
+    this.video.onvolumechange = element.onfullscreenchange = () => this.#draw();
+    element.onpointermove = element.onpointerdown = () => this.#wake();
+    element.onkeydown = (event) => this.#press(event);
+    this.#wake();
+    this.#draw();
+  }
+
+  /** @param {{ title?: string, hasAudio?: boolean, hasVideo?: boolean, isPaused?: boolean, sentence?: string }} state */
+  show({ title, hasAudio = false, hasVideo = true, isPaused = false, sentence = "" }) {
+    if (title !== undefined && this.#onTitle) {
+      setText(this.#title, title);
+      this.#onTitle(title);
+    }
+    if (this.#state.sentence && !sentence) this.#wake();
+    this.#state = { hasAudio, hasVideo, isPaused, sentence };
+    this.#draw();
+  }
+
+  #draw() {
+    const { hasAudio, hasVideo, isPaused, sentence } = this.#state, { muted, volume } = this.video;
+    const isFull = document.fullscreenElement === this.#element;
+    setText(this.#sentence, sentence);
+    this.#element.classList.toggle("still", Boolean(sentence) || isPaused || !hasVideo);
+    this.#element.classList.toggle("radio", !hasVideo && !sentence);
+    this.#unmute.hidden = !hasAudio || !muted || this.#hasChosenSound || Boolean(sentence);
+    this.#mute.hidden = this.#volume.hidden = !hasAudio;
+    this.#volume.valueAsNumber = muted ? 0 : volume;
+    this.#fullScreen.hidden = !hasVideo || !(document.fullscreenEnabled || "webkitEnterFullscreen" in this.video);
+    setButton(this.#pause, isPaused ? "play" : "pause", isPaused ? "Play (K)" : "Pause (K)");
+    setButton(this.#mute, muted ? "muted" : "sound", muted ? "Turn sound on (M)" : "Turn sound off (M)");
+    setButton(this.#fullScreen, isFull ? "leave" : "enter", isFull ? "Leave full screen (F)" : "Full screen (F)");
+  }
+
+  #wake() {
+    clearTimeout(this.#resting);
+    this.#element.classList.add("awake");
+    this.#resting = setTimeout(() => this.#element.classList.remove("awake"), REST_MILLISECONDS);
+  }
+
+  /** @param {KeyboardEvent} event */
+  #press(event) {
+    this.#wake();
+    const key = event.key.toLowerCase();
+    const isButtons = key === " " && event.target instanceof HTMLButtonElement;
+    if (event.ctrlKey || event.metaKey || event.altKey || isButtons) return;
+    if (key === " " || key === "k") this.#togglePause();
+    else if (key === "m") this.#toggleSound();
+    else if (key === "f") this.#toggleFullScreen();
+    else if (key === "arrowup") this.#setVolume(this.#volume.valueAsNumber + 0.1);
+    else if (key === "arrowdown") this.#setVolume(this.#volume.valueAsNumber - 0.1);
+    else return;
+    event.preventDefault();
+  }
+
+  #togglePause() {
+    // A new source ends the request to play, and makes its own.
+    if (this.video.paused) this.video.play().catch(() => {});
+    else this.video.pause();
+  }
+
+  #toggleSound() {
+    this.#hasChosenSound = true;
+    this.video.muted = !this.video.muted;
+    if (this.video.volume === 0) this.video.volume = 1;
+    // The button that had the focus disappears, and the keys must go on working.
+    if (document.activeElement === this.#unmute) this.#element.focus();
+  }
+
+  /** @param {number} volume */
+  #setVolume(volume) {
+    this.#hasChosenSound = true;
+    this.video.volume = Math.min(Math.max(volume, 0), 1);
+    this.video.muted = this.video.volume === 0;
+  }
+
+  #toggleFullScreen() {
+    if (document.fullscreenElement) document.exitFullscreen();
+    else if (document.fullscreenEnabled) this.#element.requestFullscreen();
+    // An iPhone shows only a video element in full screen.
+    else Reflect.get(this.video, "webkitEnterFullscreen")?.call(this.video);
+  }
+}

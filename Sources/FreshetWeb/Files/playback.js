@@ -1,0 +1,118 @@
+// @ts-check
+// Plays the chunks of one run in a video element, near a target.
+import { Buffers } from "./buffers.js";
+import { Steering } from "./steering.js";
+import { AdaptiveTarget } from "./target.js";
+
+/** @import { Chunk } from "./chunk.js" */
+/** @import { Track } from "./codecs.js" */
+/** @import { FixedTarget } from "./target.js" */
+
+/** Playback has failed when it stands still while chunks come for so many seconds. */
+const STUCK_LIMIT = 4;
+
+export class Playback {
+  #video;
+  #target;
+  #buffers;
+  #onFailure;
+  #steering = new Steering();
+  #closing = new AbortController();
+  /** @type {number | undefined} */
+  #bufferEnd;
+  /** It has played since the last seek, so that a wait is a stall. */
+  #isUnderWay = false;
+  #playedTime = 0;
+  /** The position at the last chunk, and when that came. */
+  #last = { position: 0, time: performance.now() / 1000 };
+  #stuckTime = 0;
+
+  /**
+   * @param {HTMLVideoElement} video
+   * @param {Track[]} tracks
+   * @param {Chunk} initialization
+   * @param {AdaptiveTarget | FixedTarget} target
+   * @param {(message: string, hasPlayed: boolean) => void} onFailure Called once, after it has closed.
+   */
+  constructor(video, tracks, initialization, target, onFailure) {
+    this.#video = video;
+    this.#target = target;
+    this.#onFailure = onFailure;
+    this.hasAudio = tracks.some(({ kind }) => kind === "audio");
+    target.restart();
+    const options = { signal: this.#closing.signal };
+    video.addEventListener("error", () => this.#fail(video.error?.message ?? ""), options);
+    video.addEventListener("waiting", () => this.#noteWait(), options);
+    video.addEventListener("seeked", () => this.#steering.noteSeeked(performance.now() / 1000), options);
+    // Timers are throttled in hidden tabs; these events and the chunks are not.
+    video.addEventListener("timeupdate", () => this.#steer(), options);
+    this.#buffers = new Buffers(video, tracks, initialization, {
+      updated: () => this.#noteUpdate(),
+      failed: (message) => this.#fail(message),
+    });
+  }
+
+  /** @param {Chunk} chunk */
+  append(chunk) {
+    this.#buffers.append(chunk);
+    const video = this.#video, now = performance.now() / 1000;
+    const played = video.currentTime - this.#last.position;
+    if (played > 0 && played < 0.5 && !video.seeking) {
+      this.#playedTime += played;
+      this.#isUnderWay = true;
+    }
+    const isExcused = played !== 0 || video.paused || video.playbackRate === 0 || document.hidden;
+    this.#stuckTime = isExcused ? 0 : this.#stuckTime + Math.min(now - this.#last.time, 0.1);
+    this.#last = { position: video.currentTime, time: now };
+    if (this.#stuckTime > STUCK_LIMIT) this.#fail("playback stands still");
+  }
+
+  close() {
+    this.#closing.abort();
+    this.#buffers.close();
+  }
+
+  /** @param {string} message */
+  #fail(message) {
+    if (this.#closing.signal.aborted) return;
+    this.close();
+    this.#onFailure(message, this.#playedTime > 1);
+  }
+
+  #noteWait() {
+    const isStall = this.#isUnderWay && !this.#video.seeking;
+    if (isStall && this.#target instanceof AdaptiveTarget) this.#target.noteStall(performance.now() / 1000);
+    this.#isUnderWay = false;
+  }
+
+  #noteUpdate() {
+    const { buffered } = this.#video;
+    const end = buffered.length > 0 ? buffered.end(buffered.length - 1) : undefined;
+    if (end !== undefined && end !== this.#bufferEnd && this.#target instanceof AdaptiveTarget) {
+      this.#target.noteArrival(performance.now() / 1000, this.#bufferEnd ?? end, end);
+    }
+    this.#bufferEnd = end;
+    this.#steer();
+  }
+
+  #steer() {
+    const video = this.#video, { buffered } = video, now = performance.now() / 1000;
+    const target = this.#target.position(now);
+    if (target === undefined || buffered.length === 0 || video.readyState === 0) return;
+    /** @type {[number, number][]} */
+    const ranges = Array.from({ length: buffered.length }, (_, index) => [buffered.start(index), buffered.end(index)]);
+    // A seek into buffered media ends by itself.
+    if (video.seeking && ranges.some(([from, to]) => video.currentTime >= from && video.currentTime < to)) return;
+    const { rate, seek } = this.#steering.decide({
+      now,
+      position: video.currentTime,
+      target,
+      margin: this.#target.margin(now),
+      tolerance: this.#target.tolerance,
+      ranges,
+      isAudible: this.hasAudio && !video.muted,
+    });
+    if (video.playbackRate !== rate) video.playbackRate = rate;
+    if (seek !== undefined) [video.currentTime, this.#isUnderWay] = [seek, false];
+  }
+}

@@ -1,0 +1,36 @@
+// @ts-check
+// What the viewer is told while there is no picture.
+
+/** @import { Track } from "./codecs.js" */
+/** @typedef {{ title: string, state: "waiting" | "live" | "away" | "ended" | "unavailable", reason: string }} Status */
+
+/**
+ * @typedef {object} Facts
+ * @property {Status | undefined} status The gateway's last word.
+ * @property {string} refusal Why the gateway refuses the connection.
+ * @property {boolean} isConnected
+ * @property {Track[]} undecodable The source's tracks that this browser cannot decode.
+ * @property {boolean} isHopeless It cannot decode the transcoded tracks either.
+ * @property {boolean} hasMedia Something is playing, or is paused.
+ */
+
+/** @param {string} text */
+const capitalized = (text) => text.replace(/^./, (letter) => letter.toUpperCase()).replace(/\.?$/, ".");
+
+/**
+ * One or two sentences; "" while all is well.
+ * @param {Facts} facts
+ */
+export function sentence({ status, refusal, isConnected, undecodable, isHopeless, hasMedia }) {
+  if (refusal) return capitalized(refusal);
+  if (status?.state === "ended") return "The programme has ended.";
+  if (!status) return "Connecting…";
+  if (!isConnected) return "The connection is lost. Reconnecting…";
+  if (status.state === "waiting") return "The programme has not begun. It will play here by itself.";
+  if (status.state === "away") return "The programme has paused or ended. If it goes on, it will play here.";
+  const names = undecodable.map(({ name, kind }) => `${name} ${kind}`).join(" or ");
+  const problem = names && `This browser cannot decode the ${names}`;
+  if (status.state === "unavailable") return `${problem ? `${problem}, and` : "It cannot be played:"} ${status.reason}.`;
+  if (isHopeless) return `${problem}. Try another browser.`;
+  return hasMedia ? "" : "Starting…";
+}

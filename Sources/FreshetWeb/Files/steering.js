@@ -1,0 +1,68 @@
+// @ts-check
+// Brings playback to its target by the playback rate, and by seeking where that would take too long.
+
+/** Seconds behind the target from which a seek is quicker. */
+const SEEK_DISTANCE = 0.6;
+/** The slowest and fastest rate: with sound, and without. */
+const AUDIBLE_RATES = [0.94, 1.12], SILENT_RATES = [0.8, 1.6];
+/** The distance is averaged over about this many seconds, because `currentTime` moves in steps. */
+const SMOOTHING = 0.1;
+
+/**
+ * @typedef {object} Situation All in seconds.
+ * @property {number} now
+ * @property {number} position
+ * @property {number} target
+ * @property {number} margin What should stay buffered.
+ * @property {number} tolerance
+ * @property {[number, number][]} ranges What is buffered; not empty.
+ * @property {boolean} isAudible
+ */
+
+export class Steering {
+  #distance = 0;
+  #lastTime = -Infinity;
+  #direction = 0;
+  #seekTime = 0;
+  /** How long the last seek took. A shorter distance is not worth another. */
+  #seekCost = 0;
+
+  /**
+   * A seek has ended.
+   * @param {number} now
+   */
+  noteSeeked(now) {
+    this.#seekCost = Math.min(now - this.#seekTime, 3);
+  }
+
+  /**
+   * The playback rate from now on, and where to seek to, if anywhere.
+   * @param {Situation} situation
+   * @returns {{ rate: number, seek?: number }}
+   */
+  decide({ now, position, target, margin, tolerance, ranges, isAudible }) {
+    const [start, end] = ranges.find(([, end]) => target < end) ?? ranges[ranges.length - 1];
+    const reachable = Math.min(target, end - margin);
+    const isStuck = !ranges.some(([from, to]) => position >= from - 0.002 && position < to - margin);
+    const isBeforeGap = position < start - 0.002 && (isStuck || target >= start);
+    const isBeyond = position > end + SEEK_DISTANCE;
+    if (isBeforeGap || isBeyond || reachable - position > SEEK_DISTANCE + 2 * this.#seekCost) {
+      [this.#seekTime, this.#lastTime] = [now, -Infinity];
+      return { rate: 1, seek: Math.max(reachable, start) };
+    }
+    // Far ahead of the target, the picture stands still until its time.
+    if (position - target > (this.#direction < -1 ? 0 : SEEK_DISTANCE / 3)) {
+      [this.#direction, this.#lastTime] = [-2, -Infinity];
+      return { rate: 0 };
+    }
+    this.#distance += (reachable - position - this.#distance) * Math.min(1, (now - this.#lastTime) / SMOOTHING);
+    this.#lastTime = now;
+    // Each change of the rate may be heard, so it stays at 1 within the tolerance.
+    if (this.#direction < -1 || this.#distance * this.#direction < tolerance / 5) this.#direction = 0;
+    if (Math.abs(this.#distance) > tolerance) this.#direction = Math.sign(this.#distance);
+    if (this.#direction === 0) return { rate: 1 };
+    const [slowest, fastest] = isAudible ? AUDIBLE_RATES : SILENT_RATES;
+    const change = this.#direction * Math.ceil(Math.abs(this.#distance) * 1.5 / 0.03) * 0.03;
+    return { rate: Math.min(Math.max(1 + change, slowest), fastest) };
+  }
+}

@@ -1,0 +1,121 @@
+// @ts-check
+// Where playback should be at each moment. Times are in seconds: `now` of the page's clock, positions of the media's.
+
+/** The worst arrival is remembered for so long. */
+const WINDOW = 6;
+/** A longer wait is an outage, which says nothing about jitter. */
+const OUTAGE = 2;
+/** What stays buffered at the worst arrival: at least, and at most. */
+const LEAST_MARGIN = 0.07, GREATEST_MARGIN = 2;
+/** What a stall has added to the margin halves in this time. That doubles with each stall. */
+const FIRST_HALF_LIFE = 15, LONGEST_HALF_LIFE = 600;
+
+/** As close to the live edge as jitter and stalls allow. */
+export class AdaptiveTarget {
+  /**
+   * For each arrival: how far the buffer's end was ahead of the clock before and after it, and how far the first was
+   * below the best that had been seen.
+   * @type {{ time: number, before: number, after: number, depth: number }[]}
+   */
+  #arrivals = [];
+  #extraMargin = 0;
+  #stallTime = 0;
+  #halfLife = FIRST_HALF_LIFE / 2;
+  /** How far playback may be from the target before it is steered. */
+  tolerance = 0.03;
+
+  /** A new timeline begins. What stalls have taught stays. */
+  restart() {
+    this.#arrivals = [];
+  }
+
+  /**
+   * The end of the buffer has moved from `before` to `after`.
+   * @param {number} now
+   * @param {number} before
+   * @param {number} after
+   */
+  noteArrival(now, before, after) {
+    const depth = this.#best() - (before - now);
+    if (depth > OUTAGE || this.#arrivals.length === 0) {
+      this.#arrivals = [{ time: now, before: after - now, after: after - now, depth: 0 }];
+      return;
+    }
+    this.#arrivals.push({ time: now, before: before - now, after: after - now, depth });
+    while (now - this.#arrivals[0].time > WINDOW) this.#arrivals.shift();
+  }
+
+  /** @param {number} now */
+  noteStall(now) {
+    this.#extraMargin = Math.min(this.margin(now) * 1.5 + 0.02, GREATEST_MARGIN) - LEAST_MARGIN;
+    this.#halfLife = Math.min(this.#halfLife * 2, LONGEST_HALF_LIFE);
+    this.#stallTime = now;
+  }
+
+  /** @param {number} now */
+  margin(now) {
+    return LEAST_MARGIN + this.#extraMargin * 0.5 ** ((now - this.#stallTime) / this.#halfLife);
+  }
+
+  /**
+   * @param {number} now
+   * @returns {number | undefined}
+   */
+  position(now) {
+    if (this.#arrivals.length === 0) return undefined;
+    // The chunks since the last keyframe come at once. They are early against the best before them, not late.
+    const best = this.#best();
+    const worst = this.#arrivals.reduce((least, { before, depth }) => Math.min(least, Math.max(before, best - depth)), best);
+    return now + worst - this.margin(now);
+  }
+
+  #best() {
+    return this.#arrivals.reduce((best, { after }) => Math.max(best, after), -Infinity);
+  }
+}
+
+/** A fixed time after the gateway's time for each frame, so that screens agree. */
+export class FixedTarget {
+  #delay;
+  /** Media time minus the page's time, at the gateway. @type {number | undefined} */
+  #offset;
+  tolerance = 0.012;
+
+  /** @param {number} delay */
+  constructor(delay) {
+    this.#delay = delay;
+  }
+
+  restart() {
+    this.#offset = undefined;
+  }
+
+  /**
+   * The gateway has `mediaTime` at the page's time `time`.
+   * @param {number} mediaTime
+   * @param {number} time
+   */
+  noteGatewayTime(mediaTime, time) {
+    this.#offset = mediaTime - time;
+  }
+
+  margin() {
+    return LEAST_MARGIN;
+  }
+
+  /** @param {number} now */
+  position(now) {
+    return this.#offset === undefined ? undefined : now + this.#offset - this.#delay;
+  }
+}
+
+/**
+ * The seconds that `?delay=` asks for, in milliseconds; undefined without it. Throws an Error with a sentence.
+ * @param {string | null} text
+ */
+export function parseDelay(text) {
+  if (text === null) return undefined;
+  const milliseconds = /^\d+(ms)?$/.test(text) ? parseInt(text) : NaN;
+  if (milliseconds >= 100 && milliseconds <= 30000) return milliseconds / 1000;
+  throw new Error("The delay in this link must be from 100 to 30000 milliseconds.");
+}

@@ -1,0 +1,87 @@
+import FreshetCore
+import FreshetMedia
+import FreshetNet
+import Testing
+
+@testable import FreshetEngine
+
+@Suite struct ChunkRingTests {
+    private var ring = ChunkRing(capacity: 1 << 20)
+    private var count = 0
+    private var now: Instant { .zero + .milliseconds(Int64(count) * 100) }
+
+    init() { ring.begin(run: 7, ChunkHeader()) }
+
+    /// Adds chunks of 100 bytes and 100 ms.
+    private mutating func append(_ added: Int, keyframeInterval: Int = 10) {
+        for _ in 0..<added {
+            let chunk = MediaChunk(
+                isKeyframe: count % keyframeInterval == 0, microseconds: Int64(count) * 100_000,
+                video: Array(repeating: 0, count: 70))
+            ring.append(chunk, now: now)
+            count += 1
+        }
+    }
+
+    /// The numbers of the chunks that `cursor` gets; -1 for a run's description, -2 for its initialisation.
+    private func read(_ cursor: inout ChunkRing.Cursor) -> [Int] {
+        var numbers: [Int] = []
+        while let message = ring.next(&cursor, now: now) {
+            numbers.append(message.isText ? -1 : message.bytes[0] == 2 ? -2 : Int(message.bytes[9]))
+        }
+        return numbers
+    }
+
+    @Test mutating func `clients begin at the newest keyframe, and share its message`() {
+        append(13)
+        var (one, two) = (ChunkRing.Cursor(), ChunkRing.Cursor())
+        #expect(read(&one) == [-1, -2, 10, 11, 12] && read(&two) == [-1, -2, 10, 11, 12])
+        append(1)
+        #expect(ring.next(&one, now: now) === ring.next(&two, now: now))
+    }
+
+    @Test(arguments: [
+        (7, 48, [48, 49, 50, 51]), (7, 52, []), (7, 3, [50, 51]), (7, 99, [50, 51]),
+        (8, 48, [-1, -2, 50, 51]),
+    ])
+    mutating func `a client resumes at its chunk while that is kept`(
+        run: UInt32, number: Int, expected: [Int]
+    ) {
+        append(52)
+        var cursor = ChunkRing.Cursor(run: run, number: number)
+        #expect(read(&cursor) == expected)
+    }
+
+    @Test mutating func `a slow client skips to a keyframe, which is counted`() {
+        var cursor = ChunkRing.Cursor()
+        append(1)
+        _ = read(&cursor)
+        append(25)
+        #expect(read(&cursor) == Array(1...25) && cursor.skippedByteCount == 0)
+        append(33)
+        #expect(read(&cursor) == Array(50...58) && cursor.skippedByteCount == 2400)
+    }
+
+    @Test mutating func `a GOP that does not fit leaves new clients waiting, and not the others`() {
+        ring = ChunkRing(capacity: 1000)
+        ring.begin(run: 7, ChunkHeader())
+        var (early, late) = (ChunkRing.Cursor(), ChunkRing.Cursor())
+        _ = read(&early)
+        for number in 0..<30 {
+            append(1, keyframeInterval: 30)
+            #expect(read(&early) == [number])
+        }
+        #expect(read(&late) == [-1, -2])
+        append(1, keyframeInterval: 30)
+        #expect(read(&late) == [30])
+    }
+
+    @Test mutating func `a new run is described first`() {
+        var cursor = ChunkRing.Cursor()
+        append(10)
+        _ = read(&cursor)
+        ring.begin(run: 8, ChunkHeader())
+        append(2)
+        #expect(read(&cursor) == [-1, -2, 0, 1])
+    }
+}
