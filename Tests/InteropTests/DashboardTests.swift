@@ -23,7 +23,7 @@ struct DashboardTests {
         return running
     }
 
-    @Test("The dashboard lists channels, plays one, draws a tree, and says what the player cannot show")
+    @Test("The dashboard lists channels, plays one, draws a tree, and says when a source is away")
     func service() async throws {
         try await Turnstile.shared.pass {
             let network = try await Namespace()
@@ -48,15 +48,15 @@ struct DashboardTests {
                     "http://127.0.0.1:8080/",
                     "document.querySelectorAll('.card [data-state=running]').length == 2",
                     "document.getElementById('title').textContent == '\(DashboardTests.title)'",
-                    "(video => video.currentTime > 1 && video.videoWidth == 640)(document.querySelector('video'))",
+                    "(video => video.played.length && video.videoWidth == 640)(document.querySelector('video'))",
                     "document.querySelector('#plots .rate polyline').points.length > 1",
                     "!document.images.length && document.documentElement.scrollWidth <= 390",
-                    "\(DashboardTests.status).includes('The source is away')",
+                    "\(DashboardTests.status).includes('has paused or ended')",
                     "(location.hash = 'old') && \(DashboardTests.members) == 2",
-                    "\(DashboardTests.status).includes('cannot decode the MPEG-2 video')",
+                    "document.querySelector('video').videoWidth == 160",
                     "performance.getEntriesByType('resource').every(entry => entry.name.startsWith(origin))",
                     "http://127.0.0.1:8081/",
-                    "origin.endsWith('8081') && \(DashboardTests.status).includes('cannot decode the MPEG-2 video')",
+                    "origin.endsWith('8081') && document.querySelector('video').videoWidth == 160",
                 ], in: network)
             try await wait(for: "the player", within: 120) {
                 browser.hasEnded || browser.output.contains("true 6")

@@ -121,11 +121,12 @@ import TestSupport
         let watch = try Freshet.start("watch", stream.url(), "--out", "http://127.0.0.1:\(place.port)")
         let send = try Freshet.start("send", TestMedia.clip("clip.ts"), "--loop", "--to", stream.url())
         try await HTTPServeTests.answers(place)
-        let program = Repository.path("Tests/Browser/watch-page.py")
+        let plays =
+            "probe.firstFrameTime && (v => v.played.length && v.videoWidth == 640)(document.querySelector('video'))"
         let seen = try await run(
-            "python3", [program, HTTPServeTests.url(place, "/"), "2"], within: 90)
+            "python3", [Repository.path("Tests/Browser/look.py"), HTTPServeTests.url(place, "/"), plays],
+            within: 90)
         #expect(seen.status == 0, "\(seen.output) \(seen)")
-        #expect(seen.output.contains("\"width\": 640"), "\(seen.output)")
         #expect(try await send.stop().status == 0)
         #expect(try await watch.stop().status == 0)
     }
