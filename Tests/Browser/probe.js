@@ -32,7 +32,7 @@
     },
   };
 
-  function read(video, time) {
+  const read = (video, time) => {
     probe.firstFrameTime ??= time;
     const shown = performance.timeOrigin + time;
     if (probe.interval === undefined || shown - (probe.frames.at(-1)?.[1] ?? 0) < probe.interval) return;
@@ -41,7 +41,7 @@
     let number = 0;
     for (let bit = 0; bit < 16; bit++) if (data[4 * bit + 1] > 127) number += 2 ** bit;
     probe.frames.push([number, shown]);
-  }
+  };
 
   const finding = setInterval(() => {
     const video = document.querySelector("video");

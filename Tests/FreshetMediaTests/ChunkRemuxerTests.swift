@@ -107,6 +107,21 @@ private final class Chunked: LiveRemuxerEnds {
         #expect(try Probe.frameCount("a", [audio(runs[0])]) >= 85)
     }
 
+    @Test func `keyframes of an open GOP are marked`() throws {
+        let clip = try clips.show("in.ts", seconds: 3, "-x264-params bframes=2:open-gop=1")
+        let chunks = try Chunked(try Clips.read(clip)).runs.flatMap(\.chunks)
+        #expect(chunks.filter(\.isKeyframe).map(\.isRecoveryPoint) == [false, true, true])
+    }
+
+    @Test func `a scrambled stream is refused`() throws {
+        var stream = try Clips.read(try clips.show("in.ts", seconds: 6))
+        for offset in stride(from: 0, to: stream.count, by: 188) where stream[offset + 1] & 0x1F == 1 {
+            stream[offset + 3] |= 0x80
+        }
+        let error = #expect(throws: StageError.self) { _ = try Chunked(stream + stream) }
+        #expect(error?.message == "the stream is scrambled")
+    }
+
     @Test func `a restarted source goes on in its run, and other tracks begin a new one`() throws {
         let first = try Clips.read(try clips.show("first.ts"))
         let larger = try Clips.read(try clips.show("larger.ts", size: "320x240"))

@@ -9,6 +9,7 @@ Deno.test("a chunk is read field by field", () => {
   deepEqual(parseChunk(bytes(VECTOR).buffer), {
     isInitialization: false,
     isKeyframe: true,
+    isRecoveryPoint: false,
     run: 7,
     number: 2,
     mediaTime: 2,

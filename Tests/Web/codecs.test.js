@@ -15,7 +15,7 @@ Deno.test("a codec that fails again and again is transcoded, and the result is s
     const codecs = browser();
     for (let count = 0; count < 3; count++) {
       equal(codecs.transcoding(source), "off");
-      codecs.noteFailure(source, message, false);
+      codecs.noteFailure(source, { message, hasPlayed: false });
     }
     equal(codecs.transcoding(source), transcoding);
     deepEqual(codecs.undecodable(source, true), []);
@@ -24,6 +24,6 @@ Deno.test("a codec that fails again and again is transcoded, and the result is s
 
 Deno.test("damage in a stream that plays is no reason to transcode", () => {
   const codecs = browser();
-  for (let count = 0; count < 20; count++) codecs.noteFailure(source, "video", count % 2 === 0);
+  for (let count = 0; count < 20; count++) codecs.noteFailure(source, { message: "video", hasPlayed: count % 2 === 0 });
   equal(codecs.transcoding(source), "off");
 });

@@ -18,6 +18,10 @@ Deno.test("each reason for no picture has a sentence", () => {
   match(say("live", { undecodable, isHopeless: true }), /HEVC video\. Try another/);
 });
 
+Deno.test("nothing covers what is still to be played", () => {
+  equal(say("ended", { isPlayingOn: true }), "");
+});
+
 Deno.test("the end stays when the server has gone", () => {
   equal(say("ended", { isConnected: false }), "The programme has ended.");
 });

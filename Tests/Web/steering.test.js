@@ -18,7 +18,7 @@ function play({ seconds, arrival, target = new AdaptiveTarget(), joins = 1.9, cl
     if (seekEnd <= now) seekEnd = void steering.noteSeeked(now);
     if (isPlaying && ahead < 0.03) {
       result.stalls.push(now);
-      target.noteStall?.(now);
+      target.noteStall(now);
     }
     isPlaying = seekEnd === undefined && ahead >= (isPlaying ? 0.03 : 0.2);
     if (isPlaying) position += TICK * rate * clockRate;
@@ -28,7 +28,7 @@ function play({ seconds, arrival, target = new AdaptiveTarget(), joins = 1.9, cl
     const time = frame++ * FRAME, before = ranges.at(-1)?.[1];
     if (time - before < 0.001) ranges.at(-1)[1] = time + FRAME;
     else ranges.push([time, time + FRAME]);
-    target.noteArrival?.(now, before ?? time + FRAME, time + FRAME);
+    target.noteArrival(now, before ?? time + FRAME, time + FRAME);
     target.noteGatewayTime?.(time, time);
     if (seekEnd !== undefined) continue;
     const situation = { now, position, target: target.position(now), margin: target.margin(now), ranges };
@@ -86,8 +86,8 @@ Deno.test("pages with a fixed delay agree, whenever they join and however late t
 });
 
 Deno.test("a fixed delay that is too short plays as early as it can", () => {
-  const { delays, stalls } = play({ seconds: 60, arrival: (time) => time + 0.5, target: new FixedTarget(0.2) });
-  ok(isBetween(delays.slice(20), 0.5, 0.7) && stalls.length === 0, `${delays} ${stalls}`);
+  const { delays, stalls } = play({ seconds: 60, arrival: (time) => Math.ceil(time * 2) / 2, target: new FixedTarget(0.2) });
+  ok(isBetween(delays.slice(20), 0.4, 0.8) && stalls.every((time) => time < 5), `${delays} ${stalls}`);
 });
 
 Deno.test("a delay is in milliseconds, within limits", () => {

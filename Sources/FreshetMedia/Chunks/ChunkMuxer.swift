@@ -1,3 +1,4 @@
+import CFFmpeg
 import FreshetCore
 
 /// Makes chunks of at most one video and one audio track. A change of their coding begins a new run, at a keyframe.
@@ -11,7 +12,7 @@ final class ChunkMuxer: FrameWriter {
 
     /// The stream's own tracks, from the next format on.
     var source: [CodecLabel] = []
-    private let isTranscoded: Bool
+    private let transcoding: ChunkRemuxer.Transcoding
     private let output: (ChunkRemuxer.Output) -> Void
     private var header = ChunkHeader()
     private var tracks: [MediaTrack] = []
@@ -24,9 +25,9 @@ final class ChunkMuxer: FrameWriter {
     /// The chunks before the header; `nil` once that is given.
     private var waiting: [MediaChunk]?
 
-    /// A muxer into `output`. Where the tracks are `isTranscoded`, audio that no browser takes is left out.
-    init(isTranscoded: Bool, output: @escaping (ChunkRemuxer.Output) -> Void) {
-        (self.isTranscoded, self.output) = (isTranscoded, output)
+    /// A muxer into `output`. After any `transcoding`, audio that no browser takes is left out.
+    init(transcoding: ChunkRemuxer.Transcoding, output: @escaping (ChunkRemuxer.Output) -> Void) {
+        (self.transcoding, self.output) = (transcoding, output)
     }
 
     override func take(_ event: FrameEvent) throws(StageError) -> Bool {
@@ -45,9 +46,10 @@ final class ChunkMuxer: FrameWriter {
         timeline.begin(format)
         if isSame { return }
         let carried = tracks.indices.filter {
-            tracks[$0].isVideo || !isTranscoded || CodecLabel(tracks[$0]).codec != nil
+            tracks[$0].isVideo || transcoding == .off || CodecLabel(tracks[$0]).codec != nil
         }
         header = ChunkHeader()
+        header.transcoding = transcoding
         (header.source, header.tracks) = (source, carried.map { CodecLabel(tracks[$0]) })
         (video, audio, zero, waiting) = (nil, nil, nil, [])
         (videoTrack, audioTrack) = (
@@ -70,13 +72,27 @@ final class ChunkMuxer: FrameWriter {
         }
         guard let zero else { return }
         if number == videoTrack, let video {
+            var chunk = MediaChunk(isKeyframe: isKeyframe, microseconds: time - zero)
+            chunk.isRecoveryPoint =
+                isKeyframe && tracks[number].codec == AV_CODEC_ID_H264 && !hasIDR(sample.bytes)
             try video.write(sample, in: tracks[number].timeBase)
-            try give(MediaChunk(isKeyframe: isKeyframe, microseconds: time - zero, video: try video.take()))
+            chunk.video = try video.take()
+            try give(chunk)
         } else if number == audioTrack, let audio {
             try audio.write(sample, in: tracks[number].timeBase)
             guard audio.pendingMicroseconds >= ChunkMuxer.audioMicroseconds else { return }
             try give(MediaChunk(isKeyframe: video == nil, microseconds: time - zero))
         }
+    }
+
+    /// True when the first slice of an H.264 frame with start codes has the NAL unit type of an IDR picture.
+    private func hasIDR(_ frame: UnsafeRawBufferPointer) -> Bool {
+        var offset = 0
+        while let unit = frame.bytes.nextUnit(from: offset) {
+            if (1...5).contains(frame[unit] & 0x1F) { return frame[unit] & 0x1F == 5 }
+            offset = unit
+        }
+        return false
     }
 
     /// Gives `chunk` with the audio so far.

@@ -22,7 +22,7 @@ package enum ChunkRemuxer {
         // Nothing but its own end interrupts it.
         (reading.isLocal, reading.isImmediate) = (true, true)
         let demuxer = try TransportStreamDemuxer(FFmpeg.load(), reading, bytes: ImmediateBytes(ends))
-        let muxer = ChunkMuxer(isTranscoded: transcoding != .off, output: output)
+        let muxer = ChunkMuxer(transcoding: transcoding, output: output)
         var options = try TranscodeOptions(.all)
         options.keepsVideo = transcoding == .audio
         let writer = transcoding == .off ? muxer : Transcoder(options, for: .fragmentedMP4, into: muxer)

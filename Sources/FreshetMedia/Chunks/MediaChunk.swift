@@ -4,6 +4,8 @@ import CFFmpeg
 package struct MediaChunk: Sendable {
     /// True when playback can begin here.
     package var isKeyframe: Bool
+    /// True when its keyframe is an H.264 picture other than IDR, at which not every browser can begin.
+    package var isRecoveryPoint = false
     /// The decoding time of its newest frame, in microseconds of the fragments' timeline.
     package var microseconds: Int64
     /// The fragments; either may be empty.
@@ -21,6 +23,8 @@ package struct MediaChunk: Sendable {
 package struct ChunkHeader: Sendable {
     /// The tracks of the stream, and those of the chunks, which may be transcoded.
     package var source: [CodecLabel] = [], tracks: [CodecLabel] = []
+    /// Which of them are transcoded.
+    package var transcoding = ChunkRemuxer.Transcoding.off
     /// The initialisation segments; either may be empty.
     package var video: [UInt8] = [], audio: [UInt8] = []
 

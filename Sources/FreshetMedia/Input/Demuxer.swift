@@ -56,6 +56,7 @@ final class Demuxer: FrameReader {
             medium(of: selected))
         let isStream = container.mayJump || !options.isLocal || container.formatName == "flv"
         tracks = TrackSet(format, streams: selected, mayStop: isStream)
+        tracks.hasFixedAudioLimit = options.isImmediate
         if let notice { tracks.events.append(.notice(notice)) }
         pass(first)
     }

@@ -3,9 +3,13 @@ import FreshetWire
 
 /// The first program of a live transport stream, with an end marker behind each video frame (``PESEndMarker``).
 final class ImmediateBytes: MediaBytes {
+    /// So many scrambled packets without a clear video or audio frame mean that nothing can be played.
+    private static let scrambledLimit = 1000
+
     private let ends: LiveRemuxerEnds
     private var program = ProgramWatch()
     private var marker = PESEndMarker()
+    private var scrambledCount = 0
     private var packets = [UInt8](repeating: 0, count: 64 * TSPacket.byteCount)
 
     /// The packets that `ends` give.
@@ -17,7 +21,7 @@ final class ImmediateBytes: MediaBytes {
         let limit = min(packets.count, buffer.count / 2 / size * size)
         var count = 0
         packets.withUnsafeMutableBytes { packets in
-            while count == 0 {
+            while count == 0, scrambledCount < ImmediateBytes.scrambledLimit {
                 let readCount = ends.read(into: .init(rebasing: packets[..<limit]))
                 if readCount == 0 { return }
                 for offset in stride(from: 0, through: readCount - size, by: size) {
@@ -25,6 +29,7 @@ final class ImmediateBytes: MediaBytes {
                     guard let packet = TSPacket(parsing: bytes.bytes) else { continue }
                     _ = program.take(packet, at: 0, of: bytes.bytes)
                     guard program.includes(packet) else { continue }
+                    countScrambled(packet, bytes: bytes.bytes)
                     buffer[count..<count + size].copyBytes(from: bytes)
                     count += size
                     guard marker.isLast(packet, bytes: bytes.bytes) else { continue }
@@ -33,6 +38,18 @@ final class ImmediateBytes: MediaBytes {
                 }
             }
         }
+        if scrambledCount >= ImmediateBytes.scrambledLimit { throw .failure("the stream is scrambled") }
         return count
+    }
+
+    private func countScrambled(_ packet: TSPacket, bytes: RawSpan) {
+        if packet.scrambling != 0 {
+            scrambledCount += 1
+        } else if scrambledCount > 0, packet.flags.contains(.startsUnit),
+            let header = PESHeader(parsing: bytes.extracting(packet.payloadOffset..<TSPacket.byteCount)),
+            header.isVideo || header.isAudio
+        {
+            scrambledCount = 0
+        }
     }
 }

@@ -29,6 +29,8 @@ struct TrackSet {
     var substitutes: Set<Int> = []
     /// Streams that were replaced, and substitutes that replaced none; until they are taken.
     var dropped: [Int] = []
+    /// True where the silence limit of audio must not grow: a browser's picture waits for it.
+    var hasFixedAudioLimit = false
     private let mayStop: Bool
     private var members: [Member]
     private var medium: MediaFormat.Medium
@@ -153,7 +155,9 @@ struct TrackSet {
         clock = max(clock, members[index].position)
         members[index].lastSeen = clock
         var hasChanged = members[index].entry.isStopped
-        if hasChanged { members[index].silenceLimit = min(2 * members[index].silenceLimit, 1 << 40) }
+        if hasChanged, !(hasFixedAudioLimit && frame.track.isAudio) {
+            members[index].silenceLimit = min(2 * members[index].silenceLimit, 1 << 40)
+        }
         for other in members.indices
         where members[other].entry.track.isPlayed && members[other].entry.track.isKnown {
             let isStopped = clock - members[other].lastSeen > members[other].silenceLimit

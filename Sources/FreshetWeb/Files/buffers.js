@@ -28,6 +28,8 @@ export class Buffers {
   #queue = [];
   /** The times of the buffered keyframes. @type {number[]} */
   #keyframes = [];
+  /** It has begun at a recovery point. @type {boolean | undefined} */
+  #hasOpenStart;
   #video;
   #listener;
   #closing = new AbortController();
@@ -67,6 +69,12 @@ export class Buffers {
     if (this.#isIdle) this.#attempt(() => this.#write());
   }
 
+  /** The browser has dropped the recovery point that it was given first, and all that follows. */
+  get hasRefusedStart() {
+    const video = this.#tracks.find(({ kind }) => kind === "video");
+    return this.#hasOpenStart === true && this.#keyframes.length > 0 && video?.buffer.buffered.length === 0;
+  }
+
   close() {
     this.#closing.abort();
   }
@@ -83,7 +91,10 @@ export class Buffers {
 
   #write() {
     const chunks = this.#queue.splice(0);
-    for (const chunk of chunks) if (chunk.isKeyframe) this.#keyframes.push(chunk.mediaTime);
+    for (const { isKeyframe, isRecoveryPoint, mediaTime } of chunks) {
+      this.#hasOpenStart ??= isRecoveryPoint;
+      if (isKeyframe && (this.#hasOpenStart || !isRecoveryPoint)) this.#keyframes.push(mediaTime);
+    }
     if (this.#initialization) chunks.unshift(this.#initialization);
     this.#initialization = undefined;
     for (const { kind, buffer } of this.#tracks) {
@@ -97,8 +108,8 @@ export class Buffers {
     const position = this.#video.currentTime;
     const index = this.#keyframes.findLastIndex((time) => time < position - 2);
     if (index < 1 || this.#keyframes[index] - this.#keyframes[0] < TRIM_INTERVAL) return false;
-    // A frame behind a gap may begin up to a second before its chunk's time.
-    for (const { buffer } of this.#tracks) buffer.remove(0, this.#keyframes[index] - 1);
+    // A keyframe behind a gap begins before its chunk's time, so the removal ends one earlier.
+    for (const { buffer } of this.#tracks) buffer.remove(0, this.#keyframes[index - 1]);
     this.#keyframes.splice(0, index);
     return true;
   }

@@ -5,6 +5,7 @@
  * @typedef {object} Chunk
  * @property {boolean} isInitialization It holds the run's initialisation segments instead of fragments.
  * @property {boolean} isKeyframe
+ * @property {boolean} isRecoveryPoint Its keyframe is no IDR picture, and Chromium does not begin at it.
  * @property {number} run
  * @property {number} number
  * @property {number} mediaTime Its decoding time, in seconds.
@@ -29,6 +30,7 @@ export function parseChunk(message) {
   return {
     isInitialization: kind === INITIALIZATION,
     isKeyframe: (view.getUint8(1) & 1) === 1,
+    isRecoveryPoint: (view.getUint8(1) & 2) === 2,
     run: view.getUint32(2),
     number: view.getUint32(6),
     mediaTime: Number(view.getBigInt64(10)) / 1e6,

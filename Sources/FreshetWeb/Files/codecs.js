@@ -3,6 +3,12 @@
 
 /** @typedef {{ kind: "video" | "audio", name: string, codec: string | null }} Track */
 /** @typedef {"off" | "audio" | "all"} Transcoding */
+/**
+ * @typedef {object} Failure
+ * @property {string} message The browser's.
+ * @property {boolean} hasPlayed
+ * @property {boolean} [isCertain] It would happen again.
+ */
 
 /** @param {Track} track */
 export const mediaType = ({ kind, codec }) => `${kind}/mp4; codecs="${codec}"`;
@@ -42,15 +48,13 @@ export class Codecs {
   }
 
   /**
-   * Playback of `source` has failed, with the browser's `message`. Damage in a stream that `hasPlayed` is no reason to
-   * transcode it.
+   * Playback of `source` has failed. Damage in a stream that has played is no reason to transcode it.
    * @param {Track[]} source
-   * @param {string} message
-   * @param {boolean} hasPlayed
+   * @param {Failure} failure
    */
-  noteFailure(source, message, hasPlayed) {
+  noteFailure(source, { message, hasPlayed, isCertain }) {
     this.#failureCount = hasPlayed ? 0 : this.#failureCount + 1;
-    if (this.#failureCount < FAILURE_LIMIT) return;
+    if (this.#failureCount < FAILURE_LIMIT && !isCertain) return;
     this.#failureCount = 0;
     const suspects = source.filter(({ codec }) => codec && !this.#failed.has(codec));
     const suspect = suspects.find(({ kind }) => message.toLowerCase().includes(kind)) ?? suspects[0];

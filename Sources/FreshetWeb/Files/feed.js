@@ -4,9 +4,9 @@ import { parseChunk } from "./chunk.js";
 import { ClockOffset } from "./clock.js";
 
 /** @import { Chunk } from "./chunk.js" */
-/** @import { Track } from "./codecs.js" */
+/** @import { Track, Transcoding } from "./codecs.js" */
 /** @import { Status } from "./sentences.js" */
-/** @typedef {{ run: number, source: Track[], tracks: Track[] }} Run */
+/** @typedef {{ run: number, transcode: Transcoding, source: Track[], tracks: Track[] }} Run */
 
 /**
  * @typedef {object} FeedListener

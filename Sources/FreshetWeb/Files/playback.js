@@ -2,11 +2,10 @@
 // Plays the chunks of one run in a video element, near a target.
 import { Buffers } from "./buffers.js";
 import { Steering } from "./steering.js";
-import { AdaptiveTarget } from "./target.js";
 
 /** @import { Chunk } from "./chunk.js" */
-/** @import { Track } from "./codecs.js" */
-/** @import { FixedTarget } from "./target.js" */
+/** @import { Failure, Track } from "./codecs.js" */
+/** @import { AdaptiveTarget } from "./target.js" */
 
 /** Playback has failed when it stands still while chunks come for so many seconds. */
 const STUCK_LIMIT = 4;
@@ -26,19 +25,22 @@ export class Playback {
   /** The position at the last chunk, and when that came. */
   #last = { position: 0, time: performance.now() / 1000 };
   #stuckTime = 0;
+  /** When each track last had a fragment. */
+  #arrivals;
 
   /**
    * @param {HTMLVideoElement} video
    * @param {Track[]} tracks
    * @param {Chunk} initialization
-   * @param {AdaptiveTarget | FixedTarget} target
-   * @param {(message: string, hasPlayed: boolean) => void} onFailure Called once, after it has closed.
+   * @param {AdaptiveTarget} target
+   * @param {(failure: Failure) => void} onFailure Called once, after it has closed.
    */
   constructor(video, tracks, initialization, target, onFailure) {
     this.#video = video;
     this.#target = target;
     this.#onFailure = onFailure;
     this.hasAudio = tracks.some(({ kind }) => kind === "audio");
+    this.#arrivals = new Map(tracks.map(({ kind }) => [kind, this.#last.time]));
     target.restart();
     const options = { signal: this.#closing.signal };
     video.addEventListener("error", () => this.#fail(video.error?.message ?? ""), options);
@@ -57,14 +59,20 @@ export class Playback {
     this.#buffers.append(chunk);
     const video = this.#video, now = performance.now() / 1000;
     const played = video.currentTime - this.#last.position;
-    if (played > 0 && played < 0.5 && !video.seeking) {
+    if (played > 0 && played < 2 * (now - this.#last.time) + 0.1 && !video.seeking) {
       this.#playedTime += played;
       this.#isUnderWay = true;
     }
-    const isExcused = played !== 0 || video.paused || video.playbackRate === 0 || document.hidden;
+    for (const kind of this.#arrivals.keys()) if (chunk[kind].length > 0) this.#arrivals.set(kind, now);
+    const isTrackAway = now - Math.min(...this.#arrivals.values()) > 1;
+    const isExcused = played !== 0 || isTrackAway || video.paused || video.playbackRate === 0 || document.hidden;
     this.#stuckTime = isExcused ? 0 : this.#stuckTime + Math.min(now - this.#last.time, 0.1);
     this.#last = { position: video.currentTime, time: now };
     if (this.#stuckTime > STUCK_LIMIT) this.#fail("playback stands still");
+  }
+
+  get hasMoreToPlay() {
+    return this.#isUnderWay && (this.#bufferEnd ?? 0) - this.#video.currentTime > 1;
   }
 
   close() {
@@ -72,23 +80,27 @@ export class Playback {
     this.#buffers.close();
   }
 
-  /** @param {string} message */
-  #fail(message) {
+  /**
+   * @param {string} message
+   * @param {boolean} isCertain
+   */
+  #fail(message, isCertain = false) {
     if (this.#closing.signal.aborted) return;
     this.close();
-    this.#onFailure(message, this.#playedTime > 1);
+    this.#onFailure({ message, hasPlayed: this.#playedTime > 1, isCertain });
   }
 
   #noteWait() {
     const isStall = this.#isUnderWay && !this.#video.seeking;
-    if (isStall && this.#target instanceof AdaptiveTarget) this.#target.noteStall(performance.now() / 1000);
+    if (isStall) this.#target.noteStall(performance.now() / 1000);
     this.#isUnderWay = false;
   }
 
   #noteUpdate() {
+    if (this.#buffers.hasRefusedStart) return this.#fail("the video has no IDR picture", true);
     const { buffered } = this.#video;
     const end = buffered.length > 0 ? buffered.end(buffered.length - 1) : undefined;
-    if (end !== undefined && end !== this.#bufferEnd && this.#target instanceof AdaptiveTarget) {
+    if (end !== undefined && end !== this.#bufferEnd) {
       this.#target.noteArrival(performance.now() / 1000, this.#bufferEnd ?? end, end);
     }
     this.#bufferEnd = end;

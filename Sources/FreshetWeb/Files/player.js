@@ -35,7 +35,6 @@ class Session {
   #playback;
   #refusal = "";
   #isConnected = false;
-  #isHopeless = false;
   #isPaused = false;
 
   /**
@@ -64,7 +63,7 @@ class Session {
     const video = this.#video, options = { signal: this.#closing.signal };
     video.addEventListener("pause", () => video.error || video.ended || this.#setPaused(video.paused), options);
     video.addEventListener("play", () => this.#setPaused(false), options);
-    for (const name of ["loadeddata", "emptied"]) video.addEventListener(name, () => this.#show(), options);
+    for (const name of ["loadeddata", "emptied", "waiting"]) video.addEventListener(name, () => this.#show(), options);
     for (const name of Source ? [] : ["error", "ended"]) {
       video.addEventListener(name, () => setTimeout(() => this.#playHLS(), HLS_RETRY_MILLISECONDS), options);
     }
@@ -82,10 +81,9 @@ class Session {
   /** Asks for chunks: those that follow the last one, if there was one. */
   #request() {
     if (!Source) return;
-    const order = this.#run?.order;
-    this.#feed.send(
-      this.#isPaused ? { type: "stop" } : { type: "play", transcode: this.#transcoding, run: order?.run, from: order?.next },
-    );
+    const last = this.#isPlayable ? this.#run?.order : undefined;
+    const request = { type: "play", transcode: this.#transcoding, run: last?.run, from: last?.next };
+    this.#feed.send(this.#isPaused ? { type: "stop" } : request);
   }
 
   /** @param {boolean} isPaused */
@@ -124,25 +122,32 @@ class Session {
 
   /** Asks for other chunks if this browser cannot decode those of the run, or does not need them transcoded. */
   #chooseTranscoding() {
-    if (!this.#run) return;
-    const wanted = this.#codecs.transcoding(this.#run.source);
-    const isRight = wanted === this.#transcoding;
-    this.#isHopeless = isRight && this.#codecs.undecodable(this.#run.tracks, true).length > 0;
-    if (isRight && !this.#isHopeless) return;
-    [this.#transcoding, this.#run.order] = [wanted, new ChunkOrder(-1)];
-    if (!isRight) this.#feed.send({ type: "play", transcode: wanted });
+    const wanted = this.#codecs.transcoding(this.#run?.source ?? []);
+    if (wanted === this.#transcoding) return;
+    this.#transcoding = wanted;
+    this.#request();
+  }
+
+  /** The run is of the kind that was asked for, and this browser still cannot decode it. */
+  get #isHopeless() {
+    return this.#run?.transcode === this.#transcoding && this.#codecs.undecodable(this.#run.tracks, true).length > 0;
+  }
+
+  get #isPlayable() {
+    return this.#run?.transcode === this.#transcoding && !this.#isHopeless;
   }
 
   /** @param {Chunk} chunk */
   #take(chunk) {
     const run = this.#run;
     if (run && chunk.isInitialization) run.initialization = chunk;
-    if (chunk.isInitialization || this.#isPaused || !run?.initialization || !run.order.accepts(chunk)) return;
+    if (chunk.isInitialization || this.#isPaused || !run?.initialization) return;
+    if (!(this.#playback || this.#isPlayable) || !run.order.accepts(chunk)) return;
     if (!this.#playback) {
-      this.#playback = new Playback(this.#video, run.tracks, run.initialization, this.#target, (message, hasPlayed) => {
+      this.#playback = new Playback(this.#video, run.tracks, run.initialization, this.#target, (failure) => {
         this.#playback = undefined;
         run.order.awaitKeyframe();
-        this.#codecs.noteFailure(run.source, message, hasPlayed);
+        this.#codecs.noteFailure(run.source, failure);
         this.#chooseTranscoding();
       });
       this.#play();
@@ -175,6 +180,7 @@ class Session {
         isConnected: this.#isConnected,
         undecodable: this.#codecs.undecodable(this.#run?.source ?? []),
         isHopeless: this.#isHopeless,
+        isPlayingOn: !this.#isPaused && Boolean(this.#playback?.hasMoreToPlay),
         hasMedia: this.#isPaused || this.#video.readyState >= HTMLMediaElement.HAVE_CURRENT_DATA,
       }),
     });

@@ -11,6 +11,7 @@
  * @property {boolean} isConnected
  * @property {Track[]} undecodable The source's tracks that this browser cannot decode.
  * @property {boolean} isHopeless It cannot decode the transcoded tracks either.
+ * @property {boolean} isPlayingOn Much is still buffered, as with a long delay.
  * @property {boolean} hasMedia Something is playing, or is paused.
  */
 
@@ -21,7 +22,8 @@ const capitalized = (text) => text.replace(/^./, (letter) => letter.toUpperCase(
  * One or two sentences; "" while all is well.
  * @param {Facts} facts
  */
-export function sentence({ status, refusal, isConnected, undecodable, isHopeless, hasMedia }) {
+export function sentence({ status, refusal, isConnected, undecodable, isHopeless, isPlayingOn, hasMedia }) {
+  if (isPlayingOn) return "";
   if (refusal) return capitalized(refusal);
   if (status?.state === "ended") return "The programme has ended.";
   if (!status) return "Connecting…";

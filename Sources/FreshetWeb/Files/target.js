@@ -74,19 +74,22 @@ export class AdaptiveTarget {
   }
 }
 
-/** A fixed time after the gateway's time for each frame, so that screens agree. */
-export class FixedTarget {
+/** A fixed time after the gateway's time for each frame, so that screens agree; later where chunks come too late for that. */
+export class FixedTarget extends AdaptiveTarget {
   #delay;
   /** Media time minus the page's time, at the gateway. @type {number | undefined} */
   #offset;
-  tolerance = 0.012;
 
   /** @param {number} delay */
   constructor(delay) {
+    super();
     this.#delay = delay;
+    this.tolerance = 0.012;
   }
 
+  /** @override */
   restart() {
+    super.restart();
     this.#offset = undefined;
   }
 
@@ -99,13 +102,13 @@ export class FixedTarget {
     this.#offset = mediaTime - time;
   }
 
-  margin() {
-    return LEAST_MARGIN;
-  }
-
-  /** @param {number} now */
+  /**
+   * @override
+   * @param {number} now
+   */
   position(now) {
-    return this.#offset === undefined ? undefined : now + this.#offset - this.#delay;
+    const latest = super.position(now);
+    return this.#offset === undefined || latest === undefined ? undefined : Math.min(now + this.#offset - this.#delay, latest);
   }
 }
 

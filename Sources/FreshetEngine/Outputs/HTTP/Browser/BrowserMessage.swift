@@ -11,6 +11,7 @@ enum BrowserMessage {
     static func beginning(of run: UInt32, _ header: ChunkHeader) -> [WebSocketMessage] {
         let description = text("run") { writer in
             writer.member("run", run)
+            writer.member("transcode", header.transcoding.rawValue)
             writer.array("source") { write(header.source, into: &$0) }
             writer.array("tracks") { write(header.tracks, into: &$0) }
         }
@@ -63,7 +64,7 @@ enum BrowserMessage {
     private static func binary(_ kind: Kind, _ chunk: MediaChunk, run: UInt32, number: Int, time: Instant)
         -> WebSocketMessage
     {
-        var bytes: [UInt8] = [kind.rawValue, chunk.isKeyframe ? 1 : 0]
+        var bytes: [UInt8] = [kind.rawValue, (chunk.isKeyframe ? 1 : 0) | (chunk.isRecoveryPoint ? 2 : 0)]
         bytes.reserveCapacity(30 + chunk.video.count + chunk.audio.count)
         func append(_ field: some FixedWidthInteger) { withUnsafeBytes(of: field.bigEndian) { bytes += $0 } }
         append(run)

@@ -30,6 +30,8 @@ final class BrowserSession: WebSocketSession {
             thread?.readerCount.add(1, ordering: .relaxed)
         }
     }
+    /// It cannot have what it has asked for. It gets only the descriptions of the source's runs, and may choose again.
+    private var isRefused = false
     private var cursor = ChunkRing.Cursor()
     private var timeRequest: Int64?
     private var status: BrowserStatus?
@@ -73,7 +75,9 @@ final class BrowserSession: WebSocketSession {
                 return .message(BrowserMessage.status(next))
             }
         }
-        guard let message = thread?.next(&cursor, now: now) else {
+        var message = thread?.next(&cursor, now: now)
+        while isRefused, message?.isText == false { message = thread?.next(&cursor, now: now) }
+        guard let message else {
             // A stage that ends waits for its clients.
             let isOver = status?.state == .ended && !board.isOpen.load(ordering: .relaxed)
             return isOver && thread?.hasEnded != false ? .close(code: BrowserSession.goingAway) : .later
@@ -96,8 +100,9 @@ final class BrowserSession: WebSocketSession {
         if kind == .bytes { return status(.unavailable, "the stream is not MPEG-TS") }
         // The ring still has the last seconds before the source left, which a new viewer must not see.
         guard board.isLive(at: now) else { return status(.away) }
-        guard let transcoding, thread?.hasEnded != false else { return status(.live) }
-        do { thread = try feed.thread(transcoding, of: ring) } catch {
+        guard let transcoding, isRefused || thread?.hasEnded != false else { return status(.live) }
+        do { (thread, isRefused) = (try feed.thread(transcoding, of: ring), false) } catch {
+            (thread, isRefused) = (try? feed.thread(.off, of: ring), true)
             return status(.unavailable, error.message)
         }
         return status(.live)
