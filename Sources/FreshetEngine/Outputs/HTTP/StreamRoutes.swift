@@ -51,8 +51,9 @@ package final class StreamRoutes: Sendable {
         ["stream.ts", "stream.mp4", "index.m3u8"].contains(file) || file.hasPrefix("segment-")
     }
 
-    /// The response to a GET or HEAD of `file`, which ``has(_:)`` accepts.
-    package func answer(_ file: String, from client: SocketAddress) -> HTTPAnswer {
+    /// The response to a GET or HEAD of `file`, which ``has(_:)`` accepts. `segmentQuery` follows each URL in the
+    /// playlist.
+    package func answer(_ file: String, from client: SocketAddress, segmentQuery: String = "") -> HTTPAnswer {
         if file.hasPrefix("segment-") { return segment(file) }
         if file == "stream.mp4", !servesMP4 {
             return .sentence(404, "MP4 is disabled (mp4=off); use stream.ts")
@@ -68,7 +69,7 @@ package final class StreamRoutes: Sendable {
             if file != "stream.ts", kind == .bytes {
                 return .sentence(404, "\(file) is unavailable: the stream is not MPEG-TS")
             }
-            if file == "index.m3u8" { return playlist(of: ring, waited: waited) }
+            if file == "index.m3u8" { return playlist(of: ring, waited: waited, query: segmentQuery) }
             if let refusal = refusal(of: client) { return .sentence(503, refusal) }
             if file == "stream.mp4" { return movie(of: ring, for: client) }
             let type = kind == .bytes ? "application/octet-stream" : "video/mp2t"
@@ -129,7 +130,7 @@ package final class StreamRoutes: Sendable {
     }
 
     /// `nil` while the first segment is being made.
-    private func playlist(of ring: BroadcastRing, waited: Nanoseconds) -> HTTPAnswer? {
+    private func playlist(of ring: BroadcastRing, waited: Nanoseconds, query: String) -> HTTPAnswer? {
         if let error = StreamRoutes.recentError(of: remuxers.withLock { $0.hls }) {
             return .sentence(503, "cannot remux the stream to HLS: \(error.message)")
         }
@@ -144,7 +145,9 @@ package final class StreamRoutes: Sendable {
         }
         hls.noteUse()
         if let playlist = hls.playlist {
-            return .content(type: "application/vnd.apple.mpegurl", body: playlist)
+            let body = playlist.replacing(
+                Array(".ts\n".utf8), with: Array(".ts\(query.isEmpty ? "" : "?")\(query)\n".utf8))
+            return .content(type: "application/vnd.apple.mpegurl", body: body)
         }
         if waited < StreamRoutes.playlistTimeout { return nil }
         return .sentence(503, "the first HLS segment is not complete yet; try again")
