@@ -128,7 +128,7 @@ let package = Package(
             name: "FreshetServiceTests",
             dependencies: [
                 "FreshetCore", "FreshetNet", "FreshetEngine", "FreshetService", "FreshetPipelines",
-                "TestSupport",
+                "FreshetTrust", "FreshetWire", "TestSupport",
             ],
             swiftSettings: house),
         .target(

@@ -48,7 +48,7 @@ package final class Service {
     /// Runs until SIGINT or SIGTERM.
     package func run() throws(PipelineError) {
         let configuration = directory.configuration
-        _ = apply(configuration)
+        _ = try apply(configuration)
         let server: HTTPService
         do {
             server = try HTTPService(
@@ -98,12 +98,14 @@ package final class Service {
         }
     }
 
-    private func apply(_ configuration: ServiceConfiguration) -> String {
+    private func apply(_ configuration: ServiceConfiguration) throws(PipelineError) -> String {
+        try channels.loadKey(for: configuration)
         (resources.log.format, resources.log.level) = (configuration.logFormat, configuration.logLevel)
         resources.defaultHook = configuration.hook
         resources.transcodes.limit = configuration.browserTranscodeLimit
         resources.files.apply(configuration.folders.limits)
         resources.hooks.timeout = configuration.hookTimeout
+        for warning in configuration.serviceAccessWarnings { resources.log.write(.warning, warning) }
         return channels.apply(configuration)
     }
 
@@ -111,8 +113,8 @@ package final class Service {
         do {
             let configuration = try ServiceConfiguration(path: path, read: read)
             try configuration.checkReload(of: directory.configuration)
+            let changes = try apply(configuration)
             server.update(identity: configuration.http.identity, proxies: configuration.http.proxies)
-            let changes = apply(configuration)
             resources.log.write(.info, "reloaded \(path): \(changes)")
         } catch { resources.log.write(.error, "not reloaded: \(error)") }
     }

@@ -239,7 +239,9 @@ final class CoordinatorLoop {
     private func newStream(named name: String) -> CoordinatedStream? {
         let options = start.options
         let isKnown = options.streamNames.isEmpty || options.streamNames.contains(name)
-        let token = options.endsAdmissionWithToken && !options.token.isEmpty ? " for \(options.token)" : ""
+        var token = options.endsAdmissionWithToken && !options.token.isEmpty ? " for \(options.token)" : ""
+        // Closing a channel ends the admissions from the time when it was open.
+        if let channel = options.closedChannel { token += " in \(channel)" }
         guard isKnown, !name.isEmpty,
             let key = try? start.certificate.derivedKey(label: "tickets of \(name)\(token)"),
             let sourceToken = try? options.sourceToken(of: name, start.certificate)

@@ -13,6 +13,8 @@ public struct CoordinatorOptions: Sendable {
     var endsAdmissionWithToken = false
     /// Without ``token`` too, members must show one of `freshet token`.
     package var requiresToken = false
+    /// The closed channel of a service whose tree this is. Members must show a token for that name, not the stream's.
+    var closedChannel: String?
     /// What sources must show beside it; empty: a token per stream name that follows from the certificate's key, or one for
     /// all where ``streamNames`` names none.
     public var sourceToken = ""

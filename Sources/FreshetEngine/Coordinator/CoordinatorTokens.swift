@@ -14,7 +14,8 @@ private struct CoordinatorTokens: TokenReader {
         guard let sodium = try? Sodium() else {
             return .invalid("this coordinator needs libsodium to check the token")
         }
-        guard let key = try? certificate.tokenKey(), token.isAuthentic(stream: stream, key: key, sodium)
+        guard let key = try? certificate.tokenKey(),
+            token.isAuthentic(stream: options.closedChannel ?? stream, key: key, sodium)
         else { return .invalid("the token is wrong, or for another stream or coordinator") }
         return .authentic(token.role, hasExpired: WallTime.now.nanoseconds / 1_000_000_000 >= token.expiry)
     }
@@ -26,14 +27,14 @@ extension AccessControl {
     /// That of a coordinator with `options`.
     init(_ options: CoordinatorOptions, _ certificate: ControlCertificate) {
         self.init(
-            fixedToken: options.token, requiresToken: options.requiresToken,
+            fixedToken: options.token, requiresToken: options.requiresToken || options.closedChannel != nil,
             tokens: CoordinatorTokens(options: options, certificate: certificate))
     }
 }
 
 extension ControlCertificate {
     /// The key of scoped tokens.
-    fileprivate func tokenKey() throws(ControlError) -> [UInt8] {
+    func tokenKey() throws(ControlError) -> [UInt8] {
         let key = try derivedKey(label: "tokens")
         return [key.low, key.high].flatMap { word in
             (0..<8).map { UInt8(truncatingIfNeeded: word >> (56 - 8 * $0)) }

@@ -72,6 +72,7 @@ final class TreeHost {
         }
         (options.token, options.endsAdmissionWithToken) = (url.token, true)
         options.requiresToken = arguments.flag("require-token")
+        options.closedChannel = runHost?.closedChannel
         options.streamNames = [url.name]
         options.seed = context.random.next()
         options.tree.stripeCount = arguments.integer("stripes") ?? 1

@@ -17,13 +17,19 @@ package final class RunHost: Sendable {
     let fileRule: FileRule
     /// What the input `publish:` reads.
     let publishPoint: PublishPoint?
+    /// The name of the channel, if its viewers need a token. Its trees then admit only those.
+    let closedChannel: String?
     /// That of a cache which a stage of a tree keeps.
     let treeCacheHealth = StageHealth(.running)
     private let files = Mutex<[RecordedFile]>([])
     private let opened = Mutex<Tree?>(nil)
 
     /// A host whose stream goes to `board`.
-    package init(board: StreamBoard, fileRule: FileRule, publishPoint: PublishPoint? = nil) {
+    package init(
+        board: StreamBoard, fileRule: FileRule, publishPoint: PublishPoint? = nil,
+        closedChannel: String? = nil
+    ) {
+        self.closedChannel = closedChannel
         self.publishPoint = publishPoint
         self.board = board
         self.fileRule = fileRule

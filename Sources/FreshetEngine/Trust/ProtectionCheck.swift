@@ -2,7 +2,7 @@ internal import FreshetCore
 internal import FreshetNet
 
 /// Refuses a pipeline that has a stream's secret and would send that stream to the network unencrypted.
-enum ProtectionCheck {
+package enum ProtectionCheck {
     /// The parameter of `sign` and `decrypt` that allows plain outputs.
     static let parameter = StageParameter(
         "plain", .flag, default: "false", "allow outputs that send this stream to the network unencrypted")
@@ -54,8 +54,8 @@ enum ProtectionCheck {
         return nil
     }
 
-    /// SRT encrypts by itself.
-    private static func hasPassphrase(_ target: String) -> Bool {
+    /// True for an SRT URL with a passphrase. SRT then encrypts by itself.
+    package static func hasPassphrase(_ target: String) -> Bool {
         guard let parts = try? URLParts(target), parts.scheme == "srt" else { return false }
         return parts.query.split(separator: "&").contains {
             $0.hasPrefix("passphrase=") && $0 != "passphrase="

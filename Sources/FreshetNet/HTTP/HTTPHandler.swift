@@ -82,7 +82,11 @@ package struct HTTPAnswer {
     /// The body.
     package let body: Body
     /// The headers, with names in lower case.
-    package private(set) var headers = ["cache-control": "no-store", "x-content-type-options": "nosniff"]
+    package private(set) var headers = [
+        "cache-control": "no-store", "x-content-type-options": "nosniff",
+        // A page's URL may have a token.
+        "referrer-policy": "no-referrer",
+    ]
 
     /// A response with a whole body.
     package static func content(status: Int = 200, type: String, body: [UInt8]) -> HTTPAnswer {
@@ -132,11 +136,14 @@ package struct HTTPAnswer {
         return copy
     }
 
+    /// The same status and headers with another body.
+    package func with(body: Body) -> HTTPAnswer { HTTPAnswer(status: status, body: body, headers: headers) }
+
     /// The same response, readable by pages of any origin (CORS).
     package var forAnyOrigin: HTTPAnswer {
         with(header: "access-control-allow-origin", "*")
             .with(header: "access-control-allow-methods", "GET, HEAD, OPTIONS")
-            .with(header: "access-control-allow-headers", "*")
+            .with(header: "access-control-allow-headers", "*, authorization")
     }
 }
 

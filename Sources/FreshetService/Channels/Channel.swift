@@ -42,6 +42,10 @@ final class Channel {
     private var losses = LossLog()
     /// Whether packets come; `nil` until the first.
     private var hasSource: Bool?
+    /// Whether its viewers need a token; `nil` until the service has said.
+    private var isClosed: Bool?
+    /// The outputs that its tokens do not guard are in the log.
+    private var hasCheckedOutputs = false
     private var lastSample: (time: Instant, byteCount: Int)
 
     init(_ definition: ChannelDefinition, _ resources: ChannelResources) {
@@ -76,7 +80,7 @@ final class Channel {
         status.definition = next
         isRemoved = false
         if isChanged {
-            loggedFailure = nil
+            (loggedFailure, hasCheckedOutputs) = (nil, false)
             stop()
             if run == nil { resetOutputs() } else { run?.isOutdated = true }
         }
@@ -87,6 +91,19 @@ final class Channel {
         }
         handle.status = status
         return isChanged
+    }
+
+    /// Says whether its viewers need a token. A change restarts it if it has a tree, whose members then join again.
+    func setClosed(_ next: Bool) {
+        if let isClosed, isClosed != next {
+            log(next ? .info : .warning, next ? "viewers need a token now" : "viewers need no token now")
+            if definition.plan.hostsTree { stop() }
+            hasCheckedOutputs = false
+        }
+        isClosed = next
+        guard next, !hasCheckedOutputs else { return }
+        hasCheckedOutputs = true
+        for warning in UnguardedOutputs.warnings(of: definition.plan) { log(.warning, warning) }
     }
 
     /// Restarts it if a key or token file has changed and all can be used; returns whether it does.
@@ -135,7 +152,7 @@ final class Channel {
         status.publishPoint = resources.publishing.directory.point(of: definition.name)
         let host = RunHost(
             board: status.routes.board, fileRule: definition.fileRule(of: resources.files),
-            publishPoint: status.publishPoint)
+            publishPoint: status.publishPoint, closedChannel: isClosed == false ? nil : definition.name)
         do {
             let keys = KeyFileWatch(definition.plan)
             let hosted = try HostedRun(

@@ -30,6 +30,8 @@ final class ChannelDirectory: Sendable {
     /// What the service has published.
     struct Contents: Sendable {
         var configuration: ServiceConfiguration
+        /// Who may have what of the channels.
+        var access: AccessRules
         /// The channels in their order, and by name.
         var channels: [ChannelHandle] = []
         var byName: [String: ChannelHandle] = [:]
@@ -40,18 +42,44 @@ final class ChannelDirectory: Sendable {
     /// Wakes the service's thread.
     let wakeup: Wakeup
     let contents: Mutex<Contents>
+    let refusals = RefusalCounts()
+    private let publicationCount = Atomic(0)
     private let requests = Mutex<[Request]>([])
 
     init(_ configuration: ServiceConfiguration, wakeup: Wakeup) {
-        contents = Mutex(Contents(configuration: configuration))
+        let access = AccessRules(configuration, channels: configuration.channels, key: nil)
+        contents = Mutex(Contents(configuration: configuration, access: access))
         self.wakeup = wakeup
     }
 
     /// The service file in force.
     var configuration: ServiceConfiguration { contents.withLock { $0.configuration } }
 
-    /// The status of every channel.
-    var statuses: [ChannelStatus] { contents.withLock { $0.channels }.map(\.status) }
+    /// The access rules in force.
+    var access: AccessRules { contents.withLock { $0.access } }
+
+    /// A number that changes when the access rules may have changed.
+    var accessVersion: Int { publicationCount.load(ordering: .acquiring) }
+
+    /// Replaces the service file, the channels and their access rules at once.
+    func publish(
+        _ configuration: ServiceConfiguration, channels: [ChannelHandle], named: [String: ChannelHandle],
+        access: AccessRules
+    ) {
+        contents.withLock { contents in
+            (contents.configuration, contents.access) = (configuration, access)
+            (contents.channels, contents.byName) = (channels, named)
+        }
+        publicationCount.add(1, ordering: .releasing)
+    }
+
+    /// The status of every channel that the holder of `tokens` may see in a list. Closed ones need the API's token.
+    func statuses(for tokens: [String]) -> [ChannelStatus] {
+        let (channels, access) = contents.withLock { ($0.channels, $0.access) }
+        let statuses = channels.map(\.status)
+        return access.hasAPIToken(tokens)
+            ? statuses : statuses.filter { !access.isClosed(channel: $0.definition.name) }
+    }
 
     /// The channel called `name`.
     subscript(name: String) -> ChannelHandle? { contents.withLock { $0.byName[name] } }

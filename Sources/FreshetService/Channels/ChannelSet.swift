@@ -19,6 +19,8 @@ final class ChannelSet {
     private var groups: [String: GroupProxy.Group] = [:]
     /// The imported channels that are removed when nobody wants them.
     private var opened: Set<String> = []
+    /// The key of viewers' tokens, once a channel has needed it.
+    private var key: ScopedTokenKey?
 
     init(_ resources: ChannelResources, _ directory: ChannelDirectory) {
         self.resources = resources
@@ -29,6 +31,17 @@ final class ChannelSet {
     var isEmpty: Bool { channels.isEmpty }
 
     private var present: [Channel] { channels.filter { !$0.isRemoved } }
+
+    /// Reads the key of viewers' tokens, if `configuration` or an earlier channel needs it.
+    func loadKey(for configuration: ServiceConfiguration) throws(PipelineError) {
+        if key != nil || configuration.usesTokens { try loadKey() }
+    }
+
+    private func loadKey() throws(PipelineError) {
+        do { key = try ScopedTokenKey(stateDirectory: ControlCertificate.stateDirectory) } catch {
+            throw PipelineError(error, at: nil)
+        }
+    }
 
     /// Makes the file's channels what `configuration` says. Those that the API added stay. Returns what changed.
     func apply(_ configuration: ServiceConfiguration) -> String {
@@ -57,8 +70,7 @@ final class ChannelSet {
             return order[name] ?? imports.index(of: name).map { order.count + $0 } ?? .max
         }
         channels.sort { rank($0) < rank($1) }
-        directory.contents.withLock { $0.configuration = configuration }
-        publish()
+        publish(configuration)
         return "\(added) added, \(changed) changed, \(removed) removed"
     }
 
@@ -105,12 +117,14 @@ final class ChannelSet {
         return false
     }
 
-    private func publish() {
-        let present = present
-        resources.publishing.setChannels(present.map(\.definition))
-        let handles = present.map(\.handle)
+    private func publish(_ next: ServiceConfiguration? = nil) {
+        let (present, configuration) = (present, next ?? directory.configuration)
+        let definitions = present.map(\.definition)
+        resources.publishing.setChannels(definitions)
+        let access = AccessRules(configuration, channels: definitions, key: key)
+        for channel in present { channel.setClosed(access.isClosed(channel: channel.definition.name)) }
         let named = Dictionary(uniqueKeysWithValues: present.map { ($0.definition.name, $0.handle) })
-        directory.contents.withLock { ($0.channels, $0.byName) = (handles, named) }
+        directory.publish(configuration, channels: present.map(\.handle), named: named, access: access)
     }
 
     /// Stops all channels.
@@ -143,10 +157,11 @@ final class ChannelSet {
             .delete(let name) where isImported(name):
             return Outcome(status: 409, message: "channel \(name) is imported; change its list and reload")
         case .open(let name): return open(name, at: now)
-        case .put(let name, let value): return try putByAPI(name, value)
+        case .put(let name, let value): return try putByAPI(name, value, request: value)
         case .patch(let name, let patch):
             guard let channel = byName[name], !channel.isRemoved else { return missing(name) }
-            return try putByAPI(name, ChannelDefinition.expanded(channel.definition.value).merging(patch))
+            let merged = ChannelDefinition.expanded(channel.definition.value).merging(patch)
+            return try putByAPI(name, merged, request: patch)
         case .delete(let name):
             guard let channel = byName[name], !channel.isRemoved else { return missing(name) }
             channel.isRemoved = true
@@ -175,7 +190,11 @@ final class ChannelSet {
         return Outcome(status: 200)
     }
 
-    private func putByAPI(_ name: String, _ value: JSON5Value) throws(PipelineError) -> Outcome {
+    private func putByAPI(_ name: String, _ settings: JSON5Value, request: JSON5Value) throws(PipelineError)
+        -> Outcome
+    {
+        let earlier = byName[name].flatMap { $0.isRemoved ? nil : $0.definition }
+        let value = try directory.configuration.keepingAccess(of: earlier, in: settings, request: request)
         let definition = try ChannelDefinition(
             name, at: value.location, value, from: .api(directory.configuration.folders))
         try directory.configuration.fixed.publish.check(definition)
@@ -187,7 +206,8 @@ final class ChannelSet {
         var writers: [String: String] = [:]
         for other in others { try? other.definition.claimFiles(in: &writers) }
         try definition.claimFiles(in: &writers)
-        let isNew = byName[name]?.isRemoved != false
+        if definition.access == .token, key == nil { try loadKey() }
+        let isNew = earlier == nil
         _ = put(definition)
         resources.log.write(.info, "\(isNew ? "added" : "changed") through the API", channel: name)
         return Outcome(status: isNew ? 201 : 200)

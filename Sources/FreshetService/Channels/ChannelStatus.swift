@@ -47,7 +47,7 @@ struct ChannelStatus: Sendable {
     }
 
     /// Writes the members of the channel's object in the API, for a reader who `hasToken` or not.
-    func write(into writer: inout JSONWriter, hasToken: Bool) {
+    func write(into writer: inout JSONWriter, hasToken: Bool, access: AccessRules) {
         // The token does not show a list's URLs.
         let hasToken = hasToken && definition.origin != .list
         let message = hasToken ? SafeText.line : definition.redaction.message
@@ -62,6 +62,7 @@ struct ChannelStatus: Sendable {
         writer.member("error", message(error))
         writer.member("source", definition.plan.sources.map(location).joined(separator: ", "))
         writer.member("origin", definition.origin.rawValue)
+        writer.member("access", (access.isClosed(channel: definition.name) ? Access.token : .open).rawValue)
         writer.member("onDemand", definition.linger != nil)
         writer.member("http", definition.plan.servesHTTP)
         writer.member("recording", definition.plan.has(stage: "record"))

@@ -13,8 +13,7 @@ struct KeyFileWatch {
     /// Looks at the files of `plan` as they are now.
     init(_ plan: ChannelPlan) {
         var paths = plan.keyFiles
-        if plan.allStages.contains(where: { $0.name == "tree-send" && $0.text(ifAny: "coordinator").isEmpty })
-        {
+        if plan.hostsTree {
             paths.append(ControlCertificate.keptPath(in: ControlCertificate.stateDirectory))
         }
         for path in paths { hashes[path] = KeyFileWatch.hash(of: path) }

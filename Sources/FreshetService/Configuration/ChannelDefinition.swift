@@ -53,6 +53,8 @@ struct ChannelDefinition: Sendable {
     let publishKey: String?
     /// What its callers on the service's SRT port must know; `nil`: the service's.
     let srtPassphrase: String?
+    /// Whether its viewers need a token; `nil`: as the service says. Only the service file can make it `open`.
+    let access: Access?
     let plan: ChannelPlan
     /// The pipeline as text.
     let stagesText: String
@@ -78,6 +80,8 @@ struct ChannelDefinition: Sendable {
         let pipeline = try settings.text("pipeline")
         let key = try settings.text("publish-key")
         srtPassphrase = try SRTOptions.passphrase(&settings)
+        let access: Access? = try settings.choice("access")
+        self.access = access == .open && value.isRequested("access") ? nil : access
         var rule: FolderRule?
         switch author {
         case .file: origin = .file

@@ -16,6 +16,8 @@ struct ChannelPlan: Sendable {
     private(set) var requiresHTTP = true
     /// How late its timers may be.
     private(set) var slack = Nanoseconds.zero
+    /// The multicast groups that it receives or sends.
+    private(set) var groups: [SocketAddress] = []
 
     /// The plan of a channel with `source`, `to`, `record` and the options of the commands, which `rule` restricts.
     init(_ name: String, at location: SourceLocation, _ settings: inout Settings, rule: FolderRule?)
@@ -34,6 +36,7 @@ struct ChannelPlan: Sendable {
         } catch { throw options.locate(error) }
         (sources, destinations) = (options.sources.map(\.text), options.destinations.map(\.text))
         requiresHTTP = options.requiresHTTP
+        groups = findGroups()
     }
 
     /// The plan of a channel that is a pipeline: stages as text, or a file whose parameters are the other settings.
@@ -60,6 +63,12 @@ struct ChannelPlan: Sendable {
             }
             try HostedRun.check(pipeline)
         } catch { throw PipelineError(error.kind, error.message, at: error.location ?? text.location) }
+        groups = findGroups()
+    }
+
+    private func findGroups() -> [SocketAddress] {
+        allStages.flatMap(\.argumentTexts).flatMap { StreamURL.split(list: $0.text) }.compactMap(
+            GroupSet.group)
     }
 
     /// The stages of all branches.
@@ -75,6 +84,11 @@ struct ChannelPlan: Sendable {
 
     /// True when HTTP clients can watch it.
     var servesHTTP: Bool { has(stage: "channel-serve") }
+
+    /// True when it opens a tree with a coordinator of its own.
+    var hostsTree: Bool {
+        allStages.contains { $0.name == "tree-send" && $0.text(ifAny: "coordinator").isEmpty }
+    }
 
     /// What its `demux` stage opens; `nil` when it has another source.
     var inputs: [String]? {

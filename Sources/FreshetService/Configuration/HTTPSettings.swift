@@ -36,8 +36,7 @@ struct HTTPSettings: Sendable {
     }
 
     /// Takes `listen` from the `service` file: `ADDRESS:PORT`, a URL, or a port of the loopback.
-    func address(in service: inout Settings) throws(PipelineError) -> ListenAddress {
-        let isSecure = identity != nil
+    static func address(in service: inout Settings, isSecure: Bool) throws(PipelineError) -> ListenAddress {
         let given = try service.value("listen") { text throws(StageError) in
             if let port = UInt16(text) { return ListenAddress(loopbackPort: Int(port), isSecure: isSecure) }
             switch URLParts.scheme(of: text) {

@@ -7,6 +7,9 @@ extension JSON5Value {
         self.init(content: .object(members), location: location)
     }
 
+    /// True when the member `name` comes from the body of a request to the API.
+    func isRequested(_ name: String) -> Bool { self[name]?.location.file == FolderRule.bodyName }
+
     /// This value with `patch` applied as a JSON merge patch (RFC 7396): `null` removes a member.
     func merging(_ patch: JSON5Value) -> JSON5Value {
         guard case .object(let changes) = patch.content, case .object(let own) = content else { return patch }

@@ -29,6 +29,8 @@ package struct ServiceConfiguration: Sendable {
     let publicURL: String?
     /// The most channels whose video is transcoded for browsers at once.
     let browserTranscodeLimit: Int
+    /// Whether the service, and each channel without a setting of its own, needs a token.
+    let access: Access
     let logFormat: ServiceLog.Format
     let logLevel: ServiceLog.Level
     /// The command for events of channels that have none of their own.
@@ -46,7 +48,9 @@ package struct ServiceConfiguration: Sendable {
     /// True when `text` is a service file rather than a pipeline file.
     package static func isServiceFile(_ text: String) -> Bool {
         guard let root = try? JSON5Parser.parse(text, file: ""), root["stages"] == nil else { return false }
-        return ["channels", "listen", "udpxy", "api", "import", "publish"].contains { root[$0] != nil }
+        return ["channels", "listen", "udpxy", "api", "import", "publish", "access"].contains {
+            root[$0] != nil
+        }
     }
 
     /// Reads the service file at `path`, and the pipeline files that it names, by `read`.
@@ -60,12 +64,13 @@ package struct ServiceConfiguration: Sendable {
         let http = try HTTPSettings(&settings)
         self.http = http
         fixed = Fixed(
-            listen: try http.address(in: &settings),
+            listen: try HTTPSettings.address(in: &settings, isSecure: http.identity != nil),
             clientLimit: try settings.integer("clients", in: 1...50_000) ?? 1000,
             threadCount: try settings.integer("threads", in: 1...256),
             publish: try PublishSettings(settings.take("publish")))
         publicURL = try settings.value("public-url", ServiceConfiguration.baseURL)
         browserTranscodeLimit = try settings.integer("browser-transcodes", in: 0...1000) ?? 1
+        access = try settings.choice("access") ?? .open
         logFormat = try settings.choice("log") ?? .text
         logLevel = try settings.choice("log-level") ?? .info
         hook = try settings.text("hook")?.text
@@ -88,7 +93,8 @@ package struct ServiceConfiguration: Sendable {
         imports.protect(secretsOf: folders.limits)
     }
 
-    private static func baseURL(_ text: String) throws(StageError) -> String {
+    /// A `public-url`, with a slash at its end.
+    static func baseURL(_ text: String) throws(StageError) -> String {
         guard ["http", "https"].contains(URLParts.scheme(of: text)), text.utf8.allSatisfy({ $0 > 0x20 })
         else {
             throw .usage("public-url must be an http:// or https:// URL, not '\(text)'")
@@ -157,11 +163,12 @@ package struct ServiceConfiguration: Sendable {
         let isSRTOpen = fixed.publish.srt.map { $0.host?.isLoopback != true } ?? false
         let exposure =
             isSRTOpen && fixed.listen.isLoopback && fixed.publish.srtOptions.passphrase == nil
+                && access == .open
             ? [
                 "the service: HTTP is for this host only, but any host can read its channels by SRT; set srt-passphrase"
             ]
             : []
-        return warnings.lines + exposure + imports.notices
+        return warnings.lines + exposure + accessWarnings + imports.notices
     }
 
     /// The channels and their stages, for `freshet check`.

@@ -3,7 +3,8 @@ import FreshetEngine
 import FreshetNet
 import FreshetWire
 
-/// The JSON API under `/api`, which `openapi.json` describes. Anyone may read; changes, and whole URLs, need the token.
+/// The JSON API under `/api`, which `openapi.json` describes. Changes, whole URLs and the closed channels in its list
+/// need its token. ``AccessGate`` decides who may read at all.
 struct ChannelAPI {
     let directory: ChannelDirectory
 
@@ -19,9 +20,9 @@ struct ChannelAPI {
             return .methods(
                 isChannel ? "GET, HEAD, OPTIONS, PUT, PATCH, DELETE" : "GET, HEAD, OPTIONS", for: request)
         }
-        let hasToken = refusal(of: request) == nil
+        let hasToken = directory.access.hasAPIToken(request.tokens)
         if isChannel { return channel(parts[2], hasToken: hasToken) }
-        if parts == ["api", "channels"] { return list(hasToken: hasToken) }
+        if parts == ["api", "channels"] { return list(for: request.tokens, hasToken: hasToken) }
         if parts == ["api", "openapi.json"] {
             return .content(type: "application/json", body: PackageResources.openapi_json)
         }
@@ -32,7 +33,8 @@ struct ChannelAPI {
             return ChannelAPI.error(404, "there is no channel '\(parts[2])' with a tree")
         }
         // The page has every member's address, so the tree's token or the API's guards it.
-        if let reason = tree.service.refusal(of: request.bearerToken ?? "", lookingAt: tree.name), !hasToken {
+        let reasons = (request.tokens + [""]).map { tree.service.refusal(of: $0, lookingAt: tree.name) }
+        if let reason = reasons[0], !reasons.contains(nil), !hasToken {
             return ChannelAPI.error(
                 401, "\(reason); open the dashboard with ?token=…, or send Authorization: Bearer"
             )
@@ -41,21 +43,25 @@ struct ChannelAPI {
         return tree.service.page(of: tree.name)
     }
 
-    private static func error(_ status: Int, _ message: String) -> HTTPAnswer {
+    /// A response with `message` as its error.
+    static func error(_ status: Int, _ message: String) -> HTTPAnswer {
         var writer = JSONWriter()
         writer.object { $0.member("error", SafeText.line(message)) }
         return .json(status: status, writer.bytes)
     }
 
-    private func list(hasToken: Bool) -> HTTPAnswer {
+    private func list(for tokens: [String], hasToken: Bool) -> HTTPAnswer {
         var writer = JSONWriter()
-        let (statuses, imports) = (directory.statuses, directory.configuration.imports)
+        let (statuses, imports) = (directory.statuses(for: tokens), directory.configuration.imports)
+        let (access, importCount) = (
+            directory.access, imports.channels.count - (hasToken ? 0 : imports.closedCount)
+        )
         writer.object { writer in
             writer.member(
-                "unlisted", imports.channels.count - statuses.count { imports[$0.definition.name] != nil })
+                "unlisted", max(0, importCount - statuses.count { imports[$0.definition.name] != nil }))
             writer.array("channels") { writer in
                 for status in statuses {
-                    writer.object { status.write(into: &$0, hasToken: hasToken) }
+                    writer.object { status.write(into: &$0, hasToken: hasToken, access: access) }
                 }
             }
         }
@@ -67,7 +73,7 @@ struct ChannelAPI {
             return ChannelAPI.error(404, "there is no channel '\(name)'")
         }
         var writer = JSONWriter()
-        writer.object { channel.write(into: &$0, hasToken: hasToken) }
+        writer.object { channel.write(into: &$0, hasToken: hasToken, access: directory.access) }
         return .json(status: status, writer.bytes)
     }
 
@@ -106,17 +112,11 @@ struct ChannelAPI {
 
     /// The response to a request that lacks the token.
     private func refusal(of request: HTTPRequest) -> HTTPAnswer? {
-        let token = Array(directory.configuration.token.utf8)
-        if token.isEmpty {
+        if directory.configuration.token.isEmpty {
             return ChannelAPI.error(
                 403, "changes are disabled: give the service api.token, api.token-file or FRESHET_API_TOKEN")
         }
-        let shown = Array((request.bearerToken ?? "").utf8)
-        // The time taken must not tell how much of the token was right.
-        let difference = shown.enumerated().reduce(shown.count ^ token.count) {
-            $0 | Int($1.element ^ token[$1.offset % token.count])
-        }
-        if difference == 0 { return nil }
+        if directory.access.hasAPIToken([request.bearerToken ?? ""]) { return nil }
         return ChannelAPI.error(
             401, "changes need the API's token, as a Bearer token in the Authorization header"
         )

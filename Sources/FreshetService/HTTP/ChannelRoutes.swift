@@ -15,7 +15,7 @@ struct ChannelRoutes {
         let parts = request.path.split(separator: "/")
         let respond: () -> HTTPAnswer
         if parts == ["channels.m3u"] {
-            respond = { playlist(host: request.host, isSecure: request.isSecure) }
+            respond = { ChannelPlaylist(for: request, directory).answer }
         } else if parts.count >= 2, parts[0] == "udp" || parts[0] == "rtp" {
             respond = { group(request.rawPath, scheme: String(parts[0]), for: request) }
         } else if parts.count == 2, StreamRoutes.has(String(parts[1])) || parts[1] == "live" {
@@ -59,7 +59,7 @@ struct ChannelRoutes {
             directory.demand(handle, atLeast: file.hasPrefix("stream.") ? .zero : ChannelRoutes.hlsLinger)
         }
         demand()
-        let answer = status.routes.answer(file, from: request.client)
+        let answer = status.routes.answer(file, from: request.client, segmentQuery: request.tokenQuery)
         guard case .later(let poll) = answer.body else { return answer }
         return .later {
             demand()
@@ -92,31 +92,14 @@ struct ChannelRoutes {
         guard proxy.allows(group) else {
             return .sentence(403, "\(group.address) is not among the allowed groups")
         }
-        return directory.request(.join(group)) { outcome in
-            guard outcome.status == 200 else { return .sentence(outcome.status, outcome.message) }
-            return file("stream.ts", of: group.channelName, for: request)
+        // The path alone does not say whether a closed channel has the group.
+        return AccessGate(directory: directory).answer(
+            request, for: .group(group.address, channel: group.channelName)
+        ) {
+            directory.request(.join(group)) { outcome in
+                guard outcome.status == 200 else { return .sentence(outcome.status, outcome.message) }
+                return file("stream.ts", of: group.channelName, for: request)
+            }
         }
-    }
-
-    private func playlist(host: String, isSecure: Bool) -> HTTPAnswer {
-        let configuration = directory.configuration
-        let isPlain = host.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_:[]".contains($0)) }
-        let listen = configuration.fixed.listen
-        let base =
-            configuration.publicURL
-            ?? (isPlain && !host.isEmpty
-                ? "\(isSecure ? "https" : "http")://\(host)/" : listen.url(port: listen.port))
-        let guides = configuration.imports.guides.joined(separator: ",")
-        var text = "#EXTM3U" + (guides.isEmpty ? "" : ChannelLabels.attribute("url-tvg", guides)) + "\n"
-        let own = directory.statuses.map(\.definition).filter { $0.origin != .list }
-        for channel in own where channel.plan.servesHTTP && channel.origin != .udpxy {
-            text += channel.plan.labels.line(name: channel.name, title: channel.title)
-            text += "\(base)\(channel.name)/stream.ts\n"
-        }
-        let taken = Set(own.map(\.name))
-        for channel in configuration.imports.channels where !taken.contains(channel.name) {
-            text += channel.playlistLine + base + channel.name + "/stream.ts\n"
-        }
-        return .content(type: "audio/x-mpegurl; charset=utf-8", body: Array(text.utf8))
     }
 }

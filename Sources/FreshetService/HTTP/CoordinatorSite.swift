@@ -9,8 +9,8 @@ extension Site {
     /// The site of `freshet coordinate --http`. The streams and the metrics need the coordinator's token, if it has one.
     package convenience init(_ coordinator: CoordinatorService) {
         self.init(
-            page: .streams, metrics: { CoordinatorSite.write(coordinator.summary, into: &$0) },
-            health: { writer in
+            page: .streams, metrics: { CoordinatorSite.write(coordinator.summary, into: &$1) },
+            health: { _, writer in
                 let summary = coordinator.summary
                 writer.member("streams", summary.streams.count)
                 if let cluster = summary.cluster { writer.member("etcd", cluster.hasEtcd) }

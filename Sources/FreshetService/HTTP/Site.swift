@@ -9,20 +9,24 @@ import Synchronization
 package final class Site: HTTPHandler {
     /// Answers a request, or returns `nil` for a path that is not its own.
     package typealias Route = (HTTPRequest) -> HTTPAnswer?
+    /// Refuses a request, or answers it by calling its second argument.
+    package typealias Gate = (HTTPRequest, () -> HTTPAnswer) -> HTTPAnswer
 
-    private let metrics: (inout PrometheusWriter) -> Void
-    private let health: (inout JSONWriter) -> Bool
+    private let metrics: (HTTPRequest, inout PrometheusWriter) -> Void
+    private let health: (HTTPRequest, inout JSONWriter) -> Bool
+    private let gate: Gate
     private let routes: [Route]
     private let page: WebFile.Page
     private let start = WallTime.now
 
     /// A site with `page` at `/`, and `routes` beside its own. `metrics` writes `/metrics`. `health` writes the
-    /// members of `/healthz`, and returns whether all is well.
+    /// members of `/healthz`, and returns whether all is well. Every request passes `gate` first.
     package init(
-        page: WebFile.Page, metrics: @escaping (inout PrometheusWriter) -> Void,
-        health: @escaping (inout JSONWriter) -> Bool,
-        routes: [Route]
+        page: WebFile.Page, metrics: @escaping (HTTPRequest, inout PrometheusWriter) -> Void,
+        health: @escaping (HTTPRequest, inout JSONWriter) -> Bool,
+        routes: [Route], gate: @escaping Gate = { $1() }
     ) {
+        self.gate = gate
         self.metrics = metrics
         self.health = health
         self.routes = routes
@@ -30,32 +34,34 @@ package final class Site: HTTPHandler {
     }
 
     /// The response to `request`.
-    package func answer(_ request: HTTPRequest) -> HTTPAnswer {
+    package func answer(_ request: HTTPRequest) -> HTTPAnswer { gate(request) { route(request) } }
+
+    private func route(_ request: HTTPRequest) -> HTTPAnswer {
         for route in routes {
             if let answer = route(request) { return answer }
         }
-        guard let answer = own(request.path) else {
+        guard let answer = own(request) else {
             return .sentence(404, "\(request.path.prefix(80)) was not found")
         }
         return request.isReading ? answer : .methods("GET, HEAD, OPTIONS", for: request)
     }
 
-    private func own(_ path: String) -> HTTPAnswer? {
-        switch path {
+    private func own(_ request: HTTPRequest) -> HTTPAnswer? {
+        switch request.path {
         case "/metrics":
             var writer = PrometheusWriter()
-            metrics(&writer)
+            metrics(request, &writer)
             writer.writeProcess(startedAt: start)
             return .content(type: "text/plain; version=0.0.4; charset=utf-8", body: Array(writer.text.utf8))
         case "/healthz":
             var writer = JSONWriter()
             var isWell = true
             writer.object { writer in
-                isWell = health(&writer)
+                isWell = health(request, &writer)
                 writer.member("ok", isWell)
             }
             return .json(status: isWell ? 200 : 503, writer.bytes)
-        default: return .file(path, of: page)
+        default: return .file(request.path, of: page)
         }
     }
 }
@@ -68,22 +74,27 @@ extension Site {
     convenience init(_ directory: ChannelDirectory, publishing: PublishDirectory) {
         self.init(
             page: .channels,
-            metrics: { writer in
-                ChannelMetrics.write(directory.statuses, into: &writer)
+            metrics: { request, writer in
+                ChannelMetrics.write(directory.statuses(for: request.tokens), into: &writer)
+                directory.refusals.write(into: &writer)
                 writer.begin(
                     "freshet_publish_refused_connections_total", .counter,
                     help: "Refused connections at the ports for publishers, also those that named no channel."
                 )
                 writer.add(publishing.refusedCount)
             },
-            health: { writer in
-                let states = directory.statuses.map(\.state)
-                writer.member("channels", states.count)
-                writer.member("running", states.count { $0 == .running })
-                writer.member("failed", states.count { $0 == .failed || $0 == .degraded })
+            health: { request, writer in
+                let access = directory.access
+                if !access.isServiceClosed || access.hasAPIToken(request.tokens) {
+                    let states = directory.statuses(for: request.tokens).map(\.state)
+                    writer.member("channels", states.count)
+                    writer.member("running", states.count { $0 == .running })
+                    writer.member("failed", states.count { $0 == .failed || $0 == .degraded })
+                }
                 let lastTurn = directory.contents.withLock { $0.lastTurn }
                 return lastTurn.map { MonotonicClock.now - $0 < Site.healthTimeout } ?? false
             },
-            routes: [ChannelAPI(directory: directory).answer, ChannelRoutes(directory: directory).answer])
+            routes: [ChannelAPI(directory: directory).answer, ChannelRoutes(directory: directory).answer],
+            gate: { AccessGate(directory: directory).answer($0, by: $1) })
     }
 }

@@ -16,6 +16,8 @@ struct ImportedChannel: Sendable {
     let location: SourceLocation
     /// The service file's settings for it.
     var settings: [JSON5Member] = []
+    /// The value of `access` among them.
+    var access: Access?
     /// Keeps it in its list's folder.
     let files: FileRule.Shared
 

@@ -20,6 +20,11 @@ struct ImportedChannels: Sendable {
     private(set) var paths: [String] = []
     /// A channel of each kind in each list.
     private(set) var samples: [ChannelDefinition] = []
+    /// How many of the channels have `access: "token"`, and the groups that those receive.
+    private(set) var closedCount = 0
+    private(set) var closedGroups = GroupSet()
+    /// Each list's guides, and the positions of its channels.
+    private var lists: [(guides: String, channels: Range<Int>)] = []
     private var indices: [String: Int] = [:]
     private var limits: [(files: FileRule.Shared, limits: FileLimits)] = []
 
@@ -39,8 +44,25 @@ struct ImportedChannels: Sendable {
             guard channels.count + list.entries.count <= ChannelList.entryLimit else {
                 throw .usage("a service imports at most \(ChannelList.entryLimit) entries", at: item.location)
             }
+            let start = channels.count
             try add(list, at: file, &settings, &names, taken: taken)
+            lists.append((ImportedChannels.guides(of: list), start..<channels.count))
+            guard settings.access == .token else { continue }
+            closedCount += channels.count - start
+            closedGroups.formUnion(channels[start...].compactMap { GroupSet.group(in: $0.source) })
+            closedGroups.formUnion(settings.samples.flatMap(\.plan.groups))
         }
+    }
+
+    /// The guides of the lists that have a channel that `isShown`.
+    func guides(where isShown: (ImportedChannel) -> Bool) -> [String] {
+        guides.filter { text in
+            lists.contains { $0.guides == text && channels[$0.channels].contains(where: isShown) }
+        }
+    }
+
+    private static func guides(of list: ChannelList) -> String {
+        list.attributes["url-tvg"] ?? list.attributes["x-tvg-url"] ?? ""
     }
 
     /// The position of the channel `name`.
@@ -74,7 +96,8 @@ struct ImportedChannels: Sendable {
                 }
                 var channel = ImportedChannel(
                     title: ImportedChannels.title(of: entry) ?? source.title, labels: settings.labels,
-                    source: source.text, program: entry.program, location: location, files: files)
+                    source: source.text, program: entry.program, location: location, access: settings.access,
+                    files: files)
                 if !ImportedChannels.readLabels(of: entry, source, into: &channel.labels) {
                     found.append(
                         (entry.line, "its logo is left out: the URL is too long, or has a credential"))
@@ -124,7 +147,7 @@ struct ImportedChannels: Sendable {
 
     /// Returns false if a guide is left out.
     private mutating func addGuides(of list: ChannelList, _ sources: [EntrySource]) -> Bool {
-        let text = list.attributes["url-tvg"] ?? list.attributes["x-tvg-url"] ?? ""
+        let text = ImportedChannels.guides(of: list)
         if text.isEmpty || guides.contains(text) { return true }
         guard text.utf8.count <= 8 * ImportedChannels.linkByteLimit, !SafeText.hasSecret(text),
             !text.split(separator: ",").contains(where: { link in

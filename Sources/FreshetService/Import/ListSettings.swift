@@ -15,6 +15,8 @@ struct ListSettings {
     let file: Setting
     /// The logo and the group of entries that have none.
     let labels: ChannelLabels
+    /// Whether the viewers of its entries need a token; `nil`: as the service says.
+    let access: Access?
     private var members: [JSON5Member]
     /// The settings that each kind of source can use.
     private var byKind: [String: [JSON5Member]] = [:]
@@ -38,6 +40,9 @@ struct ListSettings {
             throw .usage("\(member.name) cannot be set for all entries of a list", at: member.location)
         }
         labels = try ChannelLabels(&settings)
+        // It stays among the members, for the entries' definitions.
+        var copy = settings
+        access = try copy.choice("access")
         let demand =
             settings.take("on-demand") ?? JSON5Value(content: .boolean(true), location: value.location)
         if demand.scalarText == "false" {

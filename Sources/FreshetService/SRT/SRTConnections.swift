@@ -47,6 +47,10 @@ final class SRTConnections {
         receive(at: now)
         var isBusy = !publishers.isEmpty || handshakes.hasPending
         for (socket, reader) in readers {
+            if let refusal = reader.permit.check() {
+                disconnect(reader, at: socket, because: refusal.logText)
+                continue
+            }
             switch reader.send(through: buffer, at: now) {
             case .idle: break
             case .busy: isBusy = true
@@ -96,7 +100,7 @@ final class SRTConnections {
             handshakes.refuse(admission, refusal)
             return socket.close()
         }
-        readers[socket] = SRTReader(socket, admission, routes: routes)
+        readers[socket] = SRTReader(socket, admission, routes: routes, permit: admission.permit(in: channels))
         channels.demand(channel)
         listener.watch(socket, true)
         if !socket.isConnected { close(socket) }
@@ -156,9 +160,13 @@ final class SRTConnections {
                     status?.routes === reader.routes
                     ? status?.streamProblem : "the channel was changed or removed"
             }
-            guard let problem else { continue }
-            points.log.addRefusal("\(reader.admission.name) was disconnected: \(problem)", channel: name)
-            close(socket)
+            if let problem { disconnect(reader, at: socket, because: problem) }
         }
+    }
+
+    private func disconnect(_ reader: SRTReader, at socket: SRTSocket, because problem: String) {
+        points.log.addRefusal(
+            "\(reader.admission.name) was disconnected: \(problem)", channel: reader.admission.id.channel)
+        close(socket)
     }
 }

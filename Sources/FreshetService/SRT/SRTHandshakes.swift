@@ -16,6 +16,11 @@ struct SRTAdmission: Sendable {
         Publisher.Peer(protocolName: "srt", address: address.description, container: .transportStream)
     }
 
+    /// The caller's permit as a reader of one of the `channels`.
+    func permit(in channels: ChannelDirectory) -> AccessPermit {
+        AccessPermit(id.secret.isEmpty ? [] : [id.secret], to: .outputs(id.channel), in: channels)
+    }
+
     /// What the log calls it.
     var name: String { id.mode == .publish ? peer.name : "the SRT reader at \(address)" }
 }
@@ -129,6 +134,10 @@ final class SRTHandshakes: SRTAccessControl {
     }
 
     private func rejection(ofReader admission: SRTAdmission) -> Rejection? {
+        // This comes first, so that a closed service does not tell which channels it has.
+        if let refusal = admission.permit(in: channels).check() {
+            return refuse(admission, refusal.logText, as: .forbidden)
+        }
         // The name is not logged: it may be a key in the wrong place.
         guard let status = channels[admission.id.channel]?.status else {
             return refuse(admission, "its stream ID names no channel", as: .notFound)
@@ -136,7 +145,6 @@ final class SRTHandshakes: SRTAccessControl {
         guard status.definition.plan.servesHTTP else {
             return refuse(admission, "the channel has no HTTP output, so it has no readers", as: .notFound)
         }
-        // No channel needs a viewer's token yet. This is the place to check `admission.id.secret`.
         if let problem = status.streamProblem { return refuse(admission, problem, as: .unavailable) }
         return status.routes.refusal(of: admission.address).map { refuse(admission, $0, as: .overload) }
     }

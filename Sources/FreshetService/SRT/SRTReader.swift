@@ -35,6 +35,7 @@ final class SRTReader {
 
     let admission: SRTAdmission
     let routes: StreamRoutes
+    let permit: AccessPermit
     private let socket: SRTSocket
     private let client: StreamClient
     private let latency: Nanoseconds
@@ -44,7 +45,8 @@ final class SRTReader {
     private var stallEnd = Instant.zero
     private var closeDeadline: Instant?
 
-    init(_ socket: SRTSocket, _ admission: SRTAdmission, routes: StreamRoutes) {
+    init(_ socket: SRTSocket, _ admission: SRTAdmission, routes: StreamRoutes, permit: AccessPermit) {
+        self.permit = permit
         self.socket = socket
         self.admission = admission
         self.routes = routes

@@ -19,15 +19,20 @@ enum TokenKey {
         return choose(among: [own] + unitFolders, hint: "; for a service's key, give --service FILE") ?? own
     }
 
-    /// The folder of the service with the file at `path`. Throws when there is no key.
-    static func folder(ofService path: String) throws(PipelineError) -> String {
+    /// The folder of the service with the file at `path`. Without a key it throws, unless it `mayMakeKey`: the folder is
+    /// then the unit's if that exists, or else that of this environment.
+    static func folder(ofService path: String, mayMakeKey: Bool) throws(PipelineError) -> String {
         let isPackaged = RealPath.of(path) == RealPath.of(packagedFile)
         let folders = (isPackaged ? [packagedFolder] : []) + unitFolders + [ControlCertificate.stateDirectory]
-        guard let folder = choose(among: folders, hint: "") else {
+        let found = choose(among: folders, hint: "")
+        guard found != nil || mayMakeKey else {
             throw PipelineError(
                 .failure,
-                "token: there is no key in \(list(folders)); start the service with a tree first, "
-                    + "and run this as its user and with its XDG_STATE_HOME")
+                "token: there is no key in \(list(folders)); start the service with a tree first, or give it "
+                    + "access: \"token\", and run this as its user and with its XDG_STATE_HOME")
+        }
+        guard let folder = found ?? folders.first(where: { owner(of: $0) != nil }) else {
+            return ControlCertificate.stateDirectory
         }
         if access(folder, X_OK) != 0 || owner(of: folder) != geteuid() {
             throw PipelineError(
@@ -43,6 +48,14 @@ enum TokenKey {
         return
             "there was no key in \(list([folder] + unitFolders)), so \(ControlCertificate.keptPath(in: folder)) "
             + "was made; only a coordinator that uses this file accepts the token"
+    }
+
+    /// What to say when a service's key is made in `folder`; `nil` when there is one.
+    static func creationNotice(forService folder: String) -> String? {
+        if hasKey(folder) { return nil }
+        return
+            "the service had no key yet, so \(ControlCertificate.keptPath(in: folder)) was made; "
+            + "run the service as this user, and with that folder as its $XDG_STATE_HOME/freshet"
     }
 
     /// The home, if the unit would keep its key there and `XDG_STATE_HOME` names no other place.

@@ -14,6 +14,12 @@ package struct ListenAddress: Equatable, Sendable {
     /// True when only this host can connect.
     package var isLoopback: Bool { SocketAddress(address, port: 0)?.isLoopback == true }
 
+    /// The URL for other hosts. For a server on all addresses, it has one by which they reach this host.
+    package var reachableURL: String {
+        let host = SocketAddress(address, port: 0)?.isAny == true ? NetworkInterface.reachableHost : address
+        return "\(isSecure ? "https" : "http")://\(host.contains(":") ? "[\(host)]" : host):\(port)/"
+    }
+
     /// `port` of the loopback.
     package init(loopbackPort port: Int, isSecure: Bool = false) {
         (address, self.port, self.isSecure) = ("127.0.0.1", port, isSecure)

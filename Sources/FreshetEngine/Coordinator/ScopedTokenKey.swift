@@ -1,0 +1,30 @@
+package import FreshetCore
+internal import FreshetNet
+internal import FreshetTrust
+package import FreshetWire
+
+/// Checks the tokens of `freshet token` outside a coordinator, with the key that a coordinator would use.
+package struct ScopedTokenKey: Sendable {
+    private let key: [UInt8]
+    private let sodium: Sodium
+
+    /// The key that is kept in `stateDirectory`. It is made if there is none.
+    package init(stateDirectory: String) throws(StageError) {
+        sodium = try Sodium()
+        do { key = try ControlCertificate.kept(in: stateDirectory).tokenKey() } catch {
+            // Only a coordinator has the options that the message recommends.
+            let reason = error.message.split(separator: "; give one with").first ?? ""
+            throw .failure("access: \"token\" needs a key in $XDG_STATE_HOME/freshet: \(reason)")
+        }
+    }
+
+    /// True when `text` has the form of an expiring token.
+    package static func hasForm(_ text: String) -> Bool { ScopedToken(parsing: text) != nil }
+
+    /// The role of the token `text`, and the Unix second of its expiry; `nil` unless it was made for `stream`.
+    package func claims(of text: String, stream: String) -> (role: TokenRole, expiry: Int64)? {
+        guard let token = ScopedToken(parsing: text), token.isAuthentic(stream: stream, key: key, sodium)
+        else { return nil }
+        return (token.role, token.expiry)
+    }
+}

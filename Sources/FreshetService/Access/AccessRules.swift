@@ -1,0 +1,93 @@
+import FreshetEngine
+import FreshetNet
+import FreshetWire
+
+/// Decides who may have what of a service. It does not change; new rules are made whenever the channels change.
+///
+/// The API's token opens everything. A token of `freshet token` opens one channel: its outputs for the roles `viewer` and
+/// `relay`, and its details for `inspect`.
+struct AccessRules: Sendable {
+    /// True when the service file has `access: "token"`.
+    let isServiceClosed: Bool
+    private let apiToken: [UInt8]
+    private let key: ScopedTokenKey?
+    private let imports: ImportedChannels
+    /// Whether each of the service's present channels is closed.
+    private var closedByName: [String: Bool] = [:]
+    /// The groups that closed channels receive or send.
+    private var closedGroups = GroupSet()
+
+    /// The rules for `configuration` and its present `channels`. Without a `key`, no expiring token is valid.
+    init(_ configuration: ServiceConfiguration, channels: [ChannelDefinition], key: ScopedTokenKey?) {
+        isServiceClosed = configuration.access == .token
+        apiToken = Array(configuration.token.utf8)
+        imports = configuration.imports
+        self.key = key
+        for channel in channels where channel.origin != .udpxy {
+            closedByName[channel.name] = isClosed(by: channel.access)
+            if channel.access == .token { closedGroups.formUnion(channel.plan.groups) }
+        }
+        for channel in channels where channel.origin == .udpxy {
+            closedByName[channel.name] = isServiceClosed || channel.plan.groups.contains(where: isClosed)
+        }
+    }
+
+    /// True when a channel with the setting `access` needs a token.
+    func isClosed(by access: Access?) -> Bool { access.map { $0 == .token } ?? isServiceClosed }
+
+    /// True when the channel `name` needs a token. In a closed service, so does a name that no channel has.
+    func isClosed(channel name: String) -> Bool { closedByName[name] ?? isClosed(by: imports[name]?.access) }
+
+    private func isClosed(group: SocketAddress) -> Bool {
+        closedGroups.covers(group) || imports.closedGroups.covers(group)
+    }
+
+    /// True when one of `tokens` is the API's. The time taken does not depend on how much of one is right.
+    func hasAPIToken(_ tokens: [String]) -> Bool {
+        if apiToken.isEmpty { return false }
+        return tokens.contains { token in
+            let difference = token.utf8.enumerated().reduce(token.utf8.count ^ apiToken.count) {
+                $0 | Int($1.element ^ apiToken[$1.offset % apiToken.count])
+            }
+            return difference == 0
+        }
+    }
+
+    /// Admits the holder of `tokens` to `resource` at the Unix second `now`. Returns the second from which that no longer
+    /// holds; `nil` when it does not expire.
+    func admit(_ tokens: [String], to resource: AccessResource, at now: Int64) throws(AccessRefusal) -> Int64?
+    {
+        if !isClosed(resource) || hasAPIToken(tokens) { return nil }
+        if tokens.isEmpty { throw .missing }
+        switch resource {
+        case .outputs(let name): return try expiry(of: tokens, for: name, roles: [.viewer, .relay], at: now)
+        case .details(let name): return try expiry(of: tokens, for: name, roles: [.inspect], at: now)
+        case .service, .group: throw .invalid
+        }
+    }
+
+    /// True when one of `tokens` was made for the channel `name`, whatever its role and expiry.
+    func isAuthentic(_ tokens: [String], for name: String) -> Bool {
+        tokens.contains { key?.claims(of: $0, stream: name) != nil }
+    }
+
+    private func isClosed(_ resource: AccessResource) -> Bool {
+        switch resource {
+        case .service: isServiceClosed
+        case .outputs(let name): isClosed(channel: name)
+        case .details(let name): isServiceClosed || isClosed(channel: name)
+        case .group(let address, let name):
+            isServiceClosed || isClosed(group: address) || isClosed(channel: name)
+        }
+    }
+
+    private func expiry(of tokens: [String], for name: String, roles: [TokenRole], at now: Int64)
+        throws(AccessRefusal) -> Int64
+    {
+        let claims = tokens.compactMap { key?.claims(of: $0, stream: name) }
+        if claims.isEmpty { throw .invalid }
+        guard let expiry = claims.filter({ roles.contains($0.role) }).map(\.expiry).max() else { throw .role }
+        if now >= expiry { throw .expired }
+        return expiry
+    }
+}

@@ -1,0 +1,20 @@
+import Synchronization
+
+/// How many clients were refused or disconnected for their tokens.
+final class RefusalCounts: Sendable {
+    private let counts = Mutex<[AccessRefusal: Int]>([:])
+
+    /// Counts one client.
+    func add(_ refusal: AccessRefusal) { counts.withLock { $0[refusal, default: 0] += 1 } }
+
+    /// Writes the metric.
+    func write(into writer: inout PrometheusWriter) {
+        writer.begin(
+            "freshet_access_refusals_total", .counter,
+            help: "HTTP requests and SRT readers that were refused or disconnected for their token.")
+        let counts = counts.withLock { $0 }
+        for refusal in AccessRefusal.allCases {
+            writer.add(counts[refusal] ?? 0, [("reason", refusal.rawValue)])
+        }
+    }
+}

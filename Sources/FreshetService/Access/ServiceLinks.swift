@@ -1,0 +1,78 @@
+import FreshetCore
+package import FreshetEngine
+
+/// What `freshet token` needs of a service file: its channels' names, which of them are closed, and their links.
+///
+/// The file is not checked further, since its relative paths start at the service's working directory.
+package struct ServiceLinks {
+    /// What a stream's name stands for in the service.
+    package struct Stream: Equatable {
+        /// The name that its tokens are made for. A closed channel's tree takes the tokens of the channel.
+        package var name: String
+        /// False when the file and its lists have no such channel or tree.
+        package var isKnown = true
+        /// True when viewers need a token for its HTTP outputs.
+        package var isClosed: Bool
+        /// False when it is only a tree.
+        package var hasPage = true
+    }
+
+    private let path: String
+    private let root: JSON5Value
+    private let isClosed: Bool
+    private let baseURL: String
+
+    /// Reads `text`, the service file at `path`.
+    package init(_ text: String, path: String) throws(PipelineError) {
+        self.path = path
+        root = try JSON5Parser.value(of: text, file: path)
+        guard ServiceConfiguration.isServiceFile(text) else {
+            throw .usage("token: \(path) is not a service file")
+        }
+        var settings = try Settings(root, of: "a service file")
+        isClosed = try settings.choice("access") == Access.token
+        let isSecure = settings.take("tls") != nil
+        let listen = try HTTPSettings.address(in: &settings, isSecure: isSecure)
+        baseURL = try settings.value("public-url", ServiceConfiguration.baseURL) ?? listen.reachableURL
+    }
+
+    /// True when the file closes the service, a channel or a list. The service then has a key.
+    package var usesTokens: Bool {
+        isClosed || (channels.map(\.value) + (root["import"]?.items ?? [])).contains(where: isClosed)
+    }
+
+    /// The stream called `name`: a channel, or else a channel's tree.
+    package func stream(_ name: String) -> Stream {
+        let channel = channels.first { $0.name == name } ?? channels.first { tree(of: $0) == name }
+        if let channel {
+            guard channel.name == name || isClosed(channel.value) else {
+                return Stream(name: name, isClosed: false, hasPage: false)
+            }
+            return Stream(
+                name: channel.name, isClosed: isClosed(channel.value),
+                hasPage: channel.value["http"]?.scalarText != "false")
+        }
+        let lists = root["import"].flatMap { try? ImportedChannels($0, ofServiceFile: path, taken: []) }
+        if let entry = lists?[name] {
+            return Stream(name: name, isClosed: entry.access.map { $0 == .token } ?? isClosed)
+        }
+        // A pipeline may open a tree of any name.
+        let mayBeTree = channels.contains { $0.value["pipeline"] != nil && !isClosed($0.value) }
+        return Stream(name: name, isKnown: mayBeTree, isClosed: isClosed, hasPage: isClosed || !mayBeTree)
+    }
+
+    /// The URL of the page of `stream` for the holder of `token`.
+    package func link(to stream: Stream, token: String) -> String {
+        "\(baseURL)\(PercentText.encode(stream.name))/?token=\(token)"
+    }
+
+    private var channels: [JSON5Member] { root["channels"]?.members ?? [] }
+
+    private func isClosed(_ channel: JSON5Value) -> Bool {
+        channel["access"]?.scalarText.flatMap(Access.init).map { $0 == .token } ?? isClosed
+    }
+
+    private func tree(of channel: JSON5Member) -> String? {
+        (channel.value["tree"] ?? channel.value["name"])?.scalarText
+    }
+}

@@ -1,0 +1,104 @@
+import FreshetCore
+import FreshetEngine
+import FreshetNet
+import FreshetTrust
+import FreshetWire
+import TestSupport
+import Testing
+
+@testable import FreshetService
+
+/// A service's key, and tokens made with it.
+struct TestTokens {
+    let scratch: Scratch
+    let key: ScopedTokenKey
+
+    init() throws {
+        scratch = try Scratch()
+        key = try ScopedTokenKey(stateDirectory: scratch.path)
+    }
+
+    func make(_ stream: String, _ role: TokenRole = .viewer, expiry: Int64 = .max) throws -> String {
+        var options = CoordinatorOptions()
+        options.stateDirectory = scratch.path
+        return try options.makeToken(stream: stream, role: role, expiry: expiry, try Sodium()).text
+    }
+}
+
+@Suite struct AccessRulesTests {
+    private let tokens: TestTokens
+
+    init() throws { tokens = try TestTokens() }
+
+    private func rules(_ members: String) throws -> AccessRules {
+        let read = try configuration("{ api: { token: 'the-api-token' }, \(members) }")
+        return AccessRules(read, channels: read.channels, key: tokens.key)
+    }
+
+    private func refusal(
+        _ rules: AccessRules, _ tokens: [String], _ resource: AccessResource, at now: Int64 = 0
+    )
+        -> AccessRefusal?
+    {
+        do {
+            _ = try rules.admit(tokens, to: resource, at: now)
+            return nil
+        } catch { return error }
+    }
+
+    @Test func `a token opens one channel for its role until it expires`() throws {
+        let rules = try rules("channels: { a: { source: 'a.ts', access: 'token' }, b: 'b.ts' }")
+        let viewer = try tokens.make("a", expiry: 100)
+        #expect(try rules.admit([viewer], to: .outputs("a"), at: 99) == 100)
+        #expect(try rules.admit(["a proxy's", viewer], to: .outputs("a"), at: 99) == 100)
+        #expect(refusal(rules, [viewer], .outputs("a"), at: 100) == .expired)
+        #expect(refusal(rules, [viewer], .details("a")) == .role)
+        #expect(refusal(rules, [], .outputs("a")) == .missing)
+        let later = viewer.replacing(".100.", with: ".900.")
+        let foreign = try TestTokens().make("a")
+        for wrong in [
+            try tokens.make("b"), later, foreign, String(viewer.dropLast()), "the-api-toke", "v1...",
+        ] {
+            #expect(refusal(rules, [wrong], .outputs("a")) == .invalid)
+        }
+        #expect(refusal(rules, [try tokens.make("a", .relay)], .outputs("a")) == nil)
+        #expect(refusal(rules, [try tokens.make("a", .source)], .outputs("a")) == .role)
+        #expect(refusal(rules, [try tokens.make("a", .inspect)], .outputs("a")) == .role)
+        #expect(refusal(rules, [try tokens.make("a", .inspect)], .details("a")) == nil)
+        #expect(refusal(rules, ["the-api-token"], .outputs("a")) == nil)
+        for resource in [AccessResource.outputs("b"), .details("b"), .outputs("none"), .service] {
+            #expect(refusal(rules, ["wrong"], resource) == nil)
+        }
+    }
+
+    @Test func `a closed service closes all but the outputs that its file opens`() throws {
+        let rules = try rules(
+            "access: 'token', channels: { a: 'a.ts', b: { source: 'b.ts', access: 'open' } }")
+        for resource in [AccessResource.outputs("a"), .outputs("none"), .details("b"), .service] {
+            #expect(refusal(rules, [], resource) == .missing)
+            #expect(refusal(rules, ["the-api-token"], resource) == nil)
+        }
+        #expect(refusal(rules, [try tokens.make("a", .inspect)], .service) == .invalid)
+        #expect(refusal(rules, [], .outputs("b")) == nil)
+    }
+
+    @Test(
+        arguments: [
+            ("239.77.1.1", 5004, true), ("239.77.1.1", 5005, true), ("239.77.1.1", 5008, true),
+            ("239.77.1.1", 5010, false), ("239.77.1.1", 1, false), ("239.77.1.2", 6000, true),
+            ("239.77.1.3", 1234, true), ("239.77.1.4", 5004, false), ("ff15::7", 5004, true),
+        ] as [(String, UInt16, Bool)])
+    func `the groups of closed channels are closed, with their repair ports`(
+        host: String, port: UInt16, isClosed: Bool
+    ) throws {
+        let rules = try rules(
+            """
+            channels: {
+              a: { source: 'rtp://239.77.1.1:5004?interface=lo', to: 'udp://239.77.1.2:6000', access: 'token' },
+              b: { source: 'udp://@239.77.1.3', access: 'token' }, c: 'rtp://239.77.1.4:5004',
+              d: { pipeline: 'udp-receive url=rtp://[ff15::7]:5004 ! depacketize ! channel-serve', access: 'token' } }
+            """)
+        let group = AccessResource.group(try #require(SocketAddress(host, port: port)), channel: "udp")
+        #expect(refusal(rules, [try tokens.make("a")], group) == (isClosed ? .invalid : nil))
+    }
+}
