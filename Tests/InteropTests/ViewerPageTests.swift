@@ -60,11 +60,22 @@ struct ViewerPageTests {
     }
 
     @Test(arguments: ["chromium", "firefox"])
-    func `B-frames and AAC play, also after a restart of the source and of the service`(name: String)
+    func `a link plays B-frames and AAC over HTTPS, also after a restart of the source and of the service`(
+        name: String
+    )
         async throws
     {
         let network = try await Namespace()
-        let members = "publish: { rtmp: 1935 }, channels: { show: { source: 'publish', 'publish-key': 'k' } }"
+        let pem = scratch.file("tls.pem")
+        let request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost"
+        try #require(
+            try await run(
+                "openssl", request.split(separator: " ").map(String.init) + ["-keyout", pem, "-out", pem]
+            ).status == 0)
+        let members = """
+            access: 'token', tls: { certificate: '\(pem)', key: '\(pem)' }, publish: { rtmp: 1935 },
+            channels: { show: { source: 'publish', 'publish-key': 'k' } }
+            """
         func publish(from first: Int) async throws -> Running {
             let clip = try await clip("\(first).flv", first: first, "\(ViewerPageTests.h264) -c:a aac")
             return try network.start(
@@ -72,12 +83,19 @@ struct ViewerPageTests {
                 ["-nostdin", "-re", "-i", clip, "-c", "copy", "-f", "flv", "rtmp://127.0.0.1/show/k"])
         }
         var service = try await serve(members, in: network)
+        let token = try await run(
+            "env",
+            [
+                "XDG_STATE_HOME=\(scratch.path)", Freshet.path, "token", "--service",
+                scratch.file("service.json5"), "--stream", "show",
+            ])
+        let link = try #require(token.errors.firstMatch(of: /https:\S+/), "\(token)").output
         let plays = { (first: Int) in
             "probe.hasShown(15, \(first)) && \(ViewerPageTests.isAudible) && probe.isRising()"
         }
         let browser = try look(
             [
-                "--browser", name, "\(ViewerPageTests.page)/show/", ViewerPageTests.readsFrames,
+                "--browser", name, String(link), ViewerPageTests.readsFrames,
                 says("has not begun"),
                 plays(0), says("has paused or ended"), plays(10_000), says("Reconnecting"), plays(20_000),
                 "document.getElementById('word').textContent == ''",

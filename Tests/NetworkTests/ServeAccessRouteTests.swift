@@ -122,8 +122,13 @@ struct ServeAccessRouteTests {
             for path in Self.outputs {
                 let response = try await service.request(path, token: query, options + ["-I"])
                 #expect([200, 400, 404, 426].contains(response.status), "\(path): \(response.head)")
-                if path.contains("/board/stream") { #expect(response.status == 200, "\(path)") }
+                if path.contains("/board/stream") || path == "/board/" {
+                    #expect(response.status == 200, "\(path)")
+                }
             }
+            let socket = try await service.request(
+                "/board/live", token: query, options + Self.upgrade + ["-m", "2"])
+            #expect(socket.status == 101, "\(socket.head)")
         }
         let playlist = try await service.request("/board/index.m3u8", token: own).body
         let segment = try #require(playlist.split(separator: "\n").last { !$0.hasPrefix("#") })
