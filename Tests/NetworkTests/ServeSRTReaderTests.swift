@@ -59,6 +59,8 @@ struct ServeSRTReaderTests {
         let channels = """
             demand: { source: '\(clip)', loop: true, 'on-demand': '1s', clients: 1 },
             encrypted: { source: '\(place.url())', to: '\(Place.local().url())' },
+            secret: { source: '\(clip)', loop: true, to: '\(Place.local().url())',
+              sign: '\(keys.key)', encrypt: '\(keys.secret)' },
             \(SRTService.channel("closed", in: scratch, "http: false"))
             """
         let service = try await SRTService(channels: channels, in: scratch)
@@ -72,6 +74,7 @@ struct ServeSRTReaderTests {
         #expect(channel["bytesOut"] as? Int ?? 0 >= scratch.bytes("read.ts").count)
 
         try await service.expectRefusal(service.url("read:closed"), "the channel has no HTTP output")
+        try await service.expectRefusal(service.url("read:secret"), "its readers need an srt-passphrase")
         try await service.expectRefusal(service.url("read:nothing"), "its stream ID names no channel")
         let waiting = try service.read(service.url("read:encrypted"), into: "encrypted.ts")
         try await service.served.channel("encrypted") { $0["clients"] as? Int == 1 }

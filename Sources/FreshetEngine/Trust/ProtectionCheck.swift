@@ -32,6 +32,11 @@ package enum ProtectionCheck {
         throw .usage("\(cause); give \(remedy) \(effect)", at: stage.location)
     }
 
+    /// True when `stages` encrypt or decrypt a stream, and do not themselves allow plain outputs.
+    package static func isConfidential(_ stages: [PlannedStage]) -> Bool {
+        stages.flattened.contains { hasSecret($0) && !$0.arguments.flag("plain") }
+    }
+
     private static func hasSecret(_ stage: PlannedStage) -> Bool {
         ["sign", "decrypt"].contains(stage.name) && !stage.text(ifAny: "secret-file").isEmpty
     }

@@ -14,6 +14,7 @@ struct ChannelPlan: Sendable {
     private(set) var destinations: [String] = []
     /// It has failed if HTTP clients cannot have the stream.
     private(set) var requiresHTTP = true
+    private var allowsPlain = false
     /// How late its timers may be.
     private(set) var slack = Nanoseconds.zero
     /// The multicast groups that it receives or sends.
@@ -31,7 +32,7 @@ struct ChannelPlan: Sendable {
             pipeline = try Pipeline(
                 name: name, resolved: composer.stages, allowsPlain: composer.allowsPlain,
                 registry: ChannelPlan.registry)
-            slack = composer.slack
+            (slack, allowsPlain) = (composer.slack, composer.allowsPlain)
             try HostedRun.check(pipeline)
         } catch { throw options.locate(error) }
         (sources, destinations) = (options.sources.map(\.text), options.destinations.map(\.text))
@@ -81,6 +82,9 @@ struct ChannelPlan: Sendable {
 
     /// True when a stage is called `name`.
     func has(stage name: String) -> Bool { allStages.contains { $0.kind.descriptor.name == name } }
+
+    /// True when its stream must not reach the network unencrypted, other than by HTTP.
+    var isConfidential: Bool { !allowsPlain && ProtectionCheck.isConfidential(pipeline.stages) }
 
     /// True when HTTP clients can watch it.
     var servesHTTP: Bool { has(stage: "channel-serve") }

@@ -154,6 +154,11 @@ final class SRTConnections {
         for (socket, reader) in readers {
             let name = reader.admission.id.channel
             var problem = isOutdated(reader.admission) ? "the passphrase has changed" : nil
+            if reader.admission.passphrase == nil,
+                channels[name]?.status.definition.plan.isConfidential == true
+            {
+                problem = "the channel has a secret now"
+            }
             if problem == nil, !reader.hasBegun {
                 let status = channels[name]?.status
                 problem =

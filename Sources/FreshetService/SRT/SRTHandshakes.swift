@@ -145,6 +145,10 @@ final class SRTHandshakes: SRTAccessControl {
         guard status.definition.plan.servesHTTP else {
             return refuse(admission, "the channel has no HTTP output, so it has no readers", as: .notFound)
         }
+        if status.definition.plan.isConfidential, admission.passphrase == nil {
+            return refuse(
+                admission, "the channel has a secret, so its readers need an srt-passphrase", as: .forbidden)
+        }
         if let problem = status.streamProblem { return refuse(admission, problem, as: .unavailable) }
         return status.routes.refusal(of: admission.address).map { refuse(admission, $0, as: .overload) }
     }
