@@ -18,7 +18,7 @@ function play({ seconds, arrival, target = new AdaptiveTarget(), joins = 1.9, cl
     if (seekEnd <= now) seekEnd = void steering.noteSeeked(now);
     if (isPlaying && ahead < 0.03) {
       result.stalls.push(now);
-      target.noteStall(now);
+      target.noteStall(now, ahead);
     }
     isPlaying = seekEnd === undefined && ahead >= (isPlaying ? 0.03 : 0.2);
     if (isPlaying) position += TICK * rate * clockRate;

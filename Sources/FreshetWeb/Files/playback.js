@@ -92,7 +92,7 @@ export class Playback {
 
   #noteWait() {
     const isStall = this.#isUnderWay && !this.#video.seeking;
-    if (isStall) this.#target.noteStall(performance.now() / 1000);
+    if (isStall) this.#target.noteStall(performance.now() / 1000, (this.#bufferEnd ?? 0) - this.#video.currentTime);
     this.#isUnderWay = false;
   }
 
@@ -115,7 +115,7 @@ export class Playback {
     const ranges = Array.from({ length: buffered.length }, (_, index) => [buffered.start(index), buffered.end(index)]);
     // A seek into buffered media ends by itself.
     if (video.seeking && ranges.some(([from, to]) => video.currentTime >= from && video.currentTime < to)) return;
-    const { rate, seek } = this.#steering.decide({
+    const { rate, keepsPitch = false, seek } = this.#steering.decide({
       now,
       position: video.currentTime,
       target,
@@ -124,6 +124,7 @@ export class Playback {
       ranges,
       isAudible: this.hasAudio && !video.muted,
     });
+    if (video.preservesPitch !== keepsPitch) video.preservesPitch = keepsPitch;
     if (video.playbackRate !== rate) video.playbackRate = rate;
     if (seek !== undefined) [video.currentTime, this.#isUnderWay] = [seek, false];
   }

@@ -4,7 +4,12 @@
 /** Seconds behind the target from which a seek is quicker. */
 const SEEK_DISTANCE = 0.6;
 /** The slowest and fastest rate: with sound, and without. */
-const AUDIBLE_RATES = [0.94, 1.12], SILENT_RATES = [0.8, 1.6];
+const STRETCHED_RATES = [0.9, 1.15], SILENT_RATES = [0.8, 1.6];
+/**
+ * Time stretching keeps the pitch, but reads far enough ahead to empty a short buffer. Within so many seconds of the target
+ * or of the margin the sound is resampled instead, by so little that the pitch hardly moves.
+ */
+const NEAR = 0.1, RESAMPLED_RATES = [0.98, 1.02];
 /** The distance is averaged over about this many seconds, because `currentTime` moves in steps. */
 const SMOOTHING = 0.1;
 
@@ -38,7 +43,7 @@ export class Steering {
   /**
    * The playback rate from now on, and where to seek to, if anywhere.
    * @param {Situation} situation
-   * @returns {{ rate: number, seek?: number }}
+   * @returns {{ rate: number, keepsPitch?: boolean, seek?: number }}
    */
   decide({ now, position, target, margin, tolerance, ranges, isAudible }) {
     const [start, end] = ranges.find(([, end]) => target < end) ?? ranges[ranges.length - 1];
@@ -61,8 +66,9 @@ export class Steering {
     if (this.#direction < -1 || this.#distance * this.#direction < tolerance / 5) this.#direction = 0;
     if (Math.abs(this.#distance) > tolerance) this.#direction = Math.sign(this.#distance);
     if (this.#direction === 0) return { rate: 1 };
-    const [slowest, fastest] = isAudible ? AUDIBLE_RATES : SILENT_RATES;
-    const change = this.#direction * Math.ceil(Math.abs(this.#distance) * 1.5 / 0.03) * 0.03;
-    return { rate: Math.min(Math.max(1 + change, slowest), fastest) };
+    const keepsPitch = isAudible && Math.abs(this.#distance) > NEAR && end - position > margin + NEAR;
+    const [slowest, fastest] = keepsPitch ? STRETCHED_RATES : isAudible ? RESAMPLED_RATES : SILENT_RATES;
+    const change = this.#direction * (isAudible && !keepsPitch ? 0.01 : 0.03) * Math.ceil(Math.abs(this.#distance) / 0.03);
+    return { rate: Math.min(Math.max(1 + change, slowest), fastest), keepsPitch };
   }
 }

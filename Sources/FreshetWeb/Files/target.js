@@ -45,9 +45,14 @@ export class AdaptiveTarget {
     while (now - this.#arrivals[0].time > WINDOW) this.#arrivals.shift();
   }
 
-  /** @param {number} now */
-  noteStall(now) {
-    this.#extraMargin = Math.min(this.margin(now) * 1.5 + 0.02, GREATEST_MARGIN) - LEAST_MARGIN;
+  /**
+   * Playback has stalled with `ahead` still buffered, which is about what the browser and its sound output need.
+   * @param {number} now
+   * @param {number} ahead
+   */
+  noteStall(now, ahead) {
+    const margin = Math.max(this.margin(now) * 1.5 + 0.02, Math.min(ahead, 0.4) + 0.05);
+    this.#extraMargin = Math.min(margin, GREATEST_MARGIN) - LEAST_MARGIN;
     this.#halfLife = Math.min(this.#halfLife * 2, LONGEST_HALF_LIFE);
     this.#stallTime = now;
   }
