@@ -23,8 +23,8 @@ import Testing
         let description = try read(text)
         #expect(
             description.parameters.map(\.name) == [
-                "file", "timeout", "reconnect", "user-agent", "header", "input-options", "ca-file",
-                "insecure",
+                "file", "timeout", "reconnect", "live", "user-agent", "header", "input-options",
+                "ca-file", "insecure",
             ])
         #expect(description.parameters[1].help == "own" && description.parameters[1].kind == .seconds)
         #expect(

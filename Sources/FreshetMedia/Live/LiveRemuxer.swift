@@ -12,54 +12,29 @@ open class LiveRemuxerEnds {
 
     /// Takes bytes of the new container, cut anywhere; false when no more are wanted.
     open func write(_ bytes: UnsafeRawBufferPointer) -> Bool { false }
-
-    /// Takes a complete file of HLS: a segment, or a new version of the playlist.
-    open func write(file name: String, _ bytes: [UInt8]) {}
 }
 
-/// Turns a live transport stream into another container, without re-encoding.
+/// Turns a live transport stream into fragmented MP4, which browsers play, without re-encoding. A fragment begins at
+/// each keyframe and at least every quarter of a second.
 ///
 /// Runs on the caller's thread, which FFmpeg holds until the end.
 public enum LiveRemuxer {
-    /// What is made.
-    package enum Format: Sendable {
-        /// Fragmented MP4, which browsers play. A fragment begins at each keyframe and at least every quarter of a second.
-        case mp4
-        /// HLS: `index.m3u8` and `segment-N.ts`, numbered from `firstNumber`. A number above 0 marks a discontinuity.
-        case hls(firstNumber: Int)
-    }
-
-    /// How many segments the playlist of HLS lists.
-    package static let listedSegmentCount = 5
-
     /// What to do about a track that a live output cannot carry.
     static let advice = "re-encode the stream with --transcode all"
 
-    private static func options(_ format: Format) -> MediaMuxer.Options {
-        var options: MediaMuxer.Options
-        switch format {
-        case .mp4:
-            options = MediaMuxer.Options(container: .fragmentedMP4)
-            options.settings = [
-                ("movflags", "+delay_moov+default_base_moof+frag_keyframe+skip_trailer"),
-                ("frag_duration", "250000"),
-            ]
-        case .hls(let firstNumber):
-            options = MediaMuxer.Options(container: .hls)
-            options.settings = [
-                ("hls_time", "2"), ("hls_list_size", "\(listedSegmentCount)"),
-                ("start_number", "\(firstNumber)"),
-                ("hls_segment_filename", MuxedFiles.folder + "segment-%d.ts"),
-                ("hls_flags", firstNumber > 0 ? "omit_endlist+discont_start" : "omit_endlist"),
-            ]
-        }
+    private static var options: MediaMuxer.Options {
+        var options = MediaMuxer.Options(container: .fragmentedMP4)
+        options.settings = [
+            ("movflags", "+delay_moov+default_base_moof+frag_keyframe+skip_trailer"),
+            ("frag_duration", "250000"),
+        ]
         options.advice = advice
         return options
     }
 
     /// Runs until `ends` have no more to give or want no more, or until the video or an audio track is gone or has
     /// changed: what follows needs another run. Throws what FFmpeg cannot read or the format cannot carry.
-    package static func run(_ ends: LiveRemuxerEnds, as target: Format = .mp4) throws(StageError) {
+    package static func run(_ ends: LiveRemuxerEnds) throws(StageError) {
         let ffmpeg = try FFmpeg.load()
         var reading = Demuxer.Options(url: "the stream")
         reading.formatName = "mpegts"
@@ -69,14 +44,10 @@ public enum LiveRemuxer {
         let input = EndsInput(ends)
         let demuxer = try Demuxer(ffmpeg, reading, bytes: input)
         input.program.neededPIDs = demuxer.format.playedIdentifiers
-        var writing = options(target)
+        var writing = options
         writing.zeroMicroseconds = demuxer.format.medium.startMicroseconds
         let output = EndsOutput(ends)
-        var bytes: MuxedBytes = output
-        if case .hls = target { bytes = MuxedFiles(ffmpeg, name: "index.m3u8", take: ends.write(file:_:)) }
-        let muxer = try MediaMuxer(ffmpeg, demuxer.format, into: bytes, writing)
-        // The muxer of HLS frees its buffers only with the trailer.
-        defer { if case .hls = target { try? muxer.finish() } }
+        let muxer = try MediaMuxer(ffmpeg, demuxer.format, into: output, writing)
         var timeline = Timeline()
         while !output.isUnwanted, let event = try demuxer.next() {
             if case .format(let format) = event {

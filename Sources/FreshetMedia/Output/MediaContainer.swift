@@ -50,8 +50,10 @@ struct MediaContainer {
         settings: [("movflags", "+delay_moov+default_base_moof"), ("frag_duration", "500000")],
         needsSeeking: false)
 
-    /// HLS with MPEG-TS segments, for live output into ``MuxedFiles``.
-    static let hls = MediaContainer(name: "HLS", muxerName: "hls", settings: [], needsSeeking: false)
+    /// MPEG-TS in the segments of HLS. Tables are needed only at the start of a segment.
+    static let hls = MediaContainer(
+        name: "HLS", muxerName: "mpegts", settings: [("pat_period", "60"), ("sdt_period", "60")],
+        needsSeeking: false)
     /// FLV as RTMP carries it.
     static let flv = MediaContainer(
         name: "RTMP", muxerName: "flv", settings: [("flvflags", "no_duration_filesize+no_sequence_end")],
@@ -82,7 +84,9 @@ struct MediaContainer {
     ]
 
     /// True for MPEG-TS, also in the segments of HLS.
-    var isTransportStream: Bool { muxerName == "mpegts" || muxerName == "hls" }
+    var isTransportStream: Bool { muxerName == "mpegts" }
+    /// True when AAC may stay in LATM. HLS players decode only ADTS.
+    var keepsLATM: Bool { isTransportStream && name != MediaContainer.hls.name }
     /// True for MP4 and QuickTime.
     var isMP4: Bool { muxerName == "mp4" || muxerName == "mov" }
     /// True for a container that is one audio stream and nothing else.
@@ -100,7 +104,7 @@ struct MediaContainer {
     func carries(_ track: MediaTrack) -> Bool {
         if track.isAttachedPicture { return false }
         // LATM goes into other containers as plain AAC.
-        let codec = track.codec == AV_CODEC_ID_AAC_LATM && !isTransportStream ? AV_CODEC_ID_AAC : track.codec
+        let codec = track.codec == AV_CODEC_ID_AAC_LATM && !keepsLATM ? AV_CODEC_ID_AAC : track.codec
         if codec == AV_CODEC_ID_AAC, usesADTS, track.aacFraming != .adts {
             return (track.inBandConfiguration ?? AudioSpecificConfig(track.extradata))?.fitsADTS == true
         }

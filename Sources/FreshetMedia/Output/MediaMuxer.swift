@@ -125,6 +125,9 @@ final class MediaMuxer {
     /// Writes the frames that wait to be interleaved.
     func drain() throws(StageError) { try output?.drain() }
 
+    /// Ends a part of a transport stream. The next one begins with the tables.
+    func endSegment() throws(StageError) { try output?.endSegment() }
+
     /// Ends the container.
     func finish() throws(StageError) { try output?.finish() }
 
@@ -184,7 +187,7 @@ final class MediaMuxer {
                 (earlier.isEmpty ? nil : kept[index])
                 ?? free.firstIndex { $0.track.codec == track.codec }.map { free.remove(at: $0) }
             let stream = try output.addStream(
-                track, pid: before?.pid ?? program?.unusedPID(beside: earlier) ?? 0)
+                track, pid: before?.pid ?? program?.pid(for: track, beside: earlier) ?? 0)
             stream.lastDecode = before?.lastDecode
             streamOfTrack[index] = stream
             // MP4 marks priming by the edit list that libavformat makes of negative times.

@@ -22,13 +22,12 @@ final class OutputContainer {
         self.container = container
         bridge = OutputBridge(ffmpeg, bytes)
         var made: UnsafeMutablePointer<AVFormatContext>?
-        let files = bytes as? MuxedFiles
-        let code = ffmpeg.calls.avformat_alloc_output_context2(&made, nil, container.muxerName, files?.url)
+        let code = ffmpeg.calls.avformat_alloc_output_context2(&made, nil, container.muxerName, nil)
         guard code >= 0, let made else {
             throw .failure("FFmpeg has no muxer for \(container.name): \(ffmpeg.explain(code))")
         }
         context = made
-        if let files { files.attach(to: context) } else { context.pointee.pb = bridge.context }
+        context.pointee.pb = bridge.context
     }
 
     deinit { ffmpeg.calls.avformat_free_context(context) }
@@ -99,6 +98,17 @@ final class OutputContainer {
         // This muxer also holds short audio frames until they fill a TS packet.
         if code >= 0, container.muxerName == "mpegts" { code = ffmpeg.calls.av_write_frame(context, nil) }
         flush()
+        if code < 0 { throw failure(code, "cannot write") }
+    }
+
+    /// Writes all that a transport stream's muxer holds, and makes it repeat its tables before the next frame.
+    func endSegment() throws(StageError) {
+        try drain()
+        var code = ffmpeg.calls.av_write_frame(context, nil)
+        flush()
+        if code >= 0 {
+            code = ffmpeg.calls.av_opt_set(context.pointee.priv_data, "mpegts_flags", "+resend_headers", 0)
+        }
         if code < 0 { throw failure(code, "cannot write") }
     }
 

@@ -105,7 +105,7 @@ final class OutputStream {
     /// they are where they fit, unless the channel layout must be repeated in every frame.
     private func chooseAACFraming(_ container: MediaContainer) throws(StageError) {
         let framing = track.aacFraming
-        guard track.codec == AV_CODEC_ID_AAC || (framing == .latm && !container.isTransportStream),
+        guard track.codec == AV_CODEC_ID_AAC || (framing == .latm && !container.keepsLATM),
             let configuration = track.inBandConfiguration ?? AudioSpecificConfig(track.extradata)
         else { return }
         if container.usesADTS, framing == .adts, configuration.programConfig.isEmpty { return }

@@ -14,6 +14,8 @@ final class TransportStreamProgram {
         var clockIntervalMicroseconds: Int64?
         /// The service's name; "" keeps the medium's own.
         var serviceName = ""
+        /// True for a program of one video and one audio track, whose PIDs never change.
+        var hasFixedPIDs = false
     }
 
     /// A service descriptor holds 252 bytes of both names (ETSI EN 300 468 §6.2.33), their character tables included.
@@ -39,8 +41,9 @@ final class TransportStreamProgram {
         splicer = Splicer(muxRate: options.muxRate, filler: filler, into: bytes)
     }
 
-    /// A PID that none of `streams` has, and that has not been used for long.
-    func unusedPID(beside streams: [OutputStream]) -> Int32 {
+    /// The PID for a new `track`: its fixed one, or one that none of `streams` has and that has not been used for long.
+    func pid(for track: MediaTrack, beside streams: [OutputStream]) -> Int32 {
+        if options.hasFixedPIDs { return track.isVideo ? 0x100 : 0x101 }
         // The PMT is on 0x1000.
         repeat {
             lastPID = lastPID == 0xFFF ? 0x100 : lastPID + 1

@@ -74,8 +74,9 @@ final class Channel {
     func replace(by next: ChannelDefinition) -> Bool {
         let isChanged = !next.runsLike(definition)
         if !next.servesLike(definition) {
-            status.routes.board.endStream()
-            status.routes = resources.routes(for: next)
+            let earlier = status.routes
+            status.routes = resources.routes(for: next, after: earlier)
+            earlier.board.endStream()
         }
         status.definition = next
         isRemoved = false
@@ -144,6 +145,7 @@ final class Channel {
 
     private func set(_ state: ChannelStatus.State) {
         status.state = state
+        status.routes.board.setOpen(startDeadline != nil)
         handle.status = status
     }
 

@@ -51,12 +51,12 @@ final class ChannelResources {
         return loop
     }
 
-    /// New routes for the clients of a channel.
-    func routes(for definition: ChannelDefinition) -> StreamRoutes {
+    /// New routes for the clients of a channel, in place of the `earlier` ones.
+    func routes(for definition: ChannelDefinition, after earlier: StreamRoutes? = nil) -> StreamRoutes {
         StreamRoutes(
             StreamBoard(ringByteCount: definition.ringByteCount, waker: waker),
             limits: (definition.clientLimit.map { [ClientLimit($0)] } ?? []) + [clientLimit],
-            startTimeout: ChannelResources.startTimeout, transcodes: transcodes)
+            startTimeout: ChannelResources.startTimeout, transcodes: transcodes, after: earlier)
     }
 
     /// Queues the channel's hook, if it has one.

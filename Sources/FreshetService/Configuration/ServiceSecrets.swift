@@ -39,9 +39,8 @@ extension ChannelDefinition {
         var inherited: Set<String> = []
         for member in settings.members ?? [] where member.name != "title" {
             if member.value.location.file == FolderRule.bodyName {
-                if ["source", "fallback", "backup", "publish-key"].contains(member.name) || namesTree(member.value) {
-                    return []
-                }
+                let isOwn = ["source", "fallback", "backup", "publish-key"].contains(member.name)
+                if isOwn || namesTree(member.value) { return [] }
             } else if case .string(let text) = member.value.content {
                 inherited.insert(text)
             }

@@ -54,8 +54,10 @@ struct ChannelRoutes {
             return .sentence(404, "channel \(name) has no HTTP output")
         }
         if file == "live" { return live(handle, status.routes, for: request) }
-        if status.state == .ended { return .sentence(503, "channel \(name) has ended") }
+        let hasEnded = status.state == .ended
+        if hasEnded, !StreamRoutes.isHLS(file) { return .sentence(503, "channel \(name) has ended") }
         func demand() {
+            if hasEnded { return }
             directory.demand(handle, atLeast: file.hasPrefix("stream.") ? .zero : ChannelRoutes.hlsLinger)
         }
         demand()

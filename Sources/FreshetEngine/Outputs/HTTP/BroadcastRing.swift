@@ -19,6 +19,8 @@ final class BroadcastRing: @unchecked Sendable {
         fileprivate(set) var skippedByteCount: Int64 = 0
         /// It waits for the next start when the newest has left the ring.
         fileprivate var needsStart = false
+        /// It enters at the oldest start since this time, if there is one.
+        var earliestStart = Instant.distantFuture
 
         /// A reader that cannot begin between keyframes, such as a remuxer.
         static var atKeyframe: Cursor { Cursor(needsStart: true) }
@@ -42,6 +44,7 @@ final class BroadcastRing: @unchecked Sendable {
         var isStart: Bool
         /// A reader who starts here must have the head first.
         var needsHead: Bool
+        var time: Instant
     }
 
     /// Where readers may be taken away from and put back.
@@ -79,10 +82,10 @@ final class BroadcastRing: @unchecked Sendable {
     }
 
     /// Says what begins `back` bytes before the next that is appended. When there are too many marks the oldest goes.
-    func mark(back: Int = 0, isStart: Bool, needsHead: Bool) {
+    func mark(back: Int = 0, isStart: Bool, needsHead: Bool, at time: Instant = .zero) {
         condition.lock()
         if marks.isFull { _ = marks.popFirst() }
-        marks.append(Mark(position: end - Int64(back), isStart: isStart, needsHead: needsHead))
+        marks.append(Mark(position: end - Int64(back), isStart: isStart, needsHead: needsHead, time: time))
         condition.unlock()
     }
 
@@ -169,7 +172,7 @@ final class BroadcastRing: @unchecked Sendable {
 
     /// Puts a new reader at the newest start or, where the stream can be entered anywhere, at its end.
     private func enter(_ cursor: inout Cursor) -> Bool {
-        if let mark = newestStart() {
+        if let mark = oldestStart(since: cursor.earliestStart) ?? newestStart() {
             cursor.position = mark.position
             cursor.headOffset = mark.needsHead ? 0 : nil
             return true
@@ -198,6 +201,12 @@ final class BroadcastRing: @unchecked Sendable {
             if mark.isStart { return mark }
         }
         return nil
+    }
+
+    /// Starts in the oldest quarter of the ring do not count: they would be overwritten before they are read.
+    private func oldestStart(since time: Instant) -> Mark? {
+        let offsets = firstMark(atOrAfter: end - Int64(storage.count / 4 * 3))..<marks.count
+        return offsets.first { marks[$0].isStart && marks[$0].time >= time }.map { marks[$0] }
     }
 
     private func isMark(_ position: Int64) -> Bool {

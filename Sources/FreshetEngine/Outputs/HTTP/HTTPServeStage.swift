@@ -131,7 +131,7 @@ public struct HTTPServeStage: Stage, ~Copyable {
         if drainStart == nil {
             drainStart = context.now
             lastProgress = context.now
-            board.isOpen.store(false, ordering: .relaxed)
+            board.setOpen(false)
             feed?.ring.close()
             board.waker.wake()
             board.waker.wakeWebSockets()
@@ -144,10 +144,11 @@ public struct HTTPServeStage: Stage, ~Copyable {
         }
         let drained = context.now - (drainStart ?? context.now)
         let limit = context.isStopping ? HTTPServeStage.stopSpan : HTTPServeStage.drainSpan
-        let isOver =
-            board.clientCount.load(ordering: .relaxed) == 0 || drained >= limit
-            || context.now - lastProgress >= HTTPServeStage.stallSpan
-        if !isOver {
+        let isReading =
+            board.clientCount.load(ordering: .relaxed) > 0
+            && context.now - lastProgress < HTTPServeStage.stallSpan
+        let hasPlayers = context.now.nanoseconds < board.hlsDeadline.load(ordering: .relaxed)
+        if drained < limit, isReading || hasPlayers {
             wakeDeadline = context.now + HTTPServeStage.wakeInterval
             return false
         }

@@ -15,8 +15,10 @@ final class LiveMP4: RemuxThread, @unchecked Sendable {
         self.waker = waker
         ring = BroadcastRing(capacity: capacity, joints: .marks)
         boxes = MP4Boxes(pieceByteLimit: capacity / 2)
-        super.init(of: source) { thread throws(StageError) in try LiveRemuxer.run(thread, as: .mp4) }
+        super.init(of: source)
     }
+
+    override func remux() throws(StageError) { try LiveRemuxer.run(self) }
 
     override func finish() {
         super.finish()

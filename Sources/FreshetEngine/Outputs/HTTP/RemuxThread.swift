@@ -9,13 +9,18 @@ internal import Synchronization
 class RemuxThread: LiveRemuxerEnds, @unchecked Sendable {
     // Safe to share: what the thread alone touches is set before it starts; the rest is atomic or locked.
 
+    /// One that has failed is not started again so soon.
+    private static let retryInterval = Nanoseconds.seconds(5)
+
     /// Clients that are connected.
     let readerCount = Atomic<Int>(0)
-    /// When it was started.
-    let start = MonotonicClock.now
     /// The ring that it reads.
     let source: BroadcastRing
     private let idleTimeout: Nanoseconds
+    /// True when the last read has ended at a pause of the stream. Only the thread uses it.
+    private(set) var isPaused = false
+    private let start = MonotonicClock.now
+    private var isFlowing = false
     private var cursor = BroadcastRing.Cursor.atKeyframe
     private let isStopped = Atomic<Bool>(false)
     private let isOver = Atomic<Bool>(false)
@@ -23,17 +28,15 @@ class RemuxThread: LiveRemuxerEnds, @unchecked Sendable {
     private let lastUse = Atomic<Int64>(MonotonicClock.now.nanoseconds)
     private var thread: LoopThread?
 
-    /// Runs `remux` on a thread that starts now and keeps this object until ``stop()``. Without clients for
-    /// `idleTimeout`, the stream of `source` ends for it.
-    init(
-        of source: BroadcastRing, idleTimeout: Nanoseconds = .seconds(30),
-        remux: @escaping @Sendable (RemuxThread) throws(StageError) -> Void
-    ) {
+    /// A remuxer of `source`, whose thread starts now and keeps this object until ``stop()``. It starts at the
+    /// newest keyframe, or at an older one of the last `backlog`, and ends after `idleTimeout` without clients.
+    init(of source: BroadcastRing, backlog: Nanoseconds = .zero, idleTimeout: Nanoseconds = .seconds(30)) {
         self.source = source
         self.idleTimeout = idleTimeout
+        cursor.earliestStart = start - backlog
         super.init()
         thread = LoopThread(name: "freshet-remux") {
-            do throws(StageError) { try remux(self) } catch { self.fail(error) }
+            do throws(StageError) { try self.remux() } catch { self.fail(error) }
             self.finish()
         }
         if thread == nil {
@@ -41,6 +44,12 @@ class RemuxThread: LiveRemuxerEnds, @unchecked Sendable {
             finish()
         }
     }
+
+    /// The thread's work.
+    func remux() throws(StageError) {}
+
+    /// After so long without data, one read gives nothing, as at the end; `nil` to wait on.
+    var pauseTimeout: Nanoseconds? { nil }
 
     /// Notes why it ends, unless it was stopped or has failed already.
     func fail(_ error: StageError) {
@@ -55,6 +64,11 @@ class RemuxThread: LiveRemuxerEnds, @unchecked Sendable {
 
     /// Why it ended, where that was a failure.
     var error: StageError? { failure.withLock { $0 } }
+
+    /// The same, while it is too soon for another try.
+    var recentError: StageError? {
+        hasEnded && MonotonicClock.now - start < RemuxThread.retryInterval ? error : nil
+    }
 
     /// A client has asked for it.
     func noteUse() { lastUse.store(MonotonicClock.now.nanoseconds, ordering: .relaxed) }
@@ -81,12 +95,18 @@ class RemuxThread: LiveRemuxerEnds, @unchecked Sendable {
     func skipAhead() { source.skipAhead(&cursor) }
 
     override func read(into buffer: UnsafeMutableRawBufferPointer) -> Int {
+        let pauseDeadline = isFlowing ? pauseTimeout.map { MonotonicClock.now + $0 } : nil
+        (isFlowing, isPaused) = (false, false)
         while !isStopped.load(ordering: .acquiring) {
             if readerCount.load(ordering: .relaxed) > 0 { noteUse() } else if isIdle { return 0 }
             switch source.read(&cursor, into: buffer, waiting: .milliseconds(100)) {
-            case .bytes(let count): return count
+            case .bytes(let count):
+                isFlowing = true
+                return count
             case .ended: return 0
-            case .nothing: continue
+            case .nothing:
+                isPaused = pauseDeadline.map { MonotonicClock.now >= $0 } ?? false
+                if isPaused { return 0 }
             }
         }
         return 0

@@ -24,6 +24,8 @@ package final class StreamBoard: Sendable {
     let movieClientCount = Atomic<Int>(0)
     let servedCount = Atomic<Int>(0)
     let refusedCount = Atomic<Int>(0)
+    /// Until when HLS players may request what their playlists list, in nanoseconds of the monotonic clock.
+    let hlsDeadline = Atomic<Int64>(0)
     /// What a person should be told, until it is taken; at most one.
     let notice = Mutex<String?>(nil)
     /// Why clients cannot have the stream.
@@ -82,6 +84,9 @@ package final class StreamBoard: Sendable {
         liveUntil.store(0, ordering: .relaxed)
         waker.wake()
     }
+
+    /// Says whether more of the stream can come. When none can, the HLS playlist ends.
+    package func setOpen(_ isOpen: Bool) { self.isOpen.store(isOpen, ordering: .releasing) }
 
     /// The line that a person should be told, once.
     package func takeNotice() -> String? { notice.withLock { $0.take() } }

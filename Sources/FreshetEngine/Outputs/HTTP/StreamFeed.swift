@@ -1,5 +1,6 @@
 internal import FreshetCore
 internal import FreshetMedia
+internal import FreshetNet
 internal import FreshetWire
 
 /// Puts a line into a ring so that a player can start at each keyframe: with the tables that stand in front of
@@ -117,7 +118,9 @@ struct StreamFeed: ~Copyable {
     private mutating func markStart() {
         hasStart = true
         ring.setHead(cutter.tables)
-        ring.mark(back: tableRunByteCount ?? 0, isStart: true, needsHead: tableRunByteCount == nil)
+        ring.mark(
+            back: tableRunByteCount ?? 0, isStart: true, needsHead: tableRunByteCount == nil,
+            at: MonotonicClock.now)
     }
 
     /// Watches the counters, and whether tables stand right here.

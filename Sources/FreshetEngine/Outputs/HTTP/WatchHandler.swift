@@ -27,7 +27,8 @@ final class WatchHandler: HTTPHandler {
         case "stats.json": return .json(statistics)
         case "live":
             return routes.live(request) { [board = routes.board] in
-                Programme(title: "", hasEnded: !board.isOpen.load(ordering: .relaxed))
+                let hasEnded = !board.isOpen.load(ordering: .relaxed)
+                return Programme(title: "", hasEnded: hasEnded, isClosing: hasEnded)
             }
         case let file where StreamRoutes.has(file): return routes.answer(file, from: request.client)
         default:

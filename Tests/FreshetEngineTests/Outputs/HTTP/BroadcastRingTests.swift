@@ -20,6 +20,20 @@ import Testing
         }
     }
 
+    @Test(arguments: [(0, 30), (5, 50), (20, 90)])
+    func `a reader starts as early as it asks to, where it is not about to be overwritten`(
+        seconds: Int64, first: UInt8
+    ) {
+        let ring = BroadcastRing(capacity: 100, joints: .every(1))
+        for second in UInt8(0)..<10 {
+            ring.mark(isStart: true, needsHead: false, at: .zero + .seconds(Int64(second)))
+            Self.append(ring, second * 10..<second * 10 + 10)
+        }
+        var cursor = BroadcastRing.Cursor.atKeyframe
+        cursor.earliestStart = .zero + .seconds(seconds)
+        #expect(Self.read(ring, &cursor)?.first == first)
+    }
+
     @Test func everyReaderGetsEveryByteInItsOwnTime() {
         let ring = BroadcastRing(capacity: 100, joints: .every(1))
         var random = PRNG(seed: 3)

@@ -8,9 +8,13 @@ internal import Synchronization
 package struct Programme: Sendable {
     let title: String
     let hasEnded: Bool
+    /// The server is about to stop, and waits for its clients to leave.
+    let isClosing: Bool
 
     /// A programme called `title`, which may be empty.
-    package init(title: String, hasEnded: Bool) { (self.title, self.hasEnded) = (title, hasEnded) }
+    package init(title: String, hasEnded: Bool, isClosing: Bool = false) {
+        (self.title, self.hasEnded, self.isClosing) = (title, hasEnded, isClosing)
+    }
 }
 
 /// One browser on `/NAME/live`. It stays connected while the stream comes and goes.
@@ -36,6 +40,7 @@ final class BrowserSession: WebSocketSession {
     private var timeRequest: Int64?
     private var status: BrowserStatus?
     private var statusDeadline = Instant.zero
+    private var isClosing = false
     private var closeCode: UInt16?
 
     /// A client of `feed`. It is disconnected when `programme` gives `nil`.
@@ -69,7 +74,7 @@ final class BrowserSession: WebSocketSession {
         if now >= statusDeadline || hasReturned {
             guard let programme = programme() else { return .close(code: BrowserSession.goingAway) }
             let next = update(programme, now: now)
-            statusDeadline = now + BrowserSession.statusInterval
+            (statusDeadline, isClosing) = (now + BrowserSession.statusInterval, programme.isClosing)
             if next != status {
                 status = next
                 return .message(BrowserMessage.status(next))
@@ -78,9 +83,7 @@ final class BrowserSession: WebSocketSession {
         var message = thread?.next(&cursor, now: now)
         while isRefused, message?.isText == false { message = thread?.next(&cursor, now: now) }
         guard let message else {
-            // A stage that ends waits for its clients.
-            let isOver = status?.state == .ended && !board.isOpen.load(ordering: .relaxed)
-            return isOver && thread?.hasEnded != false ? .close(code: BrowserSession.goingAway) : .later
+            return isClosing && thread?.hasEnded != false ? .close(code: BrowserSession.goingAway) : .later
         }
         board.sentByteCount.add(message.bytes.count, ordering: .relaxed)
         board.skippedByteCount.add(cursor.skippedByteCount, ordering: .relaxed)

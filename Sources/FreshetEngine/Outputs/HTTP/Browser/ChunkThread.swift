@@ -9,6 +9,7 @@ final class ChunkThread: RemuxThread, @unchecked Sendable {
     private static let lagLimit = Nanoseconds.seconds(5)
 
     private let chunks: Mutex<ChunkRing>
+    private let transcoding: ChunkRemuxer.Transcoding
     private let waker: ServerWaker
     private let permit: Mutex<TranscodeLimit.Permit?>
     /// When it last had all of the stream; touched by the thread only.
@@ -21,11 +22,14 @@ final class ChunkThread: RemuxThread, @unchecked Sendable {
     ) {
         chunks = Mutex(ChunkRing(capacity: capacity))
         self.permit = Mutex(permit)
+        self.transcoding = transcoding
         self.waker = waker
         // Another channel may be waiting for the permit.
-        super.init(of: source, idleTimeout: .seconds(permit == nil ? 10 : 2)) { thread throws(StageError) in
-            try ChunkRemuxer.run(thread, transcoding: transcoding) { (thread as? ChunkThread)?.add($0) }
-        }
+        super.init(of: source, idleTimeout: .seconds(permit == nil ? 10 : 2))
+    }
+
+    override func remux() throws(StageError) {
+        try ChunkRemuxer.run(self, transcoding: transcoding) { self.add($0) }
     }
 
     /// The next message for `cursor`; `nil` when there is none now.

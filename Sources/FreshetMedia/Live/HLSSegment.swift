@@ -1,0 +1,22 @@
+/// A media segment of HLS: MPEG-TS that begins with a PAT and a PMT (RFC 8216 §3.2).
+package struct HLSSegment: Sendable {
+    /// The target duration. It is the same for every stream, so no restart or change of the encoder can change it.
+    package static let targetMilliseconds = 2000
+
+    /// The transport stream.
+    package var bytes: [UInt8]
+    /// How long it plays. Rounded to seconds, that is at most the target duration (§4.3.3.1).
+    package var milliseconds: Int
+    /// True when a player can start with its first frame.
+    package var startsWithKeyframe: Bool
+    /// True when it does not continue the segment before it (§4.3.2.3).
+    package var isDiscontinuous: Bool
+
+    /// A segment of `bytes`.
+    package init(bytes: [UInt8], milliseconds: Int, startsWithKeyframe: Bool, isDiscontinuous: Bool) {
+        self.bytes = bytes
+        self.milliseconds = milliseconds
+        self.startsWithKeyframe = startsWithKeyframe
+        self.isDiscontinuous = isDiscontinuous
+    }
+}

@@ -1,0 +1,121 @@
+import Foundation
+import FreshetCore
+import FreshetNet
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import FreshetEngine
+
+@Suite struct HLSOutputTests {
+    private let board = HLSOutputTests.newBoard()
+    private let clip: Data
+
+    init() throws { clip = try Data(contentsOf: URL(fileURLWithPath: TestMedia.clip("clip.ts"))) }
+
+    private static func newBoard() -> StreamBoard {
+        StreamBoard(ringByteCount: 4 << 20, waker: ServerWaker())
+    }
+
+    /// Gives `board` a stream all at once: `stream`, or one of twelve seconds.
+    private func play(_ stream: Data? = nil, on board: StreamBoard) {
+        let ring = BroadcastRing(capacity: board.ringByteCount, joints: .every(188))
+        ring.mark(isStart: true, needsHead: false)
+        (stream ?? clip).withUnsafeBytes { ring.append($0) }
+        board.source.withLock { $0 = (ring, StreamFeed.Kind.transportStream) }
+    }
+
+    private func get(_ file: String, of routes: StreamRoutes) -> HTTPAnswer {
+        routes.answer(file, from: .loopback(.ipv4, port: 9), segmentQuery: "token=a")
+    }
+
+    /// Reloads the playlist until it meets `condition`. It does not suspend: other tests could then keep it waiting
+    /// until the output takes the player for gone.
+    private func playlist(of routes: StreamRoutes, until condition: (PlaylistFile) -> Bool) throws
+        -> PlaylistFile
+    {
+        let deadline = MonotonicClock.now + .seconds(60)
+        while MonotonicClock.sleep(until: MonotonicClock.now + .milliseconds(5)) < deadline {
+            let answer = get("index.m3u8", of: routes)
+            guard answer.status == 200, case .bytes(let bytes) = answer.body else { continue }
+            let file = try PlaylistFile(String(decoding: bytes, as: UTF8.self))
+            if condition(file) { return file }
+        }
+        throw TimedOut("the playlist")
+    }
+
+    @Test func `the playlist goes on with new routes, ends with the stream, and starts again after that`()
+        throws
+    {
+        let first = StreamRoutes(board, limits: [])
+        play(on: board)
+        let before = try playlist(of: first) { !$0.items.isEmpty }
+        #expect(before.items[0].uri == "segment-\(before.sequence).ts?token=a")
+
+        let second = StreamRoutes(HLSOutputTests.newBoard(), limits: [], after: first)
+        board.endStream()
+        let whole = try playlist(of: second) { $0.milliseconds >= 11_900 }
+        #expect(whole.sequence == before.sequence && !whole.hasEnded)
+
+        play(on: second.board)
+        _ = try playlist(of: second) { $0.numbers.upperBound > whole.numbers.upperBound }
+        second.board.endStream()
+        second.board.setOpen(false)
+        let last = try playlist(of: second, until: \.hasEnded)
+        #expect(last.numbers.upperBound == whole.numbers.upperBound + whole.items.count)
+        #expect(last.items.last?.discontinuityNumber == before.items[0].discontinuityNumber + 1)
+
+        second.board.setOpen(true)
+        play(on: second.board)
+        let again = try playlist(of: second) { !$0.hasEnded }
+        #expect(again.sequence >= last.numbers.upperBound)
+        for number in before.sequence..<last.numbers.upperBound {
+            #expect(get("segment-\(number).ts", of: second).status == 200)
+        }
+        #expect(get("segment-1.ts", of: second).status == 404)
+    }
+
+    @Test func `the last frames before an outage are listed without waiting for its end`() throws {
+        let routes = StreamRoutes(board, limits: [])
+        play(on: board)
+        #expect(try !playlist(of: routes) { $0.milliseconds >= 11_900 }.hasEnded)
+    }
+
+    @Test func `a new player waits until it can start at a keyframe, and one that reloads does not`()
+        async throws
+    {
+        let scratch = try Scratch()
+        let words =
+            "-nostdin -v error -f lavfi -i color=s=160x90:r=25:d=14 -c:v libx264 -preset ultrafast -g 200"
+        _ = try await run("ffmpeg", words.split(separator: " ").map(String.init) + [scratch.file("a.ts")])
+        let routes = StreamRoutes(board, limits: [])
+        play(scratch.bytes("a.ts"), on: board)
+        let joined = try playlist(of: routes) { $0.milliseconds == 14_000 }
+        #expect(joined.items.count == 7)
+
+        // The third segment from the end is now the second of a GOP.
+        let ring = try #require(board.source.withLock { $0?.ring })
+        scratch.bytes("a.ts").prefix(188 * 20).withUnsafeBytes { ring.append($0) }
+        _ = try playlist(of: routes) { $0.items.last?.uri != joined.items.last?.uri }
+        let other = try #require(SocketAddress("192.0.2.1", port: 9))
+        guard case .later(let poll) = routes.answer("index.m3u8", from: other).body else {
+            Issue.record("the answer did not wait")
+            return
+        }
+        board.setOpen(false)
+        board.endStream()
+        _ = try playlist(of: routes, until: \.hasEnded)
+        #expect(poll()?.status == 200)
+    }
+
+    @Test func `a stream that has not begun, has ended or is refused has no playlist`() {
+        let routes = StreamRoutes(board, limits: [])
+        #expect(get("index.m3u8", of: routes).status == 503)
+        play(on: board)
+        board.setOpen(false)
+        #expect(get("index.m3u8", of: routes).status == 503)
+        board.setOpen(true)
+        board.refusal.withLock { $0 = "the stream is encrypted" }
+        #expect(get("index.m3u8", of: routes).status == 503)
+    }
+}
