@@ -107,6 +107,13 @@ private final class Chunked: LiveRemuxerEnds {
         #expect(try Probe.frameCount("a", [audio(runs[0])]) >= 85)
     }
 
+    @Test func `a private data stream holds no frame back`() throws {
+        let clip = try clips.show("in.ts", seconds: 4, "-map 0 -map 1 -map 1 -c:a:1 pcm_s16le")
+        let runs = try Chunked(try Clips.read(clip)).runs
+        try #require(runs.map(\.names) == [["H.264", "AAC"]])
+        #expect(runs[0].begunCounts[25] == 26)
+    }
+
     @Test func `keyframes of an open GOP are marked`() throws {
         let clip = try clips.show("in.ts", seconds: 3, "-x264-params bframes=2:open-gop=1")
         let chunks = try Chunked(try Clips.read(clip)).runs.flatMap(\.chunks)

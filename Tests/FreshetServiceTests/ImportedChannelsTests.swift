@@ -70,6 +70,7 @@ import Testing
     }
 
     @Test func `a User-Agent for all entries keeps those that are files or groups`() throws {
+        try Data().write(to: URL(filePath: scratch.file("b.ts")))
         let list = "#EXTM3U\nhttp://127.0.0.1/a.ts\nb.ts\nudp://239.77.1.1:5004\n"
         let imports = try load(list, "import: { file: 'tv.m3u', 'user-agent': 'Box/1' }")
         #expect(imports.channels.count == 3)

@@ -23,6 +23,8 @@ final class FrameParser {
         }
         (self.ffmpeg, self.context, timeBase) = (ffmpeg, context, stream.pointee.time_base)
         _ = ffmpeg.calls.avcodec_parameters_to_context(context, stream.pointee.codecpar)
+        // The parser counts Opus at this rate, and does not say so.
+        if context.pointee.codec_id == AV_CODEC_ID_OPUS { context.pointee.sample_rate = 48000 }
         alignedCount = context.pointee.codec_type == AVMEDIA_TYPE_VIDEO ? 0 : nil
         openParser()
     }
@@ -81,8 +83,9 @@ final class FrameParser {
         var (packet, frames) = (packet, [Sample]())
         repeat {
             var (data, size): (UnsafeMutablePointer<UInt8>?, Int32) = (nil, 0)
+            // With a negative position, the parser loses the first frame's times.
             let count = ffmpeg.calls.av_parser_parse2(
-                parser, context, &data, &size, packet.data, packet.size, packet.pts, packet.dts, -1)
+                parser, context, &data, &size, packet.data, packet.size, packet.pts, packet.dts, 0)
             (packet.pts, packet.dts) = (unknownTimestamp, unknownTimestamp)
             packet.data = packet.data?.advanced(by: Int(count))
             packet.size -= count

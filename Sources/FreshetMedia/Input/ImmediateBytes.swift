@@ -1,42 +1,37 @@
 import FreshetCore
 import FreshetWire
 
-/// The first program of a live transport stream, with an end marker behind each video frame (``PESEndMarker``).
+/// The played streams of a live transport stream, with an end marker behind each video frame (``PESEndMarker``).
 final class ImmediateBytes: MediaBytes {
     /// So many scrambled packets without a clear video or audio frame mean that nothing can be played.
     private static let scrambledLimit = 1000
 
-    private let ends: LiveRemuxerEnds
-    private var program = ProgramWatch()
+    private let source: PlayedStreams
     private var marker = PESEndMarker()
     private var scrambledCount = 0
-    private var packets = [UInt8](repeating: 0, count: 64 * TSPacket.byteCount)
+    private let packets = UnsafeMutableRawBufferPointer.allocate(
+        byteCount: 64 * TSPacket.byteCount, alignment: 16)
 
     /// The packets that `ends` give.
-    init(_ ends: LiveRemuxerEnds) { self.ends = ends }
+    init(_ ends: LiveRemuxerEnds) { source = PlayedStreams(ends) }
+
+    deinit { packets.deallocate() }
 
     override func read(into buffer: UnsafeMutableRawBufferPointer) throws(StageError) -> Int {
         let size = TSPacket.byteCount
         // Each packet may become two.
         let limit = min(packets.count, buffer.count / 2 / size * size)
+        let readCount = try source.read(into: .init(rebasing: packets[..<limit]))
         var count = 0
-        packets.withUnsafeMutableBytes { packets in
-            while count == 0, scrambledCount < ImmediateBytes.scrambledLimit {
-                let readCount = ends.read(into: .init(rebasing: packets[..<limit]))
-                if readCount == 0 { return }
-                for offset in stride(from: 0, through: readCount - size, by: size) {
-                    let bytes = UnsafeRawBufferPointer(rebasing: packets[offset..<offset + size])
-                    guard let packet = TSPacket(parsing: bytes.bytes) else { continue }
-                    _ = program.take(packet, at: 0, of: bytes.bytes)
-                    guard program.includes(packet) else { continue }
-                    countScrambled(packet, bytes: bytes.bytes)
-                    buffer[count..<count + size].copyBytes(from: bytes)
-                    count += size
-                    guard marker.isLast(packet, bytes: bytes.bytes) else { continue }
-                    PESEndMarker.end(after: packet, into: .init(rebasing: buffer[count..<count + size]))
-                    count += size
-                }
-            }
+        for offset in stride(from: 0, through: readCount - size, by: size) {
+            let bytes = UnsafeRawBufferPointer(rebasing: packets[offset..<offset + size])
+            buffer[count..<count + size].copyBytes(from: bytes)
+            count += size
+            guard let packet = TSPacket(parsing: bytes.bytes) else { continue }
+            countScrambled(packet, bytes: bytes.bytes)
+            guard marker.isLast(packet, bytes: bytes.bytes) else { continue }
+            PESEndMarker.end(after: packet, into: .init(rebasing: buffer[count..<count + size]))
+            count += size
         }
         if scrambledCount >= ImmediateBytes.scrambledLimit { throw .failure("the stream is scrambled") }
         return count

@@ -90,7 +90,7 @@ final class InputContainer {
         timeout.watched = context
         if formatName == "flv" { cffmpeg_release_zero_pages(context) }
         if bridge != nil, options.url.contains("://"), formatName == "mpjpeg" { useArrivalTimes() }
-        if !options.isImmediate { try probe() }
+        if options.isImmediate { declareLATM() } else { try probe() }
     }
 
     deinit {
@@ -119,6 +119,17 @@ final class InputContainer {
             ffmpeg.isClockTime(stream.start_time, in: stream.time_base)
         else { return nil }
         return ffmpeg.calls.av_rescale_q(stream.start_time, stream.time_base, .microseconds)
+    }
+
+    /// libavformat leaves stream type 0x11 (ISO/IEC 13818-1 table 2-34) to its probing.
+    private func declareLATM() {
+        for index in 0..<Int(context.pointee.nb_streams) {
+            guard let parameters = context.pointee.streams[index]?.pointee.codecpar,
+                parameters.pointee.codec_tag == 0x11
+            else { continue }
+            parameters.pointee.codec_type = AVMEDIA_TYPE_AUDIO
+            parameters.pointee.codec_id = AV_CODEC_ID_AAC_LATM
+        }
     }
 
     /// The pictures of a multipart response have no times, and each is shown when it comes. libavformat would count 25 a

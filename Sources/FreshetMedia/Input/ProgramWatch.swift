@@ -53,11 +53,6 @@ struct ProgramWatch {
         return isGone ? .gone : nil
     }
 
-    /// True for a packet of the program: of its tables or its streams.
-    func includes(_ packet: TSPacket) -> Bool {
-        reader.wants(packet) || streams.contains { $0.pid == packet.pid }
-    }
-
     /// True for a stream that matters.
     func isNeeded(_ stream: Stream) -> Bool { neededPIDs?.contains(stream.pid) ?? true }
 

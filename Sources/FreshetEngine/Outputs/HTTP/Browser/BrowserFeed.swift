@@ -5,8 +5,6 @@ internal import Synchronization
 
 /// The chunks of one stream for browsers: a ``ChunkThread`` for each transcoding that somebody asks for.
 final class BrowserFeed: Sendable {
-    /// A thread that has failed is not started again so soon.
-    private static let retryInterval = Nanoseconds.seconds(5)
     /// The chunks of a GOP fit, whatever the stream's own ring holds.
     private static let leastCapacity = 8 << 20
 
@@ -40,9 +38,7 @@ final class BrowserFeed: Sendable {
             }
             if let thread = state.threads[transcoding], thread.source === ring {
                 if !thread.hasEnded { return thread }
-                if let error = thread.error, MonotonicClock.now - thread.start < BrowserFeed.retryInterval {
-                    throw refusal(error.message)
-                }
+                if let error = thread.recentError { throw refusal(error.message) }
             }
             state.threads.removeValue(forKey: transcoding)?.stopInBackground()
             let permit = transcoding == .all ? transcodes.take() : nil
@@ -64,10 +60,8 @@ final class BrowserFeed: Sendable {
     /// Frees the threads that have ended and that nobody asks for.
     func releaseIdle() {
         state.withLock { state in
-            for (key, thread) in state.threads where thread.hasEnded && thread.isIdle {
-                if thread.error != nil, MonotonicClock.now - thread.start < BrowserFeed.retryInterval {
-                    continue
-                }
+            for (key, thread) in state.threads
+            where thread.hasEnded && thread.isIdle && thread.recentError == nil {
                 state.threads.removeValue(forKey: key)?.stopInBackground()
             }
         }
