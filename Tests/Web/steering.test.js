@@ -7,10 +7,11 @@ const FRAME = 0.04, TICK = 0.005;
 
 /**
  * Plays a stream whose frame at media time t leaves the gateway at t. `arrival(t)` is when it comes; a frame without one
- * is lost. The element needs 30 ms of buffer to play on, and 200 ms to begin. Returns each second's delay.
+ * is lost. The element needs 30 ms of buffer to play on, and 200 ms to begin. Below `floor` it waits without an
+ * event. Returns each second's delay.
  */
-function play({ seconds, arrival, target = new AdaptiveTarget(), joins = 1.9, clockRate = 1, seekCost = 0.1 }) {
-  const steering = new Steering(), ranges = [], result = { delays: [], stalls: [], seeks: 0 };
+function play({ seconds, arrival, target = new AdaptiveTarget(), joins = 1.9, clockRate = 1, seekCost = 0.1, floor = 0 }) {
+  const steering = new Steering(), ranges = [], result = { delays: [], stalls: [], underruns: [], seeks: 0 };
   let frame = 0, position = -1, rate = 1, isPlaying = false, seekEnd;
   for (let tick = Math.round(joins / TICK); tick * TICK < seconds; tick++) {
     const now = tick * TICK;
@@ -21,7 +22,8 @@ function play({ seconds, arrival, target = new AdaptiveTarget(), joins = 1.9, cl
       target.noteStall(now, ahead);
     }
     isPlaying = seekEnd === undefined && ahead >= (isPlaying ? 0.03 : 0.2);
-    if (isPlaying) position += TICK * rate * clockRate;
+    if (isPlaying && ahead < floor) result.underruns.push(now);
+    else if (isPlaying) position += TICK * rate * clockRate;
     if (tick % 200 === 0) result.delays[tick / 200] = now - position;
     while (arrival(frame * FRAME) === undefined) frame++;
     if (arrival(frame * FRAME) > now) continue;
@@ -34,6 +36,7 @@ function play({ seconds, arrival, target = new AdaptiveTarget(), joins = 1.9, cl
     const situation = { now, position, target: target.position(now), margin: target.margin(now), ranges };
     const decision = steering.decide({ ...situation, tolerance: target.tolerance, isAudible: true });
     rate = decision.rate;
+    if (decision.hasUnderrun) target.noteUnderrun(now, ahead);
     if (decision.seek !== undefined) [position, seekEnd, isPlaying] = [decision.seek, now + seekCost, !++result.seeks];
   }
   return result;
@@ -44,7 +47,7 @@ const isBetween = (delays, least, most) => delays.every((delay) => delay >= leas
 Deno.test("it reaches the live edge and stays there for an hour, whatever the sound card's clock does", () => {
   for (const clockRate of [0.998, 1, 1.002]) {
     const { delays, stalls } = play({ seconds: 3600, arrival: (time) => time + 0.01, clockRate });
-    ok(isBetween(delays.slice(10), 0.04, 0.15));
+    ok(isBetween(delays.slice(10), 0.04, 0.2));
     equal(stalls.length, 0);
   }
 });
@@ -57,7 +60,7 @@ Deno.test("media that comes in bursts plays without stalls", () => {
 Deno.test("the delay rises after a stall and falls again", () => {
   const { delays, stalls } = play({ seconds: 200, arrival: (time) => time >= 30 && time < 30.5 ? 30.5 : time });
   equal(stalls.length, 1);
-  ok(delays[29] < 0.15 && delays[33] > 0.45 && delays[199] < 0.15);
+  ok(delays[29] < 0.2 && delays[33] > 0.45 && delays[199] < 0.2);
 });
 
 Deno.test("stalls that recur become rare", () => {
@@ -65,16 +68,22 @@ Deno.test("stalls that recur become rare", () => {
   ok(stalls.filter((time) => time > 600).length <= 3, `${stalls}`);
 });
 
+Deno.test("underruns that the browser does not announce become rare too", () => {
+  const { delays, underruns } = play({ seconds: 1200, arrival: (time) => time, floor: 0.22 });
+  const seconds = new Set(underruns.filter((time) => time > 600).map(Math.floor));
+  ok(seconds.size <= 20 && isBetween(delays.slice(20), 0.2, 0.5), `${[...seconds]}`);
+});
+
 Deno.test("it jumps a gap, and an outage adds no delay", () => {
   for (const length of [0.3, 1, 20]) {
     const { delays } = play({ seconds: 80, arrival: (time) => time > 20 && time < 20 + length ? undefined : time });
-    ok(isBetween(delays.slice(60), 0.04, 0.2), `${length}: ${delays}`);
+    ok(isBetween(delays.slice(60), 0.04, 0.25), `${length}: ${delays}`);
   }
 });
 
 Deno.test("slow seeks are not repeated for ever", () => {
   const { delays, seeks } = play({ seconds: 60, arrival: (time) => time, joins: 9, seekCost: 1.5 });
-  ok(seeks <= 3 && delays[59] < 0.15, `${seeks}, ${delays[59]}`);
+  ok(seeks <= 3 && delays[59] < 0.2, `${seeks}, ${delays[59]}`);
 });
 
 Deno.test("pages with a fixed delay agree, whenever they join and however late their chunks come", () => {

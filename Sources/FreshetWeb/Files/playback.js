@@ -71,8 +71,13 @@ export class Playback {
     if (this.#stuckTime > STUCK_LIMIT) this.#fail("playback stands still");
   }
 
+  /** How many seconds are buffered. */
+  get #ahead() {
+    return (this.#bufferEnd ?? 0) - this.#video.currentTime;
+  }
+
   get hasMoreToPlay() {
-    return this.#isUnderWay && (this.#bufferEnd ?? 0) - this.#video.currentTime > 1;
+    return this.#isUnderWay && this.#ahead > 1;
   }
 
   close() {
@@ -91,8 +96,7 @@ export class Playback {
   }
 
   #noteWait() {
-    const isStall = this.#isUnderWay && !this.#video.seeking;
-    if (isStall) this.#target.noteStall(performance.now() / 1000, (this.#bufferEnd ?? 0) - this.#video.currentTime);
+    if (this.#isUnderWay && !this.#video.seeking) this.#target.noteStall(performance.now() / 1000, this.#ahead);
     this.#isUnderWay = false;
   }
 
@@ -115,7 +119,7 @@ export class Playback {
     const ranges = Array.from({ length: buffered.length }, (_, index) => [buffered.start(index), buffered.end(index)]);
     // A seek into buffered media ends by itself.
     if (video.seeking && ranges.some(([from, to]) => video.currentTime >= from && video.currentTime < to)) return;
-    const { rate, keepsPitch = false, seek } = this.#steering.decide({
+    const { rate, keepsPitch = false, seek, hasUnderrun } = this.#steering.decide({
       now,
       position: video.currentTime,
       target,
@@ -124,6 +128,7 @@ export class Playback {
       ranges,
       isAudible: this.hasAudio && !video.muted,
     });
+    if (hasUnderrun && this.#isUnderWay) this.#target.noteUnderrun(now, this.#ahead);
     if (video.preservesPitch !== keepsPitch) video.preservesPitch = keepsPitch;
     if (video.playbackRate !== rate) video.playbackRate = rate;
     if (seek !== undefined) [video.currentTime, this.#isUnderWay] = [seek, false];

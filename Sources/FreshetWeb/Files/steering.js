@@ -24,7 +24,37 @@ const SMOOTHING = 0.1;
  * @property {boolean} isAudible
  */
 
+/** Notices playback that gains nothing by a higher rate. Firefox's sound then runs dry again and again, without an event. */
+class UnderrunDetector {
+  /** How much must have been gained, in seconds, before the real gain is judged. */
+  static #EXPECTED = 0.08;
+  /** @type {{ time: number, startLead: number, lead: number, expected: number } | undefined} */
+  #trial;
+
+  /**
+   * Playback is at `position`, and has had `rate` since the last call. True when that was in vain.
+   * @param {number} now
+   * @param {number} position
+   * @param {number} rate
+   */
+  note(now, position, rate) {
+    const trial = this.#trial, lead = position - now;
+    this.#trial = rate > 1 ? trial ?? { time: now, startLead: lead, lead, expected: 0 } : undefined;
+    if (!trial || rate <= 1) return false;
+    const elapsed = now - trial.time;
+    trial.time = now;
+    trial.lead += (lead - trial.lead) * Math.min(1, elapsed / SMOOTHING);
+    // A new rate is heard only after the sound that is already on its way, so a high one counts no sooner.
+    trial.expected += Math.min(rate - 1, 0.04) * elapsed;
+    if (trial.expected < UnderrunDetector.#EXPECTED) return false;
+    this.#trial = undefined;
+    return Math.abs(trial.lead - trial.startLead) < trial.expected / 2;
+  }
+}
+
 export class Steering {
+  #underruns = new UnderrunDetector();
+  #rate = 1;
   #distance = 0;
   #lastTime = -Infinity;
   #direction = 0;
@@ -41,11 +71,21 @@ export class Steering {
   }
 
   /**
-   * The playback rate from now on, and where to seek to, if anywhere.
+   * The playback rate from now on, where to seek to, if anywhere, and whether the sound has run dry unannounced.
+   * @param {Situation} situation
+   */
+  decide(situation) {
+    const hasUnderrun = this.#underruns.note(situation.now, situation.position, this.#rate);
+    const decision = this.#choose(situation);
+    this.#rate = decision.rate;
+    return { ...decision, hasUnderrun };
+  }
+
+  /**
    * @param {Situation} situation
    * @returns {{ rate: number, keepsPitch?: boolean, seek?: number }}
    */
-  decide({ now, position, target, margin, tolerance, ranges, isAudible }) {
+  #choose({ now, position, target, margin, tolerance, ranges, isAudible }) {
     const [start, end] = ranges.find(([, end]) => target < end) ?? ranges[ranges.length - 1];
     const reachable = Math.min(target, end - margin);
     const isStuck = !ranges.some(([from, to]) => position >= from - 0.002 && position < to - margin);
@@ -68,7 +108,8 @@ export class Steering {
     if (this.#direction === 0) return { rate: 1 };
     const keepsPitch = isAudible && Math.abs(this.#distance) > NEAR && end - position > margin + NEAR;
     const [slowest, fastest] = keepsPitch ? STRETCHED_RATES : isAudible ? RESAMPLED_RATES : SILENT_RATES;
-    const change = this.#direction * (isAudible && !keepsPitch ? 0.01 : 0.03) * Math.ceil(Math.abs(this.#distance) / 0.03);
+    const [step, perDistance] = isAudible && !keepsPitch ? [0.01, 0.06] : [0.03, 0.03];
+    const change = this.#direction * step * Math.ceil(Math.abs(this.#distance) / perDistance);
     return { rate: Math.min(Math.max(1 + change, slowest), fastest), keepsPitch };
   }
 }

@@ -5,8 +5,8 @@
 const WINDOW = 6;
 /** A longer wait is an outage, which says nothing about jitter. */
 const OUTAGE = 2;
-/** What stays buffered at the worst arrival: at least, and at most. */
-const LEAST_MARGIN = 0.07, GREATEST_MARGIN = 2;
+/** What stays buffered at the worst arrival: at least, and at most. Chromium stalls with 100 ms of sound left. */
+const LEAST_MARGIN = 0.12, GREATEST_MARGIN = 2;
 /** What a stall has added to the margin halves in this time. That doubles with each stall. */
 const FIRST_HALF_LIFE = 15, LONGEST_HALF_LIFE = 600;
 
@@ -51,7 +51,23 @@ export class AdaptiveTarget {
    * @param {number} ahead
    */
   noteStall(now, ahead) {
-    const margin = Math.max(this.margin(now) * 1.5 + 0.02, Math.min(ahead, 0.4) + 0.05);
+    this.#raiseMargin(now, Math.max(this.margin(now) * 1.5 + 0.02, Math.min(ahead, 0.4) + 0.05));
+  }
+
+  /**
+   * Playback gets no closer to the buffer's end than `ahead`.
+   * @param {number} now
+   * @param {number} ahead
+   */
+  noteUnderrun(now, ahead) {
+    this.#raiseMargin(now, Math.max(this.margin(now), Math.min(ahead, 0.4) + 0.02));
+  }
+
+  /**
+   * @param {number} now
+   * @param {number} margin
+   */
+  #raiseMargin(now, margin) {
     this.#extraMargin = Math.min(margin, GREATEST_MARGIN) - LEAST_MARGIN;
     this.#halfLife = Math.min(this.#halfLife * 2, LONGEST_HALF_LIFE);
     this.#stallTime = now;
