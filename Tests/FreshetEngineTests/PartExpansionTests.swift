@@ -29,7 +29,8 @@ import Testing
         #expect(description.parameters[1].help == "own" && description.parameters[1].kind == .seconds)
         #expect(
             try resolve(text, ["file": "a$b.ts"])
-                == "demux input=a$$b.ts loop=forever timeout=7 reconnect=false live=auto insecure=false ! stdout")
+                == "demux input=a$$b.ts loop=forever timeout=7 reconnect=false live=auto insecure=false ! stdout"
+        )
     }
 
     @Test func `an option of two parts goes to those that can use it, and is refused if none can`() throws {
