@@ -141,6 +141,14 @@ private final class Chunked: LiveRemuxerEnds {
         #expect(try Probe.lines(video(runs[1]), "stream=width") == ["320"])
     }
 
+    @Test func `the picture goes on at once when the PMT drops the audio`() throws {
+        let silent = try Clips.read(try clips.show("silent.ts", "-an"))
+        let loud = try Clips.read(try clips.show("loud.ts", size: "320x240", "-tables_version 1"))
+        let runs = try Chunked(silent + loud + silent).runs
+        #expect(runs.map(\.names) == [["H.264"], ["H.264", "AAC"], ["H.264"]])
+        #expect(runs.last?.chunks.count == 50)
+    }
+
     @Test func `loss leaves no gap in the audio, and shortens neither track`() throws {
         let stream = try Clips.read(try clips.show("in.ts", seconds: 4, "-pes_payload_size 0"))
         let kept = stride(from: 0, to: stream.count / 188, by: 1).filter { $0 < 200 || $0 % 37 != 0 }

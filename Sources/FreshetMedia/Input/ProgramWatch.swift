@@ -20,6 +20,8 @@ struct ProgramWatch {
 
     /// The PIDs of the streams that matter; `nil` for all, while the transport stream is being opened.
     var neededPIDs: [UInt16]?
+    /// True when each stream that comes or goes counts as a replacement.
+    var isStrict = false
     /// The streams that there were when it was opened.
     private(set) var streams: [Stream] = []
     /// The last PAT and map: what a stream that begins here needs in front.
@@ -44,7 +46,7 @@ struct ProgramWatch {
         guard let found = named else { return nil }
         let isGone = streams.contains { isNeeded($0) && !found.contains($0) }
         let others = found.filter { !streams.contains($0) }
-        if isGone && !others.isEmpty {
+        if isStrict ? !streams.isEmpty && (isGone || !others.isEmpty) : isGone && !others.isEmpty {
             streams = found
             return .replaced
         }

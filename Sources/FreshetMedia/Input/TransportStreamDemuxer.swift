@@ -16,6 +16,8 @@ final class TransportStreamDemuxer: FrameReader {
         // libavformat cuts a longer PES packet in two; by default at 200 KB.
         if options.isImmediate { self.options.settings.append(("max_packet_size", "4000000")) }
         parts = StreamParts(bytes)
+        // Only the PMT tells at once whether a picture has audio to wait for.
+        parts.program.isStrict = options.isImmediate
         super.init()
         demuxer = try open()
     }
@@ -45,7 +47,7 @@ final class TransportStreamDemuxer: FrameReader {
         if !options.isImmediate, demuxer.format.lacksPicture, parts.hasPicture {
             demuxer = try probe(ReplayedBytes(early, then: parts), seconds: 30, byteCount: 64_000_000)
         }
-        parts.program.neededPIDs = demuxer.format.playedIdentifiers
+        if !options.isImmediate { parts.program.neededPIDs = demuxer.format.playedIdentifiers }
         return demuxer
     }
 
