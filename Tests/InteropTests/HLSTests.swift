@@ -61,9 +61,11 @@ struct HLSTests {
             let clip = try await clip(seconds: 30, "-g 100 -mpegts_flags latm")
             let served = try await Served(
                 "channels: { tv: { source: '\(clip)', loop: true, 'on-demand': true } }", in: scratch)
+            // It has loaded all segments when it starts to play.
             let start = """
                 location.port == \(served.port) && document.readyState == 'complete' && (window.video ??= Object.assign(
-                    document.body.appendChild(document.createElement('video')), { src: '/tv/index.m3u8', autoplay: true }))
+                    document.body.appendChild(document.createElement('video')),
+                    { src: '/tv/index.m3u8', preload: 'auto', oncanplay: () => setTimeout(() => video.play(), 300) }))
                 """
             let plays = """
                 video.currentTime > 7 && video.webkitAudioDecodedByteCount > 0

@@ -12,6 +12,9 @@ final class HLSOutput: Sendable {
     private static let playlistTimeout = Nanoseconds.seconds(30)
     /// How long a new player waits for a playlist in which it starts at a keyframe.
     private static let keyframeTimeout = Nanoseconds.seconds(12)
+    /// How long a new player's reload waits for another segment. Chromium reloads at once when it starts to play with
+    /// all segments loaded, and fails if there is none.
+    private static let reloadTimeout = Nanoseconds.seconds(3)
     /// A segmenter starts up to this far in the past, which is enough for the first playlist.
     private static let backlog = Nanoseconds.milliseconds(7500)
 
@@ -25,6 +28,8 @@ final class HLSOutput: Sendable {
         /// The last segmenter. It stays after its end, until players are gone.
         var segmenter: LiveHLS?
         var players = RecentHosts(interval: .milliseconds(Int64(HLSPlaylist.shortestMilliseconds)))
+        /// The hosts whose first playlist ended before the segment with this number.
+        var newcomers: (nextNumber: Int, hosts: Set<SocketAddress>) = (0, [])
     }
 
     private struct Request {
@@ -127,14 +132,20 @@ final class HLSOutput: Sendable {
         }
         state.segmenter?.noteUse()
         let now = MonotonicClock.now
-        let (text, milliseconds, canBeJoined, hasEnded) = shared.playlist.withLock {
-            ($0.text(query: request.query), $0.milliseconds, $0.canBeJoined, $0.hasEnded)
+        let (text, milliseconds, canBeJoined, hasEnded, nextNumber) = shared.playlist.withLock {
+            ($0.text(query: request.query), $0.milliseconds, $0.canBeJoined, $0.hasEnded, $0.nextNumber)
         }
         let deadline = now + .milliseconds(Int64(max(milliseconds, HLSPlaylist.shortestMilliseconds)))
         board.hlsDeadline.store(deadline.nanoseconds, ordering: .relaxed)
         if let text {
             let isReload = state.players.contains(request.client, now: now)
             guard canBeJoined || isReload || waited >= HLSOutput.keyframeTimeout else { return nil }
+            if state.newcomers.nextNumber != nextNumber { state.newcomers = (nextNumber, []) }
+            let host = request.client.with(port: 0)
+            if state.newcomers.hosts.contains(host), !hasEnded, waited < HLSOutput.reloadTimeout {
+                return nil
+            }
+            if !isReload { state.newcomers.hosts.insert(host) }
             state.players.insert(request.client, now: now)
             return .content(type: "application/vnd.apple.mpegurl", body: Array(text.utf8))
         }

@@ -23,11 +23,12 @@ struct HLSPlaylist {
     private(set) var milliseconds = 0
     /// The size of all segments.
     private(set) var byteCount = 0
+    /// The number of the next segment.
+    private(set) var nextNumber = 0
     private let byteLimit: Int
     private var listed: [Entry] = []
     /// Segments that players of an older version may still request, the oldest first.
     private var removed: [(entry: Entry, deadline: Instant)] = []
-    private var nextNumber = 0
     private var discontinuitySequence = 0
 
     /// An empty playlist. Beyond `byteLimit`, the oldest segments are dropped before their time.

@@ -36,7 +36,11 @@ import Testing
     {
         let deadline = MonotonicClock.now + .seconds(60)
         while MonotonicClock.sleep(until: MonotonicClock.now + .milliseconds(5)) < deadline {
-            let answer = get("index.m3u8", of: routes)
+            var answer = get("index.m3u8", of: routes)
+            while case .later(let poll) = answer.body {
+                _ = MonotonicClock.sleep(until: MonotonicClock.now + .milliseconds(5))
+                answer = poll() ?? answer
+            }
             guard answer.status == 200, case .bytes(let bytes) = answer.body else { continue }
             let file = try PlaylistFile(String(decoding: bytes, as: UTF8.self))
             if condition(file) { return file }
@@ -105,6 +109,24 @@ import Testing
         board.setOpen(false)
         board.endStream()
         _ = try playlist(of: routes, until: \.hasEnded)
+        #expect(poll()?.status == 200)
+    }
+
+    @Test func `a new player's reload waits for another segment`() throws {
+        let routes = StreamRoutes(board, limits: [])
+        play(on: board)
+        _ = try playlist(of: routes) { $0.milliseconds >= 11_900 }
+        let other = try #require(SocketAddress("192.0.2.1", port: 9))
+        guard case .bytes = routes.answer("index.m3u8", from: other).body,
+            case .later(let poll) = routes.answer("index.m3u8", from: other).body
+        else {
+            Issue.record("the first answer waited, or the second did not")
+            return
+        }
+        let last = try playlist(of: routes) { _ in true }
+        let ring = try #require(board.source.withLock { $0?.ring })
+        clip.withUnsafeBytes { ring.append($0) }
+        _ = try playlist(of: routes) { $0.numbers.upperBound > last.numbers.upperBound }
         #expect(poll()?.status == 200)
     }
 
