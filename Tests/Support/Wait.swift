@@ -14,8 +14,11 @@ public func wait(
     for what: @autoclosure () -> String, within seconds: Double = 10, until condition: () throws -> Bool
 ) async throws {
     let deadline = ContinuousClock.now + .seconds(seconds)
-    while try !condition() {
-        guard ContinuousClock.now < deadline else { throw TimedOut(what()) }
+    while true {
+        // The condition may be slow, so only one that began after the deadline counts as the last.
+        let isLast = ContinuousClock.now >= deadline
+        if try condition() { return }
+        if isLast { throw TimedOut(what()) }
         try await Task.sleep(for: .milliseconds(5))
     }
 }
