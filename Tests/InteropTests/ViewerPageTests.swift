@@ -9,6 +9,7 @@ struct ViewerPageTests {
     private static let video = "document.querySelector('video')"
     private static let readsFrames = "(probe.interval = 100)"
     private static let isAudible = "probe.loudness() > 0.05"
+    private static let saysNothing = "document.getElementById('word').textContent == ''"
     private static let h264 = "-c:v libx264 -preset ultrafast -x264-params bframes=2:b-adapt=0"
 
     private let scratch: Scratch
@@ -98,7 +99,7 @@ struct ViewerPageTests {
                 "--browser", name, String(link), ViewerPageTests.readsFrames,
                 says("has not begun"),
                 plays(0), says("has paused or ended"), plays(10_000), says("Reconnecting"), plays(20_000),
-                "document.getElementById('word').textContent == ''",
+                ViewerPageTests.saysNothing,
             ], in: network)
         try await reach(step: 3, of: browser)
         var publisher = try await publish(from: 0)
@@ -147,10 +148,34 @@ struct ViewerPageTests {
                 "probe.frames.at(-1)[0] < 5000 && \(ViewerPageTests.video).videoWidth == 160",
                 "\(page)/silent/#no-media-source", "document.title == 'silent' && \(reads)",
                 "probe.hasShown(3) && \(ViewerPageTests.video).src.endsWith('/silent/index.m3u8')",
+                ViewerPageTests.saysNothing,
                 "\(page)/silent/?delay=soon", says("from 100 to 30000"),
             ], in: network)
         try await expectAllSteps(of: browser, service)
         #expect(service.errors.contains("[other] cannot serve a browser"))
+        #expect(try await service.stop().status == 0)
+    }
+
+    @Test func `the page goes on without a message after it was disconnected from a running channel`()
+        async throws
+    {
+        let network = try await Namespace()
+        let clip = try await clip("show.ts", seconds: 20, "\(ViewerPageTests.h264) -c:a aac")
+        let channels = "channels: { show: { source: '\(clip)', loop: true } }"
+        let service = try await serve(channels, in: network)
+        let browser = try look(
+            [
+                "\(ViewerPageTests.page)/show/", ViewerPageTests.readsFrames, "probe.hasShown(5)",
+                says("token is needed"), "(probe.frames = [])", "probe.hasShown(20)",
+                ViewerPageTests.saysNothing,
+            ], in: network)
+        for (step, access) in [(3, "token"), (5, "open")] {
+            try await reach(step: step, of: browser)
+            try "{ access: '\(access)', \(channels) }"
+                .write(toFile: scratch.file("service.json5"), atomically: true, encoding: .utf8)
+            service.signal(SIGHUP)
+        }
+        try await expectAllSteps(of: browser, service)
         #expect(try await service.stop().status == 0)
     }
 

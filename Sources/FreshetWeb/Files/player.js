@@ -36,6 +36,8 @@ class Session {
   #refusal = "";
   #isConnected = false;
   #isPaused = false;
+  /** The element has had a frame of its source. Its `readyState` falls again at each seek. */
+  #hasMedia = false;
 
   /**
    * @param {Controls} controls
@@ -63,6 +65,8 @@ class Session {
     const video = this.#video, options = { signal: this.#closing.signal };
     video.addEventListener("pause", () => video.error || video.ended || this.#setPaused(video.paused), options);
     video.addEventListener("play", () => this.#setPaused(false), options);
+    video.addEventListener("loadeddata", () => this.#hasMedia = true, options);
+    video.addEventListener("emptied", () => this.#hasMedia = false, options);
     for (const name of ["loadeddata", "emptied", "waiting"]) video.addEventListener(name, () => this.#show(), options);
     for (const name of Source ? [] : ["error", "ended"]) {
       video.addEventListener(name, () => setTimeout(() => this.#playHLS(), HLS_RETRY_MILLISECONDS), options);
@@ -181,7 +185,7 @@ class Session {
         undecodable: this.#codecs.undecodable(this.#run?.source ?? []),
         isHopeless: this.#isHopeless,
         isPlayingOn: !this.#isPaused && Boolean(this.#playback?.hasMoreToPlay),
-        hasMedia: this.#isPaused || this.#video.readyState >= HTMLMediaElement.HAVE_CURRENT_DATA,
+        hasMedia: this.#isPaused || this.#hasMedia,
       }),
     });
   }
