@@ -58,6 +58,15 @@ package struct WebFile: Sendable {
         WebFile(page: PackageResources.watch_html, filling: root)
     }
 
+    /// A page that says `sentence` in place of the viewer's page. That is HTML, and must not come from a user.
+    package static func refusal(_ sentence: String) -> WebFile {
+        let page =
+            #"<!DOCTYPE html><html lang="en"><meta name="viewport" content="width=device-width">"#
+            + #"<meta name="color-scheme" content="dark"><title>Live stream</title><h2>$.</h2>"# + "\n"
+        return WebFile(
+            page: Array(page.utf8), filling: sentence.prefix(1).uppercased() + sentence.dropFirst())
+    }
+
     /// `page` with `text` for each `$`.
     private init(page: [UInt8], filling text: String) {
         type = "text/html; charset=utf-8"

@@ -86,6 +86,7 @@ struct DashboardTests {
                     "http://127.0.0.1:8080/",
                     "document.getElementById('trouble').textContent.includes('?token=')",
                     "http://127.0.0.1:8080/?token=s%C3%A9same", "\(DashboardTests.members) == 2",
+                    "document.getElementById('metrics').href.endsWith('/metrics?token=s%C3%A9same')",
                     "document.getElementById('title').textContent == '\(name)'",
                     "/Viewers1/.test(document.getElementById('facts').textContent)",
                 ], in: network
@@ -94,6 +95,8 @@ struct DashboardTests {
 
             let get = ["-s", "--noproxy", "*", "http://127.0.0.1:8080/metrics"]
             #expect(try await network.start("curl", get).end().output.contains("the token is wrong"))
+            let linked = try await network.start("curl", get + ["-G", "-d", "token=s%C3%A9same"]).end()
+            #expect(linked.output.contains("freshet_stream_members"))
             let metrics = try network.start("curl", get + ["-H", "Authorization: Bearer sésame"])
             #expect(
                 try await metrics.end().output.contains(#"freshet_stream_members{stream="a \"<b>\" show"}"#))

@@ -75,7 +75,9 @@ struct ServeAccessRouteTests {
         let segment = try await expectOpened(service, by: own)
         try await service.watch("/board/stream.ts", token: own).process.stop()
         while try await service.request("/board/a-later-route", token: expired).status == 404 {}
-        #expect(try await service.request("/board/", token: expired).body.contains("has expired"))
+        let page = try await service.request("/board/", token: expired)
+        #expect(page.head.contains("text/html") && page.body.contains("This link has expired"))
+        #expect(try await service.request("/").body.contains("a bearer token") == closesService)
 
         let groupChannel = "udp-\(group.address)-\(group.port)"
         var closed = Self.outputs + Self.details
@@ -88,7 +90,7 @@ struct ServeAccessRouteTests {
                 for path in closed {
                     let response = try await service.request(path, token: query, options)
                     #expect([401, 403].contains(response.status), "\(path) \(token ?? ""): \(response.head)")
-                    #expect(response.body.split(separator: "\n").count == 1 && response.body.count < 120)
+                    #expect(response.body.split(separator: "\n").count == 1 && response.body.count < 250)
                     #expect(response.head.contains("referrer-policy: no-referrer"))
                 }
                 let socket = try await service.request("/board/live", token: query, options + Self.upgrade)

@@ -36,7 +36,7 @@ enum AccessRefusal: String, Error, CaseIterable {
         case (.missing, .outputs): "a token is needed to watch; open the whole link that you were given"
         case (.invalid, .outputs): "this link is incomplete or for another channel; ask for a new one"
         case (.role, .outputs): "this token is not for watching; ask for a viewer's link"
-        default: "the API's token is needed; add ?token=… to the URL, or send Authorization: Bearer"
+        default: "the API's token is needed; add ?token=… to the URL, or send it as a bearer token"
         }
     }
 

@@ -1,4 +1,5 @@
 import FreshetNet
+import FreshetWeb
 
 /// Checks the token of every HTTP request before any route sees it, and again while its response lasts.
 struct AccessGate {
@@ -44,9 +45,16 @@ struct AccessGate {
         -> HTTPAnswer
     {
         let sentence = refusal.sentence(for: resource)
-        let answer =
-            request.path.split(separator: "/").first == "api"
-            ? ChannelAPI.error(refusal.status, sentence) : .sentence(refusal.status, sentence).forAnyOrigin
+        let parts = request.path.split(separator: "/")
+        let answer: HTTPAnswer
+        if parts.first == "api" {
+            answer = ChannelAPI.error(refusal.status, sentence)
+        } else if parts.count == 1, case .outputs = resource, parts[0] != "channels.m3u" {
+            let page = WebFile.refusal(sentence)
+            answer = .content(status: refusal.status, type: page.type, body: page.body).forAnyOrigin
+        } else {
+            answer = .sentence(refusal.status, sentence).forAnyOrigin
+        }
         return answer.with(header: "www-authenticate", "Bearer")
     }
 

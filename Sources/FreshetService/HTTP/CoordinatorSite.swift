@@ -29,7 +29,8 @@ private struct CoordinatorSite {
         guard isStreams || parts == ["metrics"] else { return nil }
         guard request.isReading else { return .methods("GET, HEAD, OPTIONS", for: request) }
         let name = parts.dropFirst(2).first
-        if let reason = coordinator.refusal(of: request.bearerToken ?? "", lookingAt: name ?? "") {
+        let token = request.bearerToken ?? request.query["token"] ?? ""
+        if let reason = coordinator.refusal(of: token, lookingAt: name ?? "") {
             var writer = JSONWriter()
             let advice = "open the dashboard with ?token=…, or send Authorization: Bearer"
             writer.object { $0.member("error", "\(reason); \(advice)") }

@@ -134,6 +134,7 @@ function showTree(page) {
 addEventListener("hashchange", () => { started = undefined; showDetail(); });
 byId("stripe").addEventListener("change", showDetail);
 byId("play").addEventListener("click", () => { started = selected().entry.name; showDetail(); });
+byId("metrics").search = location.search;
 
 poll(async () => {
   let page;
