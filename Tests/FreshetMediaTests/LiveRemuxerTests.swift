@@ -50,6 +50,13 @@ final class StoredEnds: LiveRemuxerEnds {
         #expect(try Contents(output).pictures == Contents(first).pictures)
     }
 
+    @Test func `a stream that is joined long before a keyframe gets its picture`() throws {
+        let stream = try Clips.read(try clips.show("long.ts", seconds: 10, "-g 200"))
+        let ends = StoredEnds(Array(stream.dropFirst(188 * 50)))
+        try LiveRemuxer.run(ends)
+        #expect(try Probe.frameCount("v", [clips.write("out.mp4", ends.output)]) == 50)
+    }
+
     @Test func `a source that comes back with the same streams goes on`() throws {
         let stream = try Clips.read(try clip())
         let ends = StoredEnds(stream + stream)

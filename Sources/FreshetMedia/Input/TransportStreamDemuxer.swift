@@ -3,6 +3,8 @@ import FreshetCore
 /// Takes apart a transport stream that is read in order. Where its PMT replaces a stream, the rest is opened as a new
 /// input: libavformat does not notice another codec on the same PID, and holds back the last frames of a PID that ends.
 final class TransportStreamDemuxer: FrameReader {
+    /// The format at the start of the current part.
+    private(set) var format = MediaFormat([], .init())
     private let ffmpeg: FFmpeg
     private var options: Demuxer.Options
     private let parts: StreamParts
@@ -34,26 +36,31 @@ final class TransportStreamDemuxer: FrameReader {
         }
     }
 
-    /// Opens the part that begins. Tracks are awaited for five seconds. Video that has begun between two keyframes is
-    /// awaited for thirty, up to 64 MB, and what has come until then is probed again.
+    /// Opens the part that begins. Tracks are awaited for five seconds, unless the options say otherwise. Video that
+    /// has begun between two keyframes is awaited for thirty, up to 64 MB, and what has come until then is probed
+    /// again.
     private func open() throws(StageError) -> Demuxer {
         let tables = parts.program.tables
         parts.isKeeping = true
-        var demuxer = try probe(ReplayedBytes(tables, then: parts), seconds: 5, byteCount: 20_000_000)
+        let span = options.analyzeMicroseconds ?? 5_000_000
+        var demuxer = try probe(ReplayedBytes(tables, then: parts), microseconds: span, byteCount: 20_000_000)
         let early = tables + parts.takeKept()
         if parts.isScrambled, !options.isImmediate, !demuxer.format.hasKnownPlayed {
             throw .failure("\(options.name) is scrambled; descramble it first")
         }
         if !options.isImmediate, demuxer.format.lacksPicture, parts.hasPicture {
-            demuxer = try probe(ReplayedBytes(early, then: parts), seconds: 30, byteCount: 64_000_000)
+            demuxer = try probe(
+                ReplayedBytes(early, then: parts), microseconds: 30_000_000, byteCount: 64_000_000)
         }
         if !options.isImmediate { parts.program.neededPIDs = demuxer.format.playedIdentifiers }
+        format = demuxer.format
         return demuxer
     }
 
-    private func probe(_ bytes: MediaBytes, seconds: Int64, byteCount: Int) throws(StageError) -> Demuxer {
+    private func probe(_ bytes: MediaBytes, microseconds: Int64, byteCount: Int) throws(StageError) -> Demuxer
+    {
         var options = options
-        options.analyzeMicroseconds = seconds * 1_000_000
+        options.analyzeMicroseconds = microseconds
         options.settings.insert(("probesize", String(byteCount)), at: 0)
         return try Demuxer(ffmpeg, options, bytes: bytes)
     }

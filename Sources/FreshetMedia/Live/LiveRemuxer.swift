@@ -37,12 +37,11 @@ public enum LiveRemuxer {
     package static func run(_ ends: LiveRemuxerEnds) throws(StageError) {
         let ffmpeg = try FFmpeg.load()
         var reading = Demuxer.Options(url: "the stream")
-        reading.formatName = "mpegts"
         // Nothing but its own end interrupts it.
         reading.isLocal = true
         reading.analyzeMicroseconds = 2_000_000
         let input = EndsInput(ends)
-        let demuxer = try Demuxer(ffmpeg, reading, bytes: input)
+        let demuxer = try TransportStreamDemuxer(ffmpeg, reading, bytes: input)
         input.program.neededPIDs = demuxer.format.playedIdentifiers
         var writing = options
         writing.zeroMicroseconds = demuxer.format.medium.startMicroseconds
