@@ -107,6 +107,22 @@ struct RTMPPublisherTests {
         }
     }
 
+    @Test func `publishers that are so many that they are read in batches lose nothing`() async throws {
+        let names = (1...14).map { "c\($0)" }
+        let served = try await Served(members(names), in: scratch)
+        let outputs = names.flatMap { ["-c", "copy", "-f", "flv", url("\($0)/\(key)")] }
+        let publisher = try Running("ffmpeg", ["-nostdin", "-v", "error", "-re", "-i", clip] + outputs)
+        #expect(try await publisher.end(within: 120).status == 0, "\(publisher.errors)")
+        try await log(of: served.process, has: "has left", times: names.count)
+        for name in names { try await served.channel(name, is: "waiting") }
+        #expect(try await served.process.stop().status == 0)
+        let sent = try await frames(clip)
+        for name in ["c1", "c14"] {
+            let isWhole = try await frames(scratch.file(name + ".ts")) == sent
+            #expect(isWhole, "\(name)")
+        }
+    }
+
     @Test func `a second publisher is refused, a dead one is replaced, and a new key disconnects`()
         async throws
     {

@@ -39,9 +39,9 @@ final class RTMPConnection {
         Publisher.Peer(protocolName: "rtmp", address: "\(socket.peer)", container: .flv)
     }
 
-    /// Reads once, using `buffer`; false when the client has closed the connection.
-    func read(using buffer: inout [UInt8], now: Instant) -> Bool {
-        guard let count = socket.receive(into: &buffer) else { return false }
+    /// Reads once, using `buffer`, and returns how many bytes; `nil` when the client has closed the connection.
+    func read(using buffer: inout [UInt8], now: Instant) -> Int? {
+        guard let count = socket.receive(into: &buffer) else { return nil }
         session?.receive(buffer[..<count])
         do throws(RTMPError) {
             while let event = try session?.next() { handle(event, now: now) }
@@ -52,7 +52,7 @@ final class RTMPConnection {
             end(error.message)
             refuse("Refused: \(error.message).", now: now)
         }
-        return true
+        return count
     }
 
     /// Ends its publisher, or logs why it has none. `problem` is `nil` when the client has left by itself.

@@ -23,6 +23,8 @@ final class RTMPLoop {
     private var buffer = [UInt8](repeating: 0, count: 32 << 10)
     /// When the port is watched again, after accepting has failed.
     private var acceptTime: Instant?
+    /// When the next turn may begin; `nil` while more may be waiting to be read.
+    private var batchTime: Instant?
 
     init(_ listener: TCPListener, directory: PublishDirectory, wakeup: Wakeup) throws(SystemCallError) {
         (self.listener, self.directory, self.wakeup) = (listener, directory, wakeup)
@@ -31,19 +33,31 @@ final class RTMPLoop {
         try poller.add(wakeup.number, tag: RTMPLoop.wakeupTag, onEdge: true)
     }
 
+    /// The least time between two turns with so many publishers. Each read wakes two more threads, so many publishers
+    /// are read in batches; a few are read at once.
+    static func batchInterval(publisherCount: Int) -> Nanoseconds {
+        .milliseconds(Int64(min(max(0, publisherCount - 10), 40)))
+    }
+
     /// Waits for something to do, and does it.
     func turn() throws(SystemCallError) {
+        if let time = batchTime.take() { _ = MonotonicClock.sleep(until: time) }
         let deadline = pending.values.reduce(acceptTime) { earliest($0, $1.deadline) }
         let count = try poller.wait(until: deadline)
         let now = MonotonicClock.now
+        let interval = RTMPLoop.batchInterval(publisherCount: connections.count - pending.count)
+        if interval > .zero, count < Poller.readyLimit { batchTime = now + interval }
         for index in 0..<count {
             switch poller[index].tag {
-            case RTMPLoop.listenerTag: try accept(now: now)
+            case RTMPLoop.listenerTag:
+                try accept(now: now)
+                batchTime = nil
             case RTMPLoop.wakeupTag: for (tag, connection) in connections { try update(connection, tag: tag) }
             case let tag:
                 // A paused connection is reported when it is reset. What its socket holds is still read.
                 guard let connection = connections[tag] else { continue }
-                if connection.read(using: &buffer, now: now) {
+                if let byteCount = connection.read(using: &buffer, now: now) {
+                    if byteCount == buffer.count { batchTime = nil }
                     try update(connection, tag: tag)
                 } else {
                     close(tag, nil)
