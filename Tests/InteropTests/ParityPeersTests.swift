@@ -165,7 +165,7 @@ extension Running {
     fileprivate func listens(at ports: [Int]) async throws {
         try await wait(for: "\(command) to listen at \(ports)", within: 15) {
             if hasEnded { throw TimedOut("\(command) to listen; it ended: \(errors.suffix(1000))") }
-            let table = (try? String(contentsOfFile: "/proc/\(identifier)/net/udp", encoding: .utf8)) ?? ""
+            let table = (try? kernelTable("/proc/\(identifier)/net/udp")) ?? ""
             return ports.allSatisfy { table.contains(":" + String(format: "%04X", $0) + " ") }
         }
     }

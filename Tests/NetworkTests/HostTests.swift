@@ -26,8 +26,7 @@ struct HostTests {
     private func waitForPort(_ port: Int, of process: Running) async throws {
         try await wait(for: "port \(port): \(process.errors)", within: 30) {
             ["udp", "udp6"].contains { table in
-                let text = try? String(
-                    contentsOfFile: "/proc/\(process.identifier)/net/\(table)", encoding: .utf8)
+                let text = try? kernelTable("/proc/\(process.identifier)/net/\(table)")
                 return text?.contains(String(format: ":%04X ", port)) ?? false
             }
         }

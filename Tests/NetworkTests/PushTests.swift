@@ -31,7 +31,7 @@ import Testing
                 + [scratch.file("got.flv")])
         let listening = ":\(String(format: "%04X", place.port)) 00000000:0000 0A"
         try await wait(for: "the server", within: 30) {
-            try String(contentsOfFile: "/proc/net/tcp", encoding: .utf8).contains(listening)
+            try kernelTable("/proc/net/tcp").contains(listening)
         }
         return server
     }

@@ -99,7 +99,7 @@ struct ServerInputTests {
                 "ffmpeg", ["-v", "quiet", "-re", "-i", clip, "-c", "copy", "-f", "flv", "-listen", "1", url])
             let listening = ":\(String(format: "%04X", port)) 00000000:0000 0A"
             try await wait(for: "the server") {
-                (try? String(contentsOfFile: "/proc/net/tcp", encoding: .utf8))?.contains(listening) == true
+                (try? kernelTable("/proc/net/tcp"))?.contains(listening) == true
             }
             let ended = try await Freshet.run("record", url, scratch.file("out.mkv"), "--timeout", "2s")
             #expect(ended.status == 0 && ended.errors.isEmpty, "\(ended)")

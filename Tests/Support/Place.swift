@@ -82,7 +82,7 @@ public struct Place: Sendable {
         let wanted = ":" + String(format: "%04X", port)
         var inodes: Set<Substring> = []
         for table in ["udp", "udp6"] {
-            let text = (try? String(contentsOfFile: tables + table, encoding: .utf8)) ?? ""
+            let text = (try? kernelTable(tables + table)) ?? ""
             for line in text.split(separator: "\n") {
                 // Number, own address, peer, state, queues, timer, retransmissions, user, time-out, inode.
                 let fields = line.split(separator: " ", omittingEmptySubsequences: true)
@@ -95,13 +95,12 @@ public struct Place: Sendable {
     private func hasMembership(_ tables: String) throws -> Bool {
         guard isGroup else { return true }
         let table = isIPv6 ? "igmp6" : "igmp"
-        return try String(contentsOfFile: tables + table, encoding: .utf8).lowercased().contains(
-            kernelSpelling)
+        return try kernelTable(tables + table).lowercased().contains(kernelSpelling)
     }
 
     /// True when somebody in `receiver`'s network is a member of this group of IPv4 on `interface`.
     public func isJoined(on interface: String, by receiver: Running) throws -> Bool {
-        let table = try String(contentsOfFile: "/proc/\(receiver.identifier)/net/igmp", encoding: .utf8)
+        let table = try kernelTable("/proc/\(receiver.identifier)/net/igmp")
         var device: Substring = ""
         for line in table.split(separator: "\n") {
             // An interface's line (index, name, …), or, set in, one of its groups (address, users, …).
