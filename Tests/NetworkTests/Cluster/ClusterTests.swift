@@ -12,6 +12,7 @@ struct ClusterTests {
         let cluster = try await RealCluster()
         try await cluster.startEtcd(ClusterTests.members)
         for port in RealCluster.ports { try await cluster.startCoordinator(port: port, ClusterTests.etcd) }
+        try await cluster.waitForRegistrations()
         // The second stream knows one coordinator only, and learns the others from it.
         return (cluster, try await cluster.open("news"), try await cluster.open("sport", ports: [7400]))
     }
@@ -117,6 +118,7 @@ struct ClusterTests {
             #expect(end.status == 1 && end.errorLines.count == 1 && end.errors.contains(told), "\(end)")
         }
 
+        try await cluster.waitForRegistrations()
         let rule = "add table ip t; add chain ip t c { type filter hook input priority 0; }; "
         let cut = try await cluster.network.start("nft", [rule + "add rule ip t c tcp dport 2371 drop"]).end()
         try #require(cut.status == 0, "\(cut)")

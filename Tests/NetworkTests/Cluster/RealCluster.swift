@@ -75,6 +75,15 @@ final class RealCluster {
         (query, sourceQuery) = (queries[0], queries[1])
     }
 
+    /// Waits until each coordinator has read the others' registrations. Only then does it ask for their promises.
+    func waitForRegistrations() async throws {
+        for port in coordinators.keys {
+            try await waitForOutput(of: network.start("curl", ["-sk", "https://127.0.0.1:\(port)/streams"])) {
+                page in coordinators.keys.allSatisfy { page.contains("127.0.0.1:\($0)\"") }
+            }
+        }
+    }
+
     func url(_ name: String, ports: [Int] = RealCluster.ports) -> String {
         "freshet://\(ports.map { "127.0.0.1:\($0)" }.joined(separator: ","))/\(name)\(query)"
     }
