@@ -59,6 +59,8 @@ public struct StageContext: ~Copyable {
     package var isUrgent = false
     /// How often this host's interfaces or addresses have changed; `nil` where the loop does not watch them.
     package var interfaceChangeCount: Int?
+    /// The loop's index among those that share a thread; `nil` for a loop with its own thread.
+    package var sharedLoopIndex: Int?
     /// Serves the deprecated waits in a stage; set by a loop that has one line.
     public var napper: Unmanaged<Napper>?
     /// Set in `finish` by a stage that has given everything but still serves peers. The later stages finish, and the

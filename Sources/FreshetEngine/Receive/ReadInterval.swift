@@ -6,6 +6,12 @@ struct ReadInterval {
     private static let startInterval = Nanoseconds.seconds(2)
     /// A smaller buffer may not hold a keyframe.
     private static let leastBufferByteCount = 1 << 20
+    /// So many loops of one thread read at the same instants, which saves wake-ups and cache misses.
+    private static let groupSize = 64
+    /// The groups are spread over this many phases of the interval, to limit bursts.
+    private static let phaseCount: Int64 = 20
+    /// The phases between consecutive groups; coprime to `phaseCount`.
+    private static let phaseStep: Int64 = 7
 
     private let longest: Nanoseconds
     private let start: Instant
@@ -25,6 +31,10 @@ struct ReadInterval {
         let count = context.counters[.received] &- packetCount
         packetCount = context.counters[.received]
         let isSafe = count <= packetLimit && context.counters[.kernelDrops] == 0
-        return isSafe && context.now >= start && !context.isUrgent ? longest : .zero
+        guard isSafe, context.now >= start, !context.isUrgent else { return .zero }
+        guard let index = context.sharedLoopIndex else { return longest }
+        let phase = Int64(index / ReadInterval.groupSize) * ReadInterval.phaseStep
+        let offset = longest.count / ReadInterval.phaseCount * (phase % ReadInterval.phaseCount)
+        return longest - Nanoseconds((context.now.nanoseconds + offset) % longest.count)
     }
 }

@@ -232,6 +232,11 @@ final class Loop: Napper, @unchecked Sendable {
         }
     }
 
+    /// Tells the stages of a shared loop its index on the thread.
+    func noteSharedIndex(_ index: Int) {
+        for step in steps { step.stage.context.sharedLoopIndex = index }
+    }
+
     /// Tells the stages of a shared loop that this host's interfaces or addresses have changed.
     func noteInterfaceChange() {
         for step in steps where step.stage.controlDescriptor >= 0 {

@@ -28,6 +28,8 @@ package final class SharedLoop: @unchecked Sendable {
             self.wakeup = wakeup
         }
 
+        fileprivate var hasSlack: Bool { slack > 1 }
+
         /// True when the shared thread has been given the loop. Any thread.
         var hasArrived: Bool { arrived.load(ordering: .acquiring) }
 
@@ -110,6 +112,7 @@ package final class SharedLoop: @unchecked Sendable {
     private func run() {
         MonotonicClock.sharpenTimers()
         var deadline = Instant.distantFuture
+        var quota = TurnQuota()
         while !isStopped.load(ordering: .acquiring) {
             // All events are taken first, since a loop must read before it acts on a deadline.
             var limit = deadline == .distantFuture ? nil : deadline
@@ -121,8 +124,11 @@ package final class SharedLoop: @unchecked Sendable {
             }
             let now = MonotonicClock.now
             deadline = .distantFuture
+            quota.startPass()
             for index in deadlines.indices {
-                if deadlines[index] <= now { turn(index) }
+                if deadlines[index] <= now, members[index]?.hasSlack != true || quota.admits(index) {
+                    turn(index)
+                }
                 deadline = min(deadline, deadlines[index])
             }
         }
@@ -166,6 +172,7 @@ package final class SharedLoop: @unchecked Sendable {
             member.key = serial | UInt32(index)
             (members[index], deadlines[index]) = (member, .zero)
             guard let loop = member.loop, !loop.isFinished else { continue }
+            loop.noteSharedIndex(index)
             loop.watchDescriptors { [unowned self, key = member.key] (number, tag) throws(SystemCallError) in
                 try poller.add(number, tag: UInt64(key) << 32 | UInt64(tag), onEdge: true)
             }

@@ -69,6 +69,21 @@ import Testing
         #expect(found == [false, true, true, false, true, false, false])
     }
 
+    @Test func `channels on one thread read together in groups, and never later than alone`() throws {
+        var interval = try #require(
+            ReadInterval(longest: .milliseconds(100), bufferByteCount: 1 << 20, now: .zero))
+        var context = StageContext(pool: PacketPool(slotCount: 1), random: PRNG(seed: 0))
+        var countsByPhase: [Int64: Int] = [:]
+        for index in 0..<1280 {
+            context.sharedLoopIndex = index
+            context.now = .zero + .seconds(3) + .milliseconds(Int64(index * 13))
+            let wait = interval.next(context: context)
+            #expect(wait > .zero && wait <= .milliseconds(100))
+            countsByPhase[(context.now + wait).nanoseconds % 100_000_000, default: 0] += 1
+        }
+        #expect(Array(countsByPhase.values) == Array(repeating: 64, count: 20))
+    }
+
     @Test func `a batch fits the buffer, and has more than one packet`() {
         var (small, fast, slow) = (Receiver(bufferByteCount: 1 << 20), Receiver(), Receiver(latency: 100))
         #expect(small.run(seconds: 2) == 4)
