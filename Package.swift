@@ -127,13 +127,6 @@ let package = Package(
             ],
             resources: [.embedInCode("HTTP/openapi.json")],
             swiftSettings: common),
-        .testTarget(
-            name: "FreshetServiceTests",
-            dependencies: [
-                "FreshetCore", "FreshetNet", "FreshetEngine", "FreshetService", "FreshetPipelines",
-                "FreshetTrust", "FreshetWire", "TestSupport",
-            ],
-            swiftSettings: common),
         .target(
             name: "FreshetWeb",
             resources: [
@@ -175,99 +168,98 @@ let package = Package(
             swiftSettings: common,
             // One file that runs where Swift is not installed, in 5 MB less memory.
             linkerSettings: [.unsafeFlags(["-static-stdlib"], .when(configuration: .release))]),
-
-        .testTarget(name: "FreshetCoreTests", dependencies: ["FreshetCore"], swiftSettings: common),
-        .testTarget(
-            name: "FreshetWireTests", dependencies: ["FreshetCore", "FreshetWire"], swiftSettings: common),
-        .testTarget(
-            name: "FreshetRTMPTests", dependencies: ["FreshetCore", "FreshetRTMP"], swiftSettings: common),
-        .testTarget(
-            name: "FreshetCodingTests",
-            dependencies: ["FreshetCore", "FreshetWire", "FreshetStages", "FreshetCoding"],
-            swiftSettings: common),
-        .testTarget(
-            name: "FreshetStagesTests", dependencies: ["FreshetCore", "FreshetWire", "FreshetStages"],
-            swiftSettings: common),
-        // Two ends and two bad links in virtual time, for the repair tests and for `repair-grid`.
-        .target(
-            name: "RepairLoop",
-            dependencies: ["FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay"],
-            path: "Tests/RepairLoop", swiftSettings: common),
-        .executableTarget(
-            name: "repair-grid",
-            dependencies: ["FreshetCore", "FreshetStages", "FreshetOverlay", "RepairLoop"],
-            path: "Tests/Benchmarks/RepairGrid", swiftSettings: common),
-        // Hand-made RTP and RTCP, for the tests of nodes with and without sockets.
-        .target(
-            name: "TestPackets", dependencies: ["FreshetCore", "FreshetWire"], path: "Tests/Packets",
-            swiftSettings: common),
-        .testTarget(
-            name: "FreshetOverlayTests",
-            dependencies: [
-                "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "RepairLoop", "TestPackets",
-                "FreshetTrust", "FreshetCoding",
-            ],
-            swiftSettings: common),
-        .testTarget(
-            name: "FreshetSimulatorTests",
-            dependencies: ["FreshetCore", "FreshetWire", "FreshetStages", "FreshetSimulator"],
-            swiftSettings: common),
-        .testTarget(
-            name: "FreshetTrustTests", dependencies: ["FreshetCore", "FreshetWire", "FreshetTrust"],
-            swiftSettings: common),
-        .testTarget(
-            name: "FreshetThreadsTests", dependencies: ["FreshetCore", "FreshetThreads", "FreshetNet"],
-            swiftSettings: common),
-        .testTarget(
-            name: "FreshetNetTests", dependencies: ["FreshetCore", "FreshetNet", "TestSupport"],
-            swiftSettings: common),
-        .testTarget(
-            name: "FreshetMediaTests", dependencies: ["FreshetCore", "FreshetWire", "FreshetMedia"],
-            swiftSettings: common),
-        .testTarget(
-            name: "FreshetEngineTests",
-            dependencies: [
-                "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetEngine",
-                "FreshetNet",
-                "FreshetPipelines", "TestSupport", "TestPackets",
-            ],
-            swiftSettings: common),
-        // Counts allocations on the packet path; means something in a release build only.
-        .target(name: "CAllocationCounter", path: "Tests/Benchmarks/CAllocationCounter"),
-        .executableTarget(
-            name: "allocation-check",
-            dependencies: ["FreshetCore", "FreshetEngine", "FreshetNet", "CAllocationCounter"],
-            path: "Tests/Benchmarks/AllocationCheck", swiftSettings: common),
-
-        // Codes against each other and against the clock; means something in a release build only.
-        .executableTarget(
-            name: "coding-bench",
-            dependencies: [
-                "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "CAllocationCounter",
-            ],
-            path: "Tests/Benchmarks/CodingBench", swiftSettings: common),
-
-        // Ten thousand WebSocket clients against a coordinator; means something in a release build only.
-        .executableTarget(
-            name: "control-load", dependencies: ["FreshetCore", "FreshetNet", "FreshetWire"],
-            path: "Tests/Benchmarks/ControlLoad", swiftSettings: common),
-
-        // A source, a coordinator and many children of one relay, to measure the relay; for scripts/bench fanout.
-        .executableTarget(
-            name: "tree-load",
-            dependencies: [
-                "FreshetCore", "FreshetWire", "FreshetNet", "FreshetOverlay", "FreshetEngine",
-            ],
-            path: "Tests/Benchmarks/TreeLoad", swiftSettings: common),
-
-        // What the suites with real processes share: running programs, loopback addresses, comparing
-        // media.
-        .target(name: "TestSupport", path: "Tests/Support", swiftSettings: common),
-        .testTarget(name: "RepositoryTests", dependencies: ["TestSupport"], swiftSettings: common),
-        .testTarget(name: "NetworkTests", dependencies: ["TestSupport", "freshet"], swiftSettings: common),
-        .testTarget(name: "InteropTests", dependencies: ["TestSupport", "freshet"], swiftSettings: common),
     ]
 )
+
+// MARK: Tests
+
+func dependencies(_ names: [String]) -> [Target.Dependency] { names.map { .byName(name: $0) } }
+
+func support(_ name: String, _ uses: String...) -> Target {
+    .target(
+        name: name, dependencies: dependencies(uses), path: "Tests/Support/\(name)", swiftSettings: common)
+}
+
+func unit(_ name: String, _ uses: String...) -> Target {
+    .testTarget(
+        name: name, dependencies: dependencies(uses), path: "Tests/Unit/\(name)", swiftSettings: common)
+}
+
+func system(_ name: String, _ uses: String...) -> Target {
+    .testTarget(
+        name: name, dependencies: dependencies(uses), path: "Tests/System/\(name)", swiftSettings: common)
+}
+
+func benchmark(_ name: String, in folder: String, _ uses: String...) -> Target {
+    .executableTarget(
+        name: name, dependencies: dependencies(uses), path: "Tests/Benchmarks/\(folder)",
+        swiftSettings: common)
+}
+
+package.targets += [
+    // Running programs, loopback addresses, test networks, and comparing media.
+    support("TestSupport"),
+    // RTP and RTCP packets, for the tests of nodes with and without sockets.
+    support("TestPackets", "FreshetCore", "FreshetWire"),
+    // Two ends and two bad links in virtual time, for the repair tests and for `repair-grid`.
+    support("RepairLoop", "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay"),
+]
+
+// Unit tests judge no duration, and need no network but IPv4 on the loopback interface.
+package.targets += [
+    unit("FreshetCoreTests", "FreshetCore"),
+    unit("FreshetWireTests", "FreshetCore", "FreshetWire"),
+    unit("FreshetRTMPTests", "FreshetCore", "FreshetRTMP"),
+    unit("FreshetCodingTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetCoding"),
+    unit("FreshetStagesTests", "FreshetCore", "FreshetWire", "FreshetStages"),
+    unit(
+        "FreshetOverlayTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay",
+        "FreshetTrust",
+        "FreshetCoding", "RepairLoop", "TestPackets"),
+    unit("FreshetSimulatorTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetSimulator"),
+    unit("FreshetTrustTests", "FreshetCore", "FreshetWire", "FreshetTrust"),
+    unit("FreshetThreadsTests", "FreshetCore", "FreshetThreads", "FreshetNet"),
+    unit("FreshetNetTests", "FreshetCore", "FreshetNet", "TestSupport"),
+    unit("FreshetMediaTests", "FreshetCore", "FreshetWire", "FreshetMedia"),
+    unit(
+        "FreshetEngineTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay",
+        "FreshetEngine",
+        "FreshetNet", "FreshetPipelines", "TestSupport", "TestPackets"),
+    unit(
+        "FreshetServiceTests", "FreshetCore", "FreshetNet", "FreshetEngine", "FreshetService",
+        "FreshetPipelines",
+        "FreshetTrust", "FreshetWire", "TestSupport"),
+    unit("RepositoryTests", "TestSupport"),
+]
+
+// System tests run in real time, with real peers, browsers and network namespaces.
+package.targets += [
+    system("NetworkTests", "TestSupport", "freshet"),
+    system("InteropTests", "TestSupport", "freshet"),
+]
+
+// The figures of benchmarks mean something in a release build only.
+package.targets += [
+    .target(name: "CAllocationCounter", path: "Tests/Benchmarks/CAllocationCounter"),
+    // Counts allocations on the packet path.
+    benchmark(
+        "allocation-check", in: "AllocationCheck", "FreshetCore", "FreshetEngine", "FreshetNet",
+        "CAllocationCounter"),
+    // Compares the FEC codes, in speed and in the losses that they recover.
+    benchmark(
+        "coding-bench", in: "CodingBench", "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages",
+        "CAllocationCounter"),
+    // Ten thousand WebSocket clients against a coordinator.
+    benchmark("control-load", in: "ControlLoad", "FreshetCore", "FreshetNet", "FreshetWire"),
+    benchmark(
+        "repair-grid", in: "RepairGrid", "FreshetCore", "FreshetStages", "FreshetOverlay", "RepairLoop"),
+    // A source, a coordinator and many children of one relay, to measure the relay; for scripts/bench fanout.
+    benchmark(
+        "tree-load", in: "TreeLoad", "FreshetCore", "FreshetWire", "FreshetNet", "FreshetOverlay",
+        "FreshetEngine"),
+]
+
+// MARK: Builds for tests
 
 // With `FRESHET_OPTIMIZE_PURE` 1, a debug build optimises the modules in which simulations spend their time. It keeps
 // their assertions. That pays when all tests run.

@@ -12,7 +12,7 @@ import sys
 import time
 from types import ModuleType
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "Browser"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "System", "Browser"))
 from dashboard import BROKEN, URL, Dashboard, set_up_network  # noqa: E402
 
 CLONE_NEWNET = 0x40000000

@@ -21,7 +21,7 @@ from typing import Any
 
 from browser import HEIGHT, WIDTH, Encoder, spread
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "Browser"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "System", "Browser"))
 from company import GATEWAY, Company, Page  # noqa: E402
 
 # The page's own modules without its player. Each notes how long after the gateway's time its chunks come.

@@ -20,7 +20,7 @@ from itertools import pairwise
 from types import ModuleType
 from typing import Any
 
-BROWSER = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "Browser")
+BROWSER = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "System", "Browser")
 sys.path.insert(0, BROWSER)
 from company import Company, shell  # noqa: E402
 

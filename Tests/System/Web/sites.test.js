@@ -1,0 +1,17 @@
+import { deepEqual } from "node:assert/strict";
+import { describeSite, withPages } from "../../../Sources/FreshetWeb/Files/sites.js";
+
+Deno.test("a site's row has its share, and why pages take their own copy", () => {
+  const site = { name: "berlin", viewers: 9, gatewayBytes: 250, peerBytes: 749, localBytes: 0, stalls: 2, forgeries: 0 };
+  deepEqual(
+    describeSite({ ...site, states: { peer: 6, gateway: 1, insecure: 2 }, fallbacks: 9, delayMilliseconds: 410 }),
+    ["berlin", "9", "74 %", "410 ms", "2", "9 cannot use the site's gateway; 2 loaded without HTTPS"],
+  );
+});
+
+Deno.test("pages hang below the tree's source, or below the gateway", () => {
+  const pages = [{ id: 1, site: "a", state: "gateway" }, { id: 2, site: "a", state: "peer", parent: 1 }];
+  const parents = (members) => withPages(members, pages, 1, 0).map(({ places }) => places?.[0].parent);
+  deepEqual(parents([{ member: 5, role: "source" }]), [undefined, 5, "page 1"]);
+  deepEqual(parents([]), [undefined, "gateway", "page 1"]);
+});

@@ -1,0 +1,119 @@
+import FreshetCore
+import FreshetNet
+import Glibc
+import TestSupport
+import Testing
+
+@Suite struct HTTPServerTests {
+    private final class NotFound: HTTPHandler {
+        func answer(_ request: HTTPRequest) -> HTTPAnswer { .sentence(404, "not found") }
+    }
+
+    /// A TCP connection from `host` to `port` of the loopback.
+    private func call(_ port: Int, from host: String) throws -> Int32 {
+        func place(_ host: String, _ port: Int) -> sockaddr_in {
+            var place = sockaddr_in()
+            place.sin_family = sa_family_t(AF_INET)
+            place.sin_port = in_port_t(port).bigEndian
+            place.sin_addr.s_addr = inet_addr(host)
+            return place
+        }
+        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        var patience = timeval(tv_sec: 10, tv_usec: 0)
+        setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &patience, socklen_t(MemoryLayout<timeval>.size))
+        let size = socklen_t(MemoryLayout<sockaddr_in>.size)
+        var own = place(host, 0)
+        let bound = withUnsafePointer(to: &own) {
+            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { bind(descriptor, $0, size) }
+        }
+        var other = place("127.0.0.1", port)
+        let connected = withUnsafePointer(to: &other) {
+            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { connect(descriptor, $0, size) }
+        }
+        try #require(bound == 0 && connected == 0)
+        return descriptor
+    }
+
+    @Test func `connections of one address that say nothing leave room for those of others`() throws {
+        let server = try HTTPServer(
+            address: "127.0.0.1", port: 0, connectionLimit: 10, handler: NotFound())
+        let thread = LoopThread(name: "test-http") { server.run() }
+        defer {
+            server.stop()
+            thread?.join()
+        }
+        var descriptors: [Int32] = []
+        defer { for descriptor in descriptors { close(descriptor) } }
+        for _ in 0..<20 { descriptors.append(try call(server.port, from: "127.0.0.2")) }
+        let descriptor = try call(server.port, from: "127.0.0.3")
+        descriptors.append(descriptor)
+        let request = "GET / HTTP/1.1\r\nHost: a\r\n\r\n"
+        #expect(send(descriptor, request, request.utf8.count, 0) == request.utf8.count)
+        var answer = [UInt8](repeating: 0, count: 12)
+        let count = recv(descriptor, &answer, answer.count, 0)
+        #expect(count == 12 && String(decoding: answer, as: UTF8.self) == "HTTP/1.1 404")
+    }
+
+    /// Runs `body` with a server of ``CheckedHandler``.
+    private func withServer(connectionLimit: Int = 200, _ body: (HTTPServer) async throws -> Void)
+        async throws
+    {
+        let handler = CheckedHandler()
+        let server = try HTTPServer(
+            address: "127.0.0.1", port: 0, connectionLimit: connectionLimit, handler: handler)
+        handler.server = server
+        let thread = LoopThread(name: "test-http") { server.run() }
+        defer {
+            server.stop()
+            thread?.join()
+        }
+        try await body(server)
+    }
+
+    @Test(
+        arguments: [
+            "limits", "mistakes", "bodies", "pipelining", "http10", "halfclose", "departure", "deadline",
+            "messages",
+            "closing", "backlog",
+        ], ["http", "https"])
+    func `a client's check passes`(check: String, scheme: String) async throws {
+        try await withServer { server in
+            let scratch = try Scratch()
+            if scheme == "https" {
+                let files = try await TestCertificate("a", in: scratch)
+                server.use(try TLSIdentity(certificatePath: files.chain, keyPath: files.key))
+            }
+            let script = Repository.path("Tests/Support/HTTP/client.py")
+            let outcome = try await run("python3", [script, "\(server.port)", scheme, check], within: 120)
+            withExtendedLifetime(scratch) { #expect(outcome.status == 0, "\(outcome)") }
+        }
+    }
+
+    @Test func `forwarding headers count only from a trusted proxy`() async throws {
+        try await withServer { server in
+            server.trust(TrustedProxies([try #require(Subnet("127.0.0.2"))]))
+            let headers = [
+                "X-Forwarded-For: 192.0.2.9", "X-Forwarded-For: 192.0.2.1", "X-Forwarded-Proto: https",
+            ]
+            for (peer, seen) in [("127.0.0.2", "192.0.2.1 true"), ("127.0.0.3", "127.0.0.3 false")] {
+                let options = ["-s", "--interface", peer, "http://127.0.0.1:\(server.port)/client"]
+                #expect(try await run("curl", options + headers.flatMap { ["-H", $0] }).output == seen)
+            }
+        }
+    }
+
+    @Test func `a trusted proxy may have all connections`() async throws {
+        try await withServer(connectionLimit: 10) { server in
+            server.trust(TrustedProxies([try #require(Subnet("127.0.0.2"))]))
+            let descriptors = try (0..<11).map { _ in try call(server.port, from: "127.0.0.2") }
+            defer { for descriptor in descriptors { close(descriptor) } }
+            let request = "GET / HTTP/1.1\r\n\r\n"
+            let areServed = descriptors.map { descriptor in
+                var byte: UInt8 = 0
+                return send(descriptor, request, request.utf8.count, Int32(MSG_NOSIGNAL)) > 0
+                    && recv(descriptor, &byte, 1, 0) == 1
+            }
+            #expect(areServed == [Bool](repeating: true, count: 10) + [false])
+        }
+    }
+}

@@ -1,0 +1,222 @@
+import Foundation
+import FreshetCore
+import FreshetEngine
+import TestSupport
+import Testing
+
+@testable import FreshetService
+
+@Suite struct ChannelEditorTests {
+    /// The channels of a service, without their runs.
+    private final class Started {
+        let editor: ChannelEditor
+        let lineup: ChannelLineup
+        var channels: [String: ChannelDefinition]
+
+        init(_ read: ServiceConfiguration) throws {
+            let log = ServiceLog()
+            log.level = .error
+            editor = ChannelEditor(read, log: log)
+            lineup = try editor.lineup(for: read)
+            editor.adopt(lineup, of: read)
+            channels = Dictionary(uniqueKeysWithValues: lineup.channels.map { ($0.name, $0) })
+        }
+
+        /// Returns the refusal, or "".
+        @discardableResult
+        func send(_ method: String, _ name: String, _ body: String = "{}") throws -> String {
+            let value = try JSON5Parser.parse(body, file: FolderRule.bodyName)
+            let edits: [String: ChannelEditor.Edit] = [
+                "put": .put(value, mustBeNew: false), "add": .put(value, mustBeNew: true),
+                "patch": .patch(value),
+                "delete": .delete, "revert": .revert,
+            ]
+            let edit = try #require(edits[method])
+            do { channels[name] = try editor.make(edit, of: name, earlier: channels[name]) { _ in } } catch {
+                return "\(error.status) \(error.message)"
+            }
+            return ""
+        }
+
+        func shown(_ name: String) -> String { MaskedSettings(of: channels[name]).shown.jsonText }
+        var settings: [String: String] { channels.mapValues { $0.value.jsonText(sortsMembers: true) } }
+    }
+
+    private static let source = "udp://127.0.0.1:5004"
+    private let scratch: Scratch
+    private var path: String { scratch.file("state/changes.json") }
+    private var saved: String { scratch.text("state/changes.json") }
+
+    init() throws { scratch = try Scratch() }
+
+    private func start(_ channels: String = "", folders: Bool = true) throws -> Started {
+        let api = "api: { 'state-file': '\(path)', folders: [\(folders ? "'\(scratch.path)'" : "")] }"
+        return try Started(configuration("{ \(api), channels: { \(channels) } }"))
+    }
+
+    private func store(_ text: String) throws {
+        try FileManager.default.createDirectory(
+            atPath: scratch.file("state"), withIntermediateDirectories: true)
+        try text.write(toFile: path, atomically: true, encoding: .utf8)
+    }
+
+    @Test func `a state file of format version 1 is read, and written the same`() throws {
+        let text = try Repository.text("Tests/Support/Fixtures/api-changes-1/changes.json")
+        let changes = try SavedChanges(parsing: Array(text.utf8), path: "")
+        let lineup = ChannelLineup(
+            try configuration(Repository.text("Tests/Support/Fixtures/api-changes-1/service.json5")), changes)
+        #expect(lineup.channels.map(\.title) == ["Late news", "film", "Müsic \"1\""])
+        #expect(lineup.channels.map(\.origin) == [.api, .file, .api] && lineup.channels[2].linger != nil)
+        #expect(lineup.channels[0].plan.labels["group"] == "" && lineup.channels[0].value["latency"] != nil)
+        #expect(lineup.discarded + lineup.refused == [] && changes.text == text)
+    }
+
+    @Test func `a new start has the same settings, and the service file's secrets are not copied`() throws {
+        let file = """
+            a: { source: 'srt://192.0.2.1:9?passphrase=only-in-the-file', title: 'A',
+              record: { output: '\(scratch.file("a.ts"))', segment: 10, keep: '1h' } },
+            b: { source: '\(Self.source)', access: 'token', title: 'B' }, c: '\(Self.source)'
+            """
+        var expected: [String: String]
+        do {
+            let service = try start(file)
+            #expect(access(scratch.file("state"), F_OK) != 0)
+            #expect(try service.send("patch", "a", "{ title: null, record: { keep: null } }") == "")
+            #expect(try service.send("patch", "a", "{ number: 1.10, record: { segment: 20 } }") == "")
+            #expect(try service.send("put", "a", service.shown("a")) == "")
+            #expect(try service.send("put", "b", "'udp://127.0.0.1:5006'") == "")
+            #expect(try service.send("delete", "c") == "")
+            #expect(try service.send("add", "d", "{ source: '\(Self.source)', title: 'x\\n\"\\\\y' }") == "")
+            #expect(try service.send("add", "d", "'\(Self.source)'").hasPrefix("412"))
+            #expect(try service.send("put", "e", "'\(Self.source)'") + service.send("delete", "e") == "")
+            expected = service.settings
+        }
+        #expect(!saved.contains("only-in-the-file") && !saved.contains("\"e\""), "\(saved)")
+        #expect(try JSONSerialization.jsonObject(with: Data(saved.utf8)) is [String: Any])
+        #expect(try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int == 0o600)
+        let service = try start(file)
+        #expect(service.settings == expected && service.channels["b"]?.access == .token)
+        #expect(
+            expected["a"]?.contains("only-in-the-file") == true && expected["a"]?.contains("1.10") == true)
+        #expect(try service.send("revert", "c") + service.send("revert", "b") == "")
+        #expect(service.channels["b"]?.title == "B" && service.channels["c"]?.origin == .file)
+        #expect(try service.send("revert", "d").hasPrefix("404") && !saved.contains("\"c\""))
+    }
+
+    @Test func `the service file's later change wins, with a warning and a copy`() throws {
+        do {
+            let service = try start(["a", "b", "c", "d"].map { "\($0): '\(Self.source)'," }.joined())
+            for name in ["a", "b", "c"] { try service.send("patch", name, "{ title: 'API' }") }
+            try service.send("delete", "d")
+            try service.send("put", "e", "{ source: '\(Self.source)', title: 'API' }")
+        }
+        let before = saved
+        let changed = ["b", "d", "e"].map { "\($0): { source: '\(Self.source)', title: 'File' }," }.joined()
+        let lineup = try start("a: { /* The same. */ source: \"\(Self.source)\" }, " + changed).lineup
+        #expect(lineup.channels.map(\.title) == ["API", "File", "File", "File"])
+        #expect(lineup.discarded.map { $0.prefix(9) } == ["b", "c", "d", "e"].map { "channel \($0)"[...] })
+        #expect(scratch.text("state/changes.json.old") == before && saved.split(separator: "\n").count == 3)
+    }
+
+    @Test func `a closed channel that does not run stays closed when it is replaced`() throws {
+        try start().send("put", "a", "{ source: '\(Self.source)', record: 'a.ts', access: 'token' }")
+        let service = try start(folders: false)
+        #expect(try service.channels.isEmpty && service.send("put", "a", "'\(Self.source)'") == "")
+        #expect(service.channels["a"]?.access == .token)
+    }
+
+    @Test func `a saved channel passes the API's checks, and stays saved when it fails them`() throws {
+        try start().send("put", "a", "{ source: '\(Self.source)', record: 'a.ts' }")
+        do {
+            let service = try start(folders: false)
+            #expect(service.channels.isEmpty && service.lineup.refused.first?.contains("no folders") == true)
+            #expect(try service.send("add", "a", "'\(Self.source)'").hasPrefix("412"))
+            try service.send("put", "b", "'\(Self.source)'")
+        }
+        #expect(try start().lineup.channels.map(\.name) == ["a", "b"])
+        for setting in [#""hook":"true""#, #""record":"/a.ts""#, #""sdp":"state/changes.json""#] {
+            let settings = #"{"source":"a.ts","to":"rtp://127.0.0.1:9",\#(setting)}"#
+            try store(#"{"version":1,"channels":[{"name":"a","settings":\#(settings)}]}"#)
+            let service = try start()
+            #expect(service.channels.isEmpty && service.lineup.refused.count == 1, "\(setting)")
+            #expect(try service.send("delete", "a") == "" && !saved.contains("source"))
+        }
+    }
+
+    @Test(arguments: [
+        ("", "is empty"), ("{\"version\":1,\"channels\":[\n{\"na", "damaged in line 2"),
+        ("[]", "no format version"),
+        (#"{"version":2,"streams":{}}"#, "has format version 2"), (#"{"version":1}"#, "a list of channels"),
+        (#"{"version":1,"channels":[{"name":"a"}]}"#, "damaged"),
+        (#"{"version":1,"channels":[{"name":"a","settings":{}},{"name":"a","settings":{}}]}"#, "damaged"),
+    ])
+    func `a state file that cannot be used is refused, and left as it is`(text: String, expected: String)
+        throws
+    {
+        try store(text)
+        let error = #expect(throws: PipelineError.self) { try start() }
+        #expect(error?.message.contains(expected) == true && error?.message.contains(path) == true)
+        #expect(saved == text)
+    }
+
+    @Test func `a change that cannot be saved is refused, and loses no earlier one`() throws {
+        let (service, second) = (try start(), try start())
+        try service.send("put", "a", "'\(Self.source)'")
+        let before = saved
+        #expect(try second.send("put", "b", "'\(Self.source)'").contains("another service uses"))
+        #expect(
+            #expect(throws: PipelineError.self) { try start() }?.message.contains("another service") == true)
+
+        try FileManager.default.createDirectory(atPath: path + ".new", withIntermediateDirectories: false)
+        #expect(try service.send("delete", "a").hasPrefix("500") && saved == before)
+        try FileManager.default.removeItem(atPath: path + ".new")
+        #expect(try service.send("put", "c", "'\(Self.source)'") == "" && saved.contains("\"a\""))
+
+        try store(before + " ")
+        // A reload that is refused later on has not taken the other program's change.
+        _ = try service.editor.lineup(for: configuration("{}"))
+        #expect(try service.send("delete", "a").contains("another program") && saved == before + " ")
+    }
+
+    @Test func `services have state files of their own, unless they have none`() throws {
+        let paths = try ["/etc/a.json5", "/etc/./b/../a.json5", "/etc/b.json5"].map { path in
+            try ServiceConfiguration(path: path) { _ in "{}" }.statePath
+        }
+        #expect(paths[0] == paths[1] && paths[0] != paths[2])
+        #expect(paths[0] == StateFile.defaultStem + "." + StateFile.digest(of: "/etc/a.json5") + ".json")
+
+        let read = try configuration("{ api: { 'state-file': false }, channels: { a: '\(Self.source)' } }")
+        let service = try Started(read)
+        #expect(try service.send("delete", "a") + service.send("put", "b", "'\(Self.source)'") == "")
+        #expect(try service.editor.lineup(for: read).channels.map(\.name) == ["a", "b"])
+        #expect(try Started(read).lineup.channels.map(\.name) == ["a"])
+        #expect(throws: PipelineError.self) { try configuration("{}").checkReload(of: read) }
+    }
+
+    @Test func `secrets are masked, and one that comes back masked is kept`() throws {
+        let service = try start(
+            """
+            a: { source: 'http://user:first-secret@192.0.2.1/a.ts', header: ['X-Key: second-secret', 'X-B: b'],
+              title: '*** A ***', to: ['rtmp://192.0.2.2/live/third-secret', 'rtmp://192.0.2.2/live/fourth-secret'] },
+            b: { source: '\(Self.source)', tree: true, token: 1234, hook: 'curl -u a:b' }
+            """)
+        let (before, shown) = (service.settings, service.shown("a"))
+        #expect(!shown.contains("-secret") && shown.contains("*** A ***"), "\(shown)")
+        #expect(service.shown("b").hasSuffix(#""tree":true,"token":"***","hook":"***"}"#))
+        #expect(try service.send("put", "a", shown) + service.send("patch", "a", shown) == "")
+        #expect(service.settings == before)
+
+        let (masked, mask) = ("'rtmp://192.0.2.2/live/***'", "masked secret")
+        #expect(try service.send("patch", "a", "{ to: [\(masked)] }").contains(mask))
+        #expect(try service.send("patch", "a", "{ to: [\(masked), '\(Self.source)', \(masked)] }") == "")
+        #expect(service.channels["a"]?.plan.destinations.map { $0.suffix(13) }.last == "fourth-secret")
+        #expect(try service.send("put", "a", shown.replacing("192.0.2.1", with: "192.0.2.3")).contains(mask))
+        #expect(try service.send("put", "c", shown).contains(mask))
+        // The service file's header goes to no other server.
+        let other = "source: 'http://192.0.2.3/a.ts'"
+        #expect(
+            try service.send("patch", "a", "{ \(other), header: ['X-Key: ***', 'X-B: ***'] }").hasPrefix(
+                "400"))
+        #expect(try service.send("patch", "a", "{ \(other), header: 'X-Key: ***' }").contains(mask))
+    }
+}

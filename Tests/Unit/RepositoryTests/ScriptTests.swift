@@ -1,0 +1,88 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// The scripts: each explains itself, and refuses what it does not know.
+struct ScriptTests {
+    static let scripts = (Repository.files(below: "scripts") + Repository.files(below: ".ci")).filter {
+        FileManager.default.isExecutableFile(atPath: Repository.path($0))
+    }
+
+    @Test("The scripts that people are told of are there")
+    func present() {
+        let names = [
+            "setup", "demo", "test", "check", "bench", "make-media", "make-test-media", "fuzz", "build",
+            "install",
+            "package", "lint", "test-ffmpeg",
+        ]
+        for name in names {
+            #expect(ScriptTests.scripts.contains("scripts/" + name), "\(name)")
+        }
+        #expect(ScriptTests.scripts.contains(".ci/run"))
+    }
+
+    @Test("Every script says with --help what it does", arguments: scripts)
+    func help(script: String) async throws {
+        let shown = try await run(Repository.path(script), ["--help"], within: 20)
+        let name = script.split(separator: "/").last.map(String.init) ?? script
+        #expect(shown.status == 0, "\(shown)")
+        #expect(shown.output.contains(name), "\(script) --help does not name itself")
+        #expect(shown.output.split(separator: "\n").count >= 3, "\(script) --help is too short")
+        #expect(shown.errors.isEmpty)
+    }
+
+    @Test("Every script refuses an unknown option with one sentence and status 2", arguments: scripts)
+    func unknownOption(script: String) async throws {
+        let shown = try await run(Repository.path(script), ["--no-such-option"], within: 20)
+        #expect(shown.status == 2, "\(shown)")
+        #expect(shown.errorLines.count == 1, "\(shown)")
+    }
+
+    @Test(
+        "A warning is an error for the tests, but not for a package that depends on this one",
+        arguments: ["", "1"])
+    func warnings(strict: String) async throws {
+        let scratch = try Scratch()
+        let words = [
+            "package", "--package-path", Repository.root.path, "--scratch-path", scratch.path, "dump-package",
+        ]
+        let dumped = try await Running("swift", words, environment: ["FRESHET_STRICT": strict]).end(
+            within: 120)
+        #expect(dumped.status == 0, "\(dumped)")
+        #expect(dumped.output.contains("treatAllWarnings") == (strict == "1"))
+    }
+
+    @Test(
+        "The README check fails on a command that does not do its job",
+        arguments: [
+            ("```sh\nfreshet fails\n```", "ended with status 1"),
+            ("```sh\nfreshet record show.mkv\n```", "left nothing in show.mkv"),
+            ("```\nfreshet record\n```", "mark the block"),
+            ("```text\nsource -> viewer\n```", "has no commands"),
+            ("```text\nfreshet record\n```", "page.md:2: this command would not be run"),
+            ("Run:\n\n    freshet record\n", "page.md:3: this command would not be run"),
+            ("```zsh\nls\n```", "mark the block"),
+            ("~~~sh\nfreshet fails\n~~~", "ended with status 1"),
+            ("```sh\nfreshet record\n", "is not closed"),
+            ("```sh\nfreshet top 'freshet://a/b?pin=…'\n```", "prints a pin"),
+            ("```sh\nfreshet serve\n```\nOpen `http://127.0.0.1:8080/`.", "nothing is served at"),
+        ])
+    func readme(page: String, complaint: String) async throws {
+        let scratch = try Scratch()
+        try page.write(toFile: scratch.file("page.md"), atomically: false, encoding: .utf8)
+        let program = page.contains("fails") ? "/bin/false" : "/bin/true"
+        let checked = try await run(
+            Repository.path("Tests/System/Scripts/readme.py"), [program, scratch.file("page.md")])
+        #expect(checked.status == 1 && checked.errors.contains(complaint), "\(checked)")
+    }
+
+    @Test("Every bash script stops at its first mistake")
+    func strict() throws {
+        for script in ScriptTests.scripts {
+            let text = try Repository.text(script)
+            guard text.hasPrefix("#!/usr/bin/env bash") else { continue }
+            #expect(
+                text.contains("\nset -euo pipefail\n") || text.contains("\nset -uo pipefail\n"), "\(script)")
+        }
+    }
+}
