@@ -1,9 +1,12 @@
 import Foundation
+import Testing
 
 /// Something did not come about in time.
 public struct TimedOut: Error, CustomStringConvertible {
     /// What was waited for.
     public let description: String
+    /// The place of the `timing` block inside which the error was thrown.
+    var timingLocation: SourceLocation?
 
     /// A failure to see `what`.
     public init(_ what: String) { description = "waited in vain for \(what)" }

@@ -9,6 +9,7 @@ import os
 import signal
 import ssl
 import subprocess
+import sys
 import tempfile
 import time
 import urllib.request
@@ -20,6 +21,8 @@ from browsers import Chromium, Firefox
 
 GATEWAY = "https://10.0.0.1:8443"
 API_TOKEN = "api-token"
+# The exit status when only timing checks have failed: EX_TEMPFAIL of sysexits.h.
+TIMING_STATUS = 75
 SITE = """
 ip netns add rN; ip -n rN link set lo up; ip netns exec rN sh -c 'echo 1 > /proc/sys/net/ipv4/ip_forward'
 ip link add upN type veth peer name wan netns rN; ip addr add 10.0.N.1/24 dev upN; ip link set upN up
@@ -83,6 +86,7 @@ class Company(ExitStack):
         self.folder = self.enter_context(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
         self.browsers: dict[tuple[str, str], Any] = {}
         self.processes: list[subprocess.Popen[bytes]] = []
+        self.has_timing_failure = False
         self.pem = os.path.join(self.folder, "tls.pem")
         shell("mount -t tmpfs none /run; ip link set lo up; ip addr add 10.0.0.1/32 dev lo\n"
               "echo 1 > /proc/sys/net/ipv4/ip_forward; nft add table inet t\n"
@@ -100,14 +104,27 @@ class Company(ExitStack):
         self.processes.append(process)
         return process
 
+    def expect_timing(self, holds: object, message: str) -> None:
+        """A check that a stall of the host can fail. The case goes on, so that its other checks still count."""
+        if not holds:
+            print(f"timing: {message}", file=sys.stderr, flush=True)
+            self.has_timing_failure = True
+
+    def expect_consecutive(self, page: Page, numbers: list[int]) -> None:
+        """A stall can make a page skip fragments, but not repeat or reorder them."""
+        assert numbers == sorted(set(numbers)), f"page {page.id}: {numbers}"
+        self.expect_timing(numbers[-1] - numbers[0] + 1 == len(numbers), f"page {page.id} has skipped fragments: {numbers}")
+
     def stop(self) -> None:
-        """Stops the programs that still run. Fails if one has crashed, now or before."""
+        """Stops the programs that still run. Fails if one has crashed, now or before, or if a timing check has failed."""
         for process in self.processes:
             process.terminate()
         for process in self.processes:
             status = process.wait(90)
             if status < 0 and -status not in (signal.SIGINT, signal.SIGTERM, signal.SIGKILL):
                 raise SystemExit(f"{process.args!r} died of signal {-status}\n{self.log()}")
+        if self.has_timing_failure:
+            raise SystemExit(TIMING_STATUS)
 
     def write(self, settings: dict[str, Any], host: str | None = None) -> str:
         """Writes the service file of `host`, with HTTPS on port 8443."""

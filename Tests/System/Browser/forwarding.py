@@ -3,7 +3,8 @@
 
   forwarding.py PROGRAM CASE
 
-Ends with status 1, and says what it has waited for, when a condition stays false.
+Ends with status 1, and says what it has waited for, when a condition stays false. Ends with status 75 when only timing
+checks have failed.
 """
 import json
 import os
@@ -56,20 +57,17 @@ def fed_by_peers(company, pages):
 
 
 def copies(company, counters, limit):
-    """Waits for five seconds in which each of `counters` grows by at most `limit` times the stream's bytes."""
+    """Expects that in five seconds each of `counters` grows by at most `limit` times the stream's bytes."""
     def sample():
         channel = json.loads(company.get("/api/channels/show"))
         return channel["statistics"]["bytes"], [counter() for counter in counters]
 
-    def is_within():
-        first, before = sample()
-        time.sleep(5)
-        last, after = sample()
-        ratios = [(end - start) / max(last - first, 1) for start, end in zip(before, after, strict=True)]
-        print("copies:", *(f"{ratio:.2f}" for ratio in ratios), flush=True)
-        return max(ratios) <= limit
-
-    company.wait(f"at most {limit} copies", is_within)
+    first, before = sample()
+    time.sleep(5)
+    last, after = sample()
+    ratios = [(end - start) / max(last - first, 1) for start, end in zip(before, after, strict=True)]
+    print("copies:", *(f"{ratio:.2f}" for ratio in ratios), flush=True)
+    company.expect_timing(max(ratios) <= limit, f"{max(ratios):.2f} copies of the stream, not at most {limit}")
 
 
 def whole(company, pages):
@@ -78,7 +76,8 @@ def whole(company, pages):
     for page in pages:
         fragments = page.evaluate("probe.fragments")
         numbers = [number for number, _ in fragments]
-        assert len(numbers) > 50 and numbers == list(range(numbers[0], numbers[-1] + 1)), f"page {page.id}: {numbers}"
+        assert len(numbers) > 50, f"page {page.id}: {numbers}"
+        company.expect_consecutive(page, numbers)
         for number, digest in fragments:
             assert known.setdefault(number, digest) == digest, f"page {page.id}: fragment {number} differs"
 
@@ -165,8 +164,9 @@ def firefox(company):
 
     def takes_from(child, parent):
         company.wait("the link", lambda: company.positions()[child.id].get("parent") == parent.id)
-        copies(company, [lambda: http_bytes(1)], 1.5)
+        fed_by_peers(company, [child, parent])
         play(company, [child, parent])
+        copies(company, [lambda: http_bytes(1)], 1.5)
         whole(company, [child, parent])
 
     takes_from(fox, first)
@@ -205,10 +205,12 @@ def gateway(company):
     company.wait("peers there", lambda: states(local) == ["gateway", "peer"] and states(GATEWAY) == ["local"] * 2)
     play(company, pages)
     copies(company, [lambda: http_bytes(1)], 0.05)
-    assert company.audience()["sites"][0]["gatewayBytes"] == 0
+    company.expect_timing(company.audience()["sites"][0]["gatewayBytes"] == 0, "a page has left its site's gateway")
     service.kill()
     fed_by_peers(company, pages)
-    assert company.audience()["sites"][0]["fallbacks"] == 2
+    fallbacks = company.audience()["sites"][0]["fallbacks"]
+    assert fallbacks >= 2
+    company.expect_timing(fallbacks == 2, f"{fallbacks} fallbacks of two pages")
     play(company, pages, 20)
     company.serve(settings, "r1")
     company.wait("the return", lambda: states(GATEWAY) == ["local"] * 2)

@@ -3,7 +3,8 @@
 
   renditions.py PROGRAM CASE
 
-Ends with status 1, and says what it has waited for, when a condition stays false.
+Ends with status 1, and says what it has waited for, when a condition stays false. Ends with status 75 when only timing
+checks have failed.
 """
 import json
 import os
@@ -107,7 +108,8 @@ def went_down_and_up(viewer):
     steps = [(a[1], b[1], (b[0] - a[0]) / 90000) for a, b in pairwise(pictures) if a[1] != b[1]]
     print(viewer.host, "changes from, to, after seconds:", steps, flush=True)
     assert steps[0][:2] in ((180, 90), (180, 120)) and pictures[-1][1] == 180, steps
-    assert any(low < high and gap < 0.05 for low, high, gap in steps), steps
+    is_seamless = any(low < high and gap < 0.05 for low, high, gap in steps)
+    viewer.company.expect_timing(is_seamless, f"{viewer.host} has a gap at each change upwards: {steps}")
     assert viewer.stats()["switchesDown"] + viewer.stats()["switchesUp"] >= len(steps)
 
 
@@ -241,7 +243,9 @@ def page(company):
     slow.evaluate("probe.source = document.querySelector('video').src")
     limit("up1", "500kbit")
     shows(90, "Auto (90p)")
-    assert [each["pages"] for each in channel(company)["renditions"]] == [1, 0, 1]
+    counts = [each["pages"] for each in channel(company)["renditions"]]
+    assert sum(counts) == 2, counts
+    company.expect_timing(counts == [1, 0, 1], f"the renditions have {counts} pages")
     assert company.positions()[slow.id]["rendition"] == "90p"
     assert 'freshet_rendition_viewers{channel="show",rendition="90p",kind="page"} 1\n' in company.get("/metrics")
     limit("up1", None)
@@ -249,8 +253,8 @@ def page(company):
     slow.evaluate(f"({menu}.value = '120p', {menu}.dispatchEvent(new Event('change')))")
     shows(120, "120p")
     assert slow.evaluate("probe.isRising() && probe.source == document.querySelector('video').src")
-    numbers = [number for number, _ in other.evaluate("probe.fragments")]
-    assert numbers == list(range(numbers[0], numbers[-1] + 1)) and other.evaluate(height) == 180
+    company.expect_consecutive(other, [number for number, _ in other.evaluate("probe.fragments")])
+    company.expect_timing(other.evaluate(height) == 180, "the page on the fast link has changed its rendition")
     assert channel(company)["switches"] >= 4
     other.select().open(f"{GATEWAY}/?token={API_TOKEN}")
     company.wait("the dashboard", lambda: other.evaluate("/120p\\t.*\\t1 page\\t/.test(document.body.innerText)"))

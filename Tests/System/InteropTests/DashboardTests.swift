@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// The dashboard and the player page in a real Chromium, at a phone's width.
-@Suite(.timeLimit(.minutes(10)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(10)))
 struct DashboardTests {
     private static let title = "<img src=x onerror=alert(1)> & news"
     private static let status = "document.getElementById('word').textContent"

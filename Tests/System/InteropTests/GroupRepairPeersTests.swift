@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Plain players share a group with Freshet viewers that lose packets and are repaired.
-@Suite(.timeLimit(.minutes(15)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(15)), .rerunAfterStall)
 struct GroupRepairPeersTests {
     private func rtpbin(_ place: Place, _ output: String) -> [String] {
         func source(_ port: Int) -> [String] {
@@ -50,7 +50,7 @@ struct GroupRepairPeersTests {
             for player in players { try await player.stop(SIGINT) }
             for output in ["rtpbin.ts", "multicat.ts", "2.ts"] {
                 let found = difference(input, scratch.file(output))
-                #expect(found == nil, "\(output): \(found ?? "")")
+                timing { #expect(found == nil, "\(output): \(found ?? "")") }
             }
             let counted = try Statistics(scratch.file("stats2"))
             #expect(counted["recovered"] > 20)

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// HLS, played by Chromium and FFmpeg.
-@Suite(.timeLimit(.minutes(10)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(10)))
 struct HLSTests {
     /// A reverse proxy from the first port to the second, which holds each request until the server answers. FFmpeg
     /// gives up at the first refused connection.
@@ -143,7 +143,7 @@ struct HLSTests {
                 try await clip(seconds: 4), Place.local(), "http://127.0.0.1:\(Place.local().port)"
             )
             let watch = try await Freshet.startReceiver(
-                "watch", stream.url(), "--out", site, listeningOn: stream)
+                "watch", stream.url(), "--latency", "1000", "--out", site, listeningOn: stream)
             try await wait(for: "the server", within: 30) { watch.errors.contains("watch at") }
             let sender = try Freshet.start("send", clip, "--to", stream.url())
             let get = ["-sf", "--retry", "30", "--retry-delay", "1", site + "/index.m3u8"]

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// What Freshet sends, others receive.
-@Suite(.timeLimit(.minutes(15)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(15)))
 struct PeersReceiveTests {
     /// A program that writes the very bytes it gets.
     enum ExactPeer: String, CaseIterable, Sendable {
@@ -20,7 +20,7 @@ struct PeersReceiveTests {
     }
 
     @Test(
-        "Programs that keep the bytes get a transport stream bit by bit",
+        "Programs that keep the bytes get a transport stream bit by bit", .rerunAfterStall,
         arguments: [
             (ExactPeer.gstreamer, "rtp"), (.gstreamer, "udp"), (.multicat, "rtp"), (.multicat, "udp"),
             (.ffmpeg, "udp"),
@@ -33,7 +33,7 @@ struct PeersReceiveTests {
             let output = scratch.file("out.ts")
             try await receive(peer, scheme, input, output)
             let found = difference(input, output)
-            #expect(found == nil, "\(peer) over \(scheme): \(found ?? "")")
+            timing { #expect(found == nil, "\(peer) over \(scheme): \(found ?? "")") }
         }
     }
 
@@ -49,8 +49,12 @@ struct PeersReceiveTests {
             ? try network.startAsUser(command[0], Array(command.dropFirst()))
             : try network.start(command[0], Array(command.dropFirst()))
         try await place.isHeard(by: receiver)
-        // FFmpeg empties its sockets some time after it has opened them, and nothing tells when it is done.
-        if peer == .ffmpeg { try await Task.sleep(for: .seconds(1)) }
+        // FFmpeg empties its sockets after it has opened them. Then it sleeps until a packet comes.
+        if peer == .ffmpeg {
+            try await wait(for: "FFmpeg to be ready", within: 30) {
+                try kernelTable("/proc/\(receiver.identifier)/status").contains("(sleeping)")
+            }
+        }
         let sent = try await network.start(
             Freshet.path, ["send", input, "--to", place.url(scheme)] + options
         ).end()
@@ -63,6 +67,7 @@ struct PeersReceiveTests {
 
     @Test(
         "Programs that take RTP apart get the frames, unchanged and in order, also of a signed stream",
+        .rerunAfterStall,
         arguments: [ExactPeer.ffmpeg, .vlc], [false, true])
     func frames(peer: ExactPeer, isSigned: Bool) async throws {
         try await Turnstile.shared.pass {
@@ -76,9 +81,11 @@ struct PeersReceiveTests {
             let got = try await Frames.decodedVideo(of: output)[0].hashes
             // Both begin with a keyframe, the first or the second; VLC drops what it has not written when it is stopped.
             let share = peer == .ffmpeg ? 0.79 : 0.6
-            #expect(
-                Double(got.count) >= share * Double(sent.count),
-                "\(peer): \(got.count) of \(sent.count) frames")
+            timing {
+                #expect(
+                    Double(got.count) >= share * Double(sent.count),
+                    "\(peer): \(got.count) of \(sent.count) frames")
+            }
             // At the cut a frame may wait for one that never came.
             #expect(
                 isStretch(got.dropLast(4), of: sent),
@@ -130,12 +137,6 @@ struct PeersReceiveTests {
             try await sender.stop()
         }
     }
-}
-
-/// The size of a file; 0 when there is none.
-func fileSize(_ path: String) -> Int {
-    let attributes = try? FileManager.default.attributesOfItem(atPath: path)
-    return (attributes?[.size] as? NSNumber)?.intValue ?? 0
 }
 
 /// Streams cut to whole datagrams of seven packets: GStreamer's payloader keeps a shorter last one to itself, and

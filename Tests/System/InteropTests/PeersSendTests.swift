@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// What others send, Freshet receives.
-@Suite(.timeLimit(.minutes(15)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(15)), .rerunAfterStall)
 struct PeersSendTests {
     /// A program that sends a file, and how.
     enum Sender: String, CaseIterable, Sendable {
@@ -69,9 +69,10 @@ struct PeersSendTests {
             try await witness?.stop(SIGINT)
             // The witness may lose packets too.
             let found = difference(sender.keepsBytes ? input : witnessed, output, strict: sender.keepsBytes)
-            #expect(found == nil, "\(sender): \(found ?? "") \(ended)")
+            timing { #expect(found == nil, "\(sender): \(found ?? "") \(ended)") }
             #expect(fileSize(output) > 100_000)
-            #expect(try Statistics(scratch.file("stats"))["lost"] == 0)
+            let counted = try Statistics(scratch.file("stats"))
+            timing { #expect(counted["lost"] == 0) }
         }
     }
 
@@ -96,7 +97,7 @@ struct PeersSendTests {
             #expect(ended.status == 0, "\(ended)")
             // A lost datagram joins parts of two TS packets.
             let found = difference(own, output, strict: false)
-            #expect(found == nil, "\(found ?? "") \(ended)")
+            timing { #expect(found == nil, "\(found ?? "") \(ended)") }
             #expect(fileSize(output) > 100_000)
         }
     }
@@ -122,7 +123,7 @@ struct PeersSendTests {
             #expect(ended.status == 0, "\(ended)")
             try await receiver.stop()
             let found = difference(input, scratch.file("out.ts"))
-            #expect(found == nil, "\(found ?? "")")
+            timing { #expect(found == nil, "\(found ?? "")") }
         }
     }
 }

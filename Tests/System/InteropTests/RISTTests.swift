@@ -3,9 +3,10 @@ import TestSupport
 import Testing
 
 /// RIST Simple Profile with the programs that people have, over a link that loses 5 % each way.
-@Suite(.serialized, .timeLimit(.minutes(15)), .judgedUndisturbed)
+@Suite(.serialized, .timeLimit(.minutes(15)), .rerunAfterStall)
 struct RISTTests {
     private static let link = "loss=5% delay=10"
+    private static let seed = 3
     private static let ffmpeg = ["ffmpeg", "-hide_banner", "-nostdin", "-loglevel", "error", "-y"]
 
     /// A program that sends what it gets as bare UDP on a port of this host.
@@ -86,40 +87,28 @@ struct RISTTests {
         return got.elementsEqual(sent[start...].prefix(got.count)) ? nil : "there is a hole"
     }
 
-    /// None of these programs can help it when the machine lets them wait for longer than their latency, so each
-    /// has three tries, on three links.
-    private func inThreeTries(_ body: (_ seed: Int) async throws -> String?) async throws {
-        var faults: [String] = []
-        for seed in 3..<6 {
-            guard let fault = try await body(seed) else { return }
-            faults.append(fault)
-        }
-        Issue.record("\(faults)")
-    }
-
     @Test("What others send over a lossy link is recorded whole", arguments: Sender.allCases)
     func received(sender: Sender) async throws {
         try await Turnstile.shared.pass {
-            try await inThreeTries { seed in
-                let scratch = try Scratch()
-                let input = try await WholeDatagrams.file("cbr-8.ts", in: scratch)
-                let (feed, place) = (Place.local(), Place.local())
-                let path = try await EmulatedPath(to: place, both: RISTTests.link, seed: seed)
-                let output = scratch.file("out.ts")
-                let recorder = try await Freshet.startReceiver(
-                    "record", place.url("rist"), output, "--latency", "1000", "--timeout", "5", "--stats",
-                    scratch.file("stats"), listeningOn: place)
-                let command = sender.command(from: feed, to: path.entrance)
-                let peer = try Running(command[0], Array(command.dropFirst()))
-                try await feed.isHeard(by: peer)
-                let sent = try await Freshet.run("send", input, "--to", feed.url("udp", "control=off"))
-                #expect(sent.status == 0, "\(sent)")
-                try await recorder.end(within: 20)
-                peer.signal(SIGTERM)
-                let figures = try await path.figures()
-                #expect(figures.forward["lost.random"] > 20)
-                return try fault(input, output).map { "\($0) \(scratch.text("stats").suffix(700))" }
-            }
+            let scratch = try Scratch()
+            let input = try await WholeDatagrams.file("cbr-8.ts", in: scratch)
+            let (feed, place) = (Place.local(), Place.local())
+            let path = try await EmulatedPath(to: place, both: RISTTests.link, seed: RISTTests.seed)
+            let output = scratch.file("out.ts")
+            let recorder = try await Freshet.startReceiver(
+                "record", place.url("rist"), output, "--latency", "1000", "--timeout", "5", "--stats",
+                scratch.file("stats"), listeningOn: place)
+            let command = sender.command(from: feed, to: path.entrance)
+            let peer = try Running(command[0], Array(command.dropFirst()))
+            try await feed.isHeard(by: peer)
+            let sent = try await Freshet.run("send", input, "--to", feed.url("udp", "control=off"))
+            #expect(sent.status == 0, "\(sent)")
+            try await recorder.end(within: 20)
+            peer.signal(SIGTERM)
+            let figures = try await path.figures()
+            #expect(figures.forward["lost.random"] > 20)
+            let found = try fault(input, output)
+            timing { #expect(found == nil, "\(scratch.text("stats").suffix(700))") }
         }
     }
 
@@ -128,31 +117,30 @@ struct RISTTests {
         arguments: Receiver.allCases)
     func sent(receiver: Receiver) async throws {
         try await Turnstile.shared.pass {
-            try await inThreeTries { seed in
-                let scratch = try Scratch()
-                let input = try await WholeDatagrams.file("cbr-8.ts", in: scratch)
-                let (place, next) = (Place.local(), Place.local())
-                let path = try await EmulatedPath(to: place, both: RISTTests.link, seed: seed)
-                let output = scratch.file("out.ts")
-                var recorder: Running?
-                if receiver == .ristreceiver {
-                    recorder = try await Freshet.startReceiver(
-                        "record", next.url("udp", "control=off"), output, "--timeout", "5", listeningOn: next)
-                }
-                let command = receiver.command(at: place, next: next, output: output)
-                let peer = try Running(command[0], Array(command.dropFirst()))
-                try await place.isHeard(by: peer)
-                let sent = try await Freshet.run(
-                    "send", input, "--to", path.entrance.url("rist"), "--history", "5s", "--stats",
-                    scratch.file("stats"))
-                #expect(sent.status == 0, "\(sent)")
-                if let recorder { try await recorder.end(within: 20) } else { try await settle(output) }
-                // FFmpeg waits for the next packet before it looks at other signals.
-                try await peer.stop(SIGKILL)
-                let figures = try await path.figures()
-                #expect(figures.forward["lost.random"] > 20)
-                return difference(input, output).map { "\($0) \(scratch.text("stats").suffix(700))" }
+            let scratch = try Scratch()
+            let input = try await WholeDatagrams.file("cbr-8.ts", in: scratch)
+            let (place, next) = (Place.local(), Place.local())
+            let path = try await EmulatedPath(to: place, both: RISTTests.link, seed: RISTTests.seed)
+            let output = scratch.file("out.ts")
+            var recorder: Running?
+            if receiver == .ristreceiver {
+                recorder = try await Freshet.startReceiver(
+                    "record", next.url("udp", "control=off"), output, "--timeout", "5", listeningOn: next)
             }
+            let command = receiver.command(at: place, next: next, output: output)
+            let peer = try Running(command[0], Array(command.dropFirst()))
+            try await place.isHeard(by: peer)
+            let sent = try await Freshet.run(
+                "send", input, "--to", path.entrance.url("rist"), "--history", "5s", "--stats",
+                scratch.file("stats"))
+            #expect(sent.status == 0, "\(sent)")
+            if let recorder { try await recorder.end(within: 20) } else { try await settle(output) }
+            // FFmpeg waits for the next packet before it looks at other signals.
+            try await peer.stop(SIGKILL)
+            let figures = try await path.figures()
+            #expect(figures.forward["lost.random"] > 20)
+            let found = difference(input, output)
+            timing { #expect(found == nil, "\(scratch.text("stats").suffix(700))") }
         }
     }
 

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Plain players at any point of a relay tree.
-@Suite(.timeLimit(.minutes(15)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(15)), .rerunAfterStall)
 struct TreePeersTests {
     /// A program that plays, what it writes, and how much of it must be there.
     private struct Player {
@@ -38,19 +38,23 @@ struct TreePeersTests {
         func expect(_ input: String, _ sent: [String]) async throws {
             guard let share else {
                 let found = difference(input, output)
-                #expect(found == nil, "\(name): \(found ?? "")")
+                timing { #expect(found == nil, "\(name): \(found ?? "")") }
                 return
             }
             let got = try await Frames.decodedVideo(of: output).first?.hashes ?? []
-            #expect(
-                Double(got.count) >= share * Double(sent.count),
-                "\(name): \(got.count) of \(sent.count) frames")
+            timing {
+                #expect(
+                    Double(got.count) >= share * Double(sent.count),
+                    "\(name): \(got.count) of \(sent.count) frames")
+            }
             // At the cut a frame may wait for one that never came.
             let stretch = Array(got.dropLast(4))
             let start = stretch.first.flatMap { sent.firstIndex(of: $0) } ?? sent.count
-            #expect(
-                Array(sent[start...].prefix(stretch.count)) == stretch,
-                "\(name) has frames that were not sent, or not in this order")
+            timing {
+                #expect(
+                    Array(sent[start...].prefix(stretch.count)) == stretch,
+                    "\(name) has frames that were not sent, or not in this order")
+            }
         }
     }
 
@@ -89,7 +93,7 @@ struct TreePeersTests {
                 #expect(ended.status == 0, "\(ended)")
             }
             let found = difference(input, recorded)
-            #expect(found == nil, "the recorder: \(found ?? "")")
+            timing { #expect(found == nil, "the recorder: \(found ?? "")") }
             let frames = try await Frames.decodedVideo(of: input)[0].hashes
             for player in players {
                 // One that buffers may write its last bytes only when it is stopped: the comparison decides.

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// The viewer's page in Chromium and Firefox. `Tests/System/Browser/look.py` takes the steps.
-@Suite(.serialized, .timeLimit(.minutes(10)), .judgedUndisturbed)
+@Suite(.serialized, .timeLimit(.minutes(10)))
 struct ViewerPageTests {
     private static let page = "http://127.0.0.1:8080"
     private static let video = "document.querySelector('video')"

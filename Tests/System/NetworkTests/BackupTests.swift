@@ -29,15 +29,20 @@ struct BackupTests {
             ["-v", "error", "-re", "-stream_loop", "100", "-i", clip, "-c", "copy", "-f", format, url])
     }
 
-    /// The widths of the pictures of `file`, without repetitions.
-    private func widths(of file: String) async throws -> [Int] {
-        let probed = try await run(
+    /// Starts ffprobe, which prints the width of each picture of `file`.
+    private func probeWidths(of file: String) throws -> Running {
+        try Running(
             "ffprobe",
             [
                 "-v", "quiet", "-select_streams", "v", "-show_entries", "frame=width", "-of",
                 "default=nw=1:nk=1",
             ]
                 + [scratch.file(file)])
+    }
+
+    /// The widths of the pictures of `file`, without repetitions.
+    private func widths(of file: String) async throws -> [Int] {
+        let probed = try await probeWidths(of: file).end()
         return probed.output.split(separator: "\n").compactMap { Int($0) }
             .reduce(into: []) { if $0.last != $1 { $0.append($1) } }
     }
@@ -61,7 +66,7 @@ struct BackupTests {
         #expect(decoded.errors == "", "\(file)")
     }
 
-    @Test(.judgedUndisturbed)
+    @Test
     func `a slate plays while the publisher is away, and viewers stay connected`() async throws {
         let (show, slate) = (
             try await clip("show.flv", width: 160), try await clip("slate.mp4", width: 128, rate: 44100)
@@ -84,8 +89,11 @@ struct BackupTests {
         try await waitForWidths([128, 160], in: files, served.process)
         try await served.channel("a", is: "running")
         first.signal(SIGKILL)
-        try await Task.sleep(for: .seconds(5))
         try await waitForWidths([128, 160, 128], in: files, served.process)
+        // With the second before the failover, the publisher is away for five seconds.
+        try await waitForOutput(of: probeWidths(of: "http.ts"), within: 60) {
+            $0.split(separator: "\n").reversed().prefix { $0 == "128" }.count >= 40
+        }
         let away = try await served.channel("a", is: "degraded")["statistics"] as? [String: Any]
         #expect(away?["onBackup"] as? Bool == true && away?["failovers"] as? Int ?? 0 >= 2)
         let second = try encoder(show, format: "flv", to: url)
@@ -96,7 +104,7 @@ struct BackupTests {
         try await expectClean("a.ts")
     }
 
-    @Test(.judgedUndisturbed) func `a live backup replaces a received stream`() async throws {
+    @Test func `a live backup replaces a received stream`() async throws {
         let (main, other, out) = (Place.local(), Place.local(), Place.local())
         let (show, spare) = (try await clip("show.ts", width: 160), try await clip("spare.ts", width: 128))
         let recorder = try await Freshet.startReceiver(
@@ -116,7 +124,7 @@ struct BackupTests {
         _ = try await recorder.stop()
     }
 
-    @Test(.judgedUndisturbed) func `a second encoder publishes to the backup`() async throws {
+    @Test func `a second encoder publishes to the backup`() async throws {
         let (port, out) = (Place.local().port, Place.local())
         let spare = try await clip("spare.flv", width: 128)
         let recorder = try await Freshet.startReceiver(
@@ -135,7 +143,7 @@ struct BackupTests {
         _ = try await recorder.stop()
     }
 
-    @Test(.judgedUndisturbed) func `a source that cannot be demuxed does not end the backup`() async throws {
+    @Test func `a source that cannot be demuxed does not end the backup`() async throws {
         let (main, out) = (Place.local(), Place.local())
         var scrambled = Array(try Data(contentsOf: URL(filePath: try await clip("show.ts", width: 160))))
         for start in stride(from: 0, to: scrambled.count, by: 188) where scrambled[start + 1] & 0x1F == 1 {
@@ -176,18 +184,5 @@ struct BackupTests {
         let ended = try await sender.stop(within: 30)
         #expect(ended.status == 0 && ended.errorLines.count < 10, "\(ended)")
         _ = try await recorder.stop()
-    }
-
-    @Test(arguments: [
-        ("missing.mp4", 1, "cannot open missing.mp4"),
-        ("freshet://127.0.0.1:9/a", 2, "must be a file or a URL"),
-    ])
-    func `a backup that cannot be used is refused at the start`(backup: String, status: Int32, text: String)
-        async throws
-    {
-        let ended = try await Freshet.run(
-            "send", "http://127.0.0.1:\(Place.local().port)/", "--backup", backup, "--to", Place.local().url()
-        )
-        #expect(ended.status == status && ended.errors.contains(text), "\(ended)")
     }
 }

@@ -28,7 +28,8 @@ struct ChatTests {
         let (scratch, network) = (try Scratch(), try await Namespace())
         let rules = """
             PATH=$PATH:/usr/sbin:/sbin; nft 'add table ip t; add chain ip t in { type filter hook input priority 0; }; \
-            add rule ip t in meta l4proto udp numgen random mod 10 == 0 drop'
+            add rule ip t in meta l4proto udp meta mark set numgen inc mod 1000000 \
+            jhash meta mark mod 10 seed 1 == 0 drop'
             """
         let lossy = try await network.start("sh", ["-c", rules]).end()
         try #require(lossy.status == 0, "\(lossy)")

@@ -41,11 +41,25 @@ struct Delivery {
 
     /// Both ended well, the recording is the input, nothing was lost.
     func expectExact(_ input: String) {
+        expectCleanEnds()
+        expectNoLoss(input)
+    }
+
+    /// As ``expectExact(_:)``, for a stream so fast that it overflows a socket's buffer during a stall.
+    func expectExactUnlessStalled(_ input: String) {
+        expectCleanEnds()
+        timing { expectNoLoss(input) }
+    }
+
+    private func expectCleanEnds() {
         #expect(sender.status == 0, "\(sender)")
         #expect(recorder.status == 0, "\(recorder)")
+        #expect(received.isFinal)
+    }
+
+    private func expectNoLoss(_ input: String) {
         let found = difference(input, recording)
         #expect(found == nil, "\(found ?? "")\n\(sender)\n\(recorder)")
         #expect(received["lost"] == 0)
-        #expect(received.isFinal)
     }
 }

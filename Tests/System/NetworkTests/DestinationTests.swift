@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Of several destinations some fail, and the others get the stream as if they were alone.
-@Suite(.timeLimit(.minutes(10)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(10)), .rerunAfterStall)
 struct DestinationTests {
     /// Packets for a host that does not answer ARP wait in the kernel, and are charged to the sender's socket. Twenty
     /// hosts are more than one split of that socket separates.
@@ -35,9 +35,9 @@ struct DestinationTests {
                 "\(sent)")
             try await recorder.end(within: 15)
             let found = difference(input, scratch.file("out.ts"))
-            #expect(found == nil, "\(found ?? "")")
+            timing { #expect(found == nil, "\(found ?? "")") }
             let counted = try Statistics(scratch.file("stats"))
-            neverExcused { #expect(counted["duplicates"] == 0 && counted["sourceChanges"] == 1) }
+            #expect(counted["duplicates"] == 0 && counted["sourceChanges"] == 1)
         }
     }
 }

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// `freshet doctor` on a host with two networks, where one thing after another is wrong.
-@Suite(.timeLimit(.minutes(10)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(10)))
 struct DoctorTests {
     private static let hosts = """
         hosts s v
@@ -18,7 +18,7 @@ struct DoctorTests {
     ) async throws {
         let program =
             (isPrivileged ? [] : ["setpriv", "--bounding-set=-all"]) + [
-                Freshet.path, "doctor", "--for", "1s",
+                Freshet.path, "doctor", "--for", "2s",
             ]
         let doctors = try cases.map { try network.start("v", program: program + [$0.url]) }
         for (doctor, expected) in zip(doctors, cases) {

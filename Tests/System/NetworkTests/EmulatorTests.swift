@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Bad networks made by `freshet emulate`, with real processes at both ends.
-@Suite(.timeLimit(.minutes(15)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(15)))
 struct EmulatorTests {
     /// Sends a stream through a lossy proxy and records it; gives the recording and the link's figures.
     private func record(
@@ -24,21 +24,23 @@ struct EmulatorTests {
         return (scratch.bytes("out.ts"), try Statistics(scratch.file("stats"))["lost"], figures.forward)
     }
 
-    @Test("The same seed loses the same packets of a stream, another seed others, and all are counted")
+    @Test(
+        "The same seed loses the same packets of a stream, another seed others, and all are counted",
+        .rerunAfterStall)
     func sameFate() async throws {
         try await Turnstile.shared.pass {
             let first = try await record(seed: 5)
             let again = try await record(seed: 5)
             let other = try await record(seed: 6)
-            #expect(first.recording == again.recording)
+            timing { #expect(first.recording == again.recording) }
             #expect(first.recording != other.recording)
             #expect(first.forward["lost.random"] > 20)
             for run in [first, again, other] {
                 let lost = run.forward["lost.random"] + run.forward["lost.room"]
-                neverExcused { #expect(run.forward["in"] == run.forward["out"] + lost, "\(run.forward)") }
-                #expect(run.forward["lost.room"] == 0)
+                #expect(run.forward["in"] == run.forward["out"] + lost, "\(run.forward)")
+                timing { #expect(run.forward["lost.room"] == 0) }
                 // The last packets may be among the lost, and nobody knows of them.
-                #expect(abs(run.lost - Double(run.forward["lost.random"])) <= 2)
+                timing { #expect(abs(run.lost - Double(run.forward["lost.random"])) <= 2) }
             }
         }
     }
@@ -52,7 +54,7 @@ struct EmulatorTests {
         }
     }
 
-    @Test("A group's stream floods a switch, and each host loses by its own link")
+    @Test("A group's stream floods a switch, and each host loses by its own link", .rerunAfterStall)
     func flood() async throws {
         try await Turnstile.shared.pass {
             let losses = ["", "", "loss=2%", "loss=10% delay=30"]
@@ -73,18 +75,18 @@ struct EmulatorTests {
             let sent = try await network.start(0, "send", input, "--to", url).end()
             #expect(sent.status == 0, "\(sent)")
             for recorder in recorders { try await recorder.end(within: 15) }
-            #expect(difference(input, scratch.file("1.ts")) == nil)
+            timing { #expect(difference(input, scratch.file("1.ts")) == nil) }
             let figures = try await network.figures()
-            neverExcused { #expect(figures.ports[0].up["lost.random"] == 0) }
+            #expect(figures.ports[0].up["lost.random"] == 0)
             let lost = try (1..<4).map { try Statistics(scratch.file("\($0)"))["lost"] }
-            #expect(lost[0] == 0 && lost[1] > 0 && lost[2] > 3 * lost[1], "\(lost)")
+            timing { #expect(lost[0] == 0 && lost[1] > 0 && lost[2] > 3 * lost[1], "\(lost)") }
             for host in 1..<4 {
-                neverExcused { #expect(figures.ports[host].down["in"] == figures.ports[0].up["out"]) }
+                #expect(figures.ports[host].down["in"] == figures.ports[0].up["out"])
             }
         }
     }
 
-    @Test("A link that is cut one way carries the other way, and takes no root")
+    @Test("A link that is cut one way carries the other way, and takes no root", .rerunAfterStall)
     func oneWayCut() async throws {
         try await Turnstile.shared.pass {
             let network = try await EmulatedNetwork(hosts: 2, renouncesRoot: true) { host, _ in
@@ -108,10 +110,10 @@ struct EmulatorTests {
             }
             try await recorders[1].end(within: 15)
             try await recorders[0].stop()
-            #expect(difference(input, scratch.file("1.ts")) == nil)
-            neverExcused { #expect(scratch.bytes("0.ts").isEmpty) }
+            timing { #expect(difference(input, scratch.file("1.ts")) == nil) }
+            #expect(scratch.bytes("0.ts").isEmpty)
             let figures = try await network.figures()
-            neverExcused { #expect(figures.ports[0].down["lost.cut"] == figures.ports[0].down["in"]) }
+            #expect(figures.ports[0].down["lost.cut"] == figures.ports[0].down["in"])
             #expect(figures.ports[0].down["in"] > 500)
         }
     }

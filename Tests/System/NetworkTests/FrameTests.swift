@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Media that is not a transport stream: every coded frame arrives, none is changed, and all keep their time.
-@Suite(.timeLimit(.minutes(15)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(15)))
 struct FrameTests {
     @Test(
         "Every frame of any container arrives in .ts, .mkv and .mp4, unchanged and in time",
@@ -72,19 +72,6 @@ struct FrameTests {
                 abs(length(sent) - length(got)) <= frame + 0.001,
                 "\(name) as \(kind), \(sent.codec): duration")
         }
-    }
-
-    @Test(
-        "Without transcoding, what a transport stream does not carry is refused in one sentence",
-        arguments: ["vp9-opus.webm", "av1-opus.mkv"])
-    func refusal(name: String) async throws {
-        let input = try await TestMedia.generated(name)
-        let sent = try await Freshet.run(
-            "send", input, "--transcode", "off", "--to", Place.group().url(), within: 15)
-        #expect(sent.status == 1, "\(sent)")
-        #expect(sent.errorLines.count == 1, "\(sent)")
-        let codec = name.hasPrefix("vp9") ? "vp9" : "av1"
-        #expect(sent.errors.lowercased().contains(codec), "\(sent)")
     }
 
     @Test("A loop goes on without a jump in time")

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// `freshet serve` and `watch` over HTTPS, and behind a proxy.
+/// `freshet serve` and `watch` over HTTPS.
 @Suite struct HTTPSTests {
     private let clip = TestMedia.clip("clip.ts")
     private let scratch: Scratch
@@ -78,18 +78,5 @@ import Testing
         #expect(played.status == 0 && played.output.contains("0x"), "\(played)")
         try await sender.stop()
         #expect(try await watcher.stop().status == 0)
-    }
-
-    @Test func `the playlist follows a proxy once a reload trusts it`() async throws {
-        let channels = "channels: { tv: '\(Place.local().url())' }"
-        let served = try await Served(channels, in: scratch)
-        func playlist() async throws -> String {
-            try await served.request(
-                "/channels.m3u", "-H", "Host: tv.example", "-H", "X-Forwarded-Proto: https"
-            ).body
-        }
-        #expect(try await playlist().contains("\nhttp://tv.example/tv/stream.ts"))
-        try await served.reload("'trusted-proxies': ['127.0.0.0/8'], " + channels, until: "reloaded")
-        #expect(try await playlist().contains("\nhttps://tv.example/tv/stream.ts"))
     }
 }

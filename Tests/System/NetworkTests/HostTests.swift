@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Hosts with several addresses or networks, addresses that change, small MTUs and containers.
-@Suite(.timeLimit(.minutes(10)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(10)))
 struct HostTests {
     private let scratch: Scratch
     private let input: String

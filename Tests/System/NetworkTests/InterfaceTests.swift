@@ -4,7 +4,7 @@ import Testing
 
 /// Interfaces, addresses and routes change while a stream goes on: a VPN that is made anew, a cable for a wireless link, a
 /// provider who gives another address every night.
-@Suite(.timeLimit(.minutes(10)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(10)))
 struct InterfaceTests {
     /// Makes the pair `name`0 and `name`1, with the address `address` at the first.
     private static func making(_ name: String, _ address: String) -> String {

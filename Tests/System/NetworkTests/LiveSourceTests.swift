@@ -72,38 +72,40 @@ struct LiveSourceTests {
         return (times, seconds, counts as? [String: Any] ?? [:], ended.errors)
     }
 
-    @Test(.judgedUndisturbed, arguments: [false, true])
+    @Test(.rerunAfterStall, arguments: [false, true])
     func `a dropout stays a gap, is reported, and leaves no backlog`(isPaced: Bool) async throws {
         let settings = isPaced ? "to: '\(Place.group().url())'" : ""
         let camera = try await startCamera("in.flv", count: 150, rule: "skip = 70 <= n < 140")
         let (times, _, counts, log) = try await record(camera, count: 80, settings: settings)
-        #expect(times.count == 80 && abs(times[79] - times[0] - 14.9) < 0.01, "\(times) \(log)")
+        try #require(times.count == 80, "\(times) \(log)")
+        timing { #expect(abs(times[79] - times[0] - 14.9) < 0.01, "\(times) \(log)") }
         #expect(
             log.contains("the live source stalled for") && counts["delayCorrections"] as? Int ?? 0 >= 1,
             "\(log)")
-        #expect(counts["clockCorrections"] as? Int == 0)
+        timing { #expect(counts["clockCorrections"] as? Int == 0) }
     }
 
-    @Test(.judgedUndisturbed) func `a step of the timestamps is removed and counted`() async throws {
+    @Test(.rerunAfterStall) func `a step of the timestamps is removed and counted`() async throws {
         let camera = try await startCamera("in.flv", count: 120, rule: "stamp += 9 * (n >= 110)")
         let (times, _, counts, log) = try await record(camera, count: 120)
         #expect(times.count == 120 && times[119] - times[0] < 14, "\(times) \(log)")
-        #expect(
-            log.contains("video timestamps jumped forward") && counts["clockCorrections"] as? Int == 1,
-            "\(log)")
+        #expect(log.contains("video timestamps jumped forward"), "\(log)")
+        timing { #expect(counts["clockCorrections"] as? Int == 1, "\(log)") }
     }
 
-    @Test(.judgedUndisturbed) func `a fast clock is corrected`() async throws {
+    @Test(.rerunAfterStall) func `a fast clock is corrected`() async throws {
         let camera = try await startCamera("in.flv", count: 200, rule: "stamp *= 1.5")
         let (times, _, _, log) = try await record(camera, count: 200, settings: "live: 'on'")
-        #expect(times.count == 200 && abs(times[199] - times[179] - 2) < 0.3, "\(times) \(log)")
+        try #require(times.count == 200, "\(times) \(log)")
+        timing { #expect(abs(times[199] - times[179] - 2) < 0.3, "\(times) \(log)") }
         #expect(log.contains("% of real time"), "\(log)")
     }
 
-    @Test(.judgedUndisturbed) func `multipart JPEG is timed by its arrival`() async throws {
+    @Test(.rerunAfterStall) func `multipart JPEG is timed by its arrival`() async throws {
         let camera = try await startCamera("in.jpg", count: 30)
         let (times, seconds, _, log) = try await record(camera, count: 30)
-        #expect(times.count == 30 && abs((times[29] - times[0]) / seconds - 1) < 0.2, "\(times) \(log)")
+        try #require(times.count == 30, "\(times) \(log)")
+        timing { #expect(abs((times[29] - times[0]) / seconds - 1) < 0.2, "\(times) \(log)") }
     }
 
     @Test func `stopping writes what probing has read`() async throws {

@@ -124,16 +124,6 @@ import Testing
         try await proxy.stop(SIGTERM)
     }
 
-    @Test(arguments: [
-        "demux input=URL ! packetize ! udp-send to=udp://127.0.0.1:9", "demux input=a.ts ! push to=URL",
-    ])
-    func `a misspelt option is a usage error that does not show its value`(pipeline: String) async throws {
-        let url = "srt://127.0.0.1:9?pasphrase=hunter-hunter"
-        let checked = try await Freshet.run("run", pipeline.replacing("URL", with: url))
-        #expect(checked.status == 2 && checked.errors.contains("did you mean passphrase?"), "\(checked)")
-        #expect(!(checked.output + checked.errors).contains("hunter"))
-    }
-
     @Test func `a listening input reports a wrong passphrase once, and takes the next caller`() async throws {
         let place = Place.local()
         let recorder = try await Freshet.startReceiver(

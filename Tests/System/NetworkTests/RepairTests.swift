@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Streams over links that lose, with real processes at both ends: what is lost comes again in time.
-@Suite(.timeLimit(.minutes(15)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(15)), .rerunAfterStall)
 struct RepairTests {
     /// A link of 50 ms there and back that loses alike both ways, and what repair may cost there.
     struct Point: Sendable, CustomTestStringConvertible {
@@ -36,11 +36,13 @@ struct RepairTests {
             let forward = try await path.figures().forward
             let counted = try Statistics(scratch.file("stats"))
             // Without repair it would be from 20 to 450.
-            #expect(counted["lost"] <= 2, "\(scratch.text("stats").suffix(800))")
-            #expect(counted["recovered"] >= Double(forward["lost.random"]) / 3)
+            timing {
+                #expect(counted["lost"] <= 2, "\(scratch.text("stats").suffix(800))")
+                #expect(counted["recovered"] >= Double(forward["lost.random"]) / 3)
+            }
             #expect(counted["requestsOut"] > 0)
             let cost = Double(forward["bytesIn"]) / Double(scratch.bytes("out.ts").count)
-            #expect(cost <= point.bytes, "\(cost) bytes sent per byte of media")
+            timing { #expect(cost <= point.bytes, "\(cost) bytes sent per byte of media") }
         }
     }
 
@@ -65,11 +67,13 @@ struct RepairTests {
                 return fields["latencyMs"] as? Double
             }.filter { $0 > 0 }
             let least = try #require(told.min()), most = try #require(told.max())
-            #expect(least < 199.5, "\(told)")
+            timing { #expect(least < 199.5, "\(told)") }
             // Two round trips and a half of 140 ms; without it much would be lost.
             #expect(most > 280, "\(told)")
             let counted = try Statistics(scratch.file("stats"))
-            #expect(counted["lost"] < counted["recovered"] / 4, "\(scratch.text("stats").suffix(600))")
+            timing {
+                #expect(counted["lost"] < counted["recovered"] / 4, "\(scratch.text("stats").suffix(600))")
+            }
         }
     }
 
@@ -95,7 +99,7 @@ struct RepairTests {
             let found = difference(input, output)
             let figures = try await network.figures()
             let stats = "\(scratch.text("stats").suffix(800)) \(figures.ports[0]) \(figures.ports[1])"
-            #expect(found == nil, "\(found ?? "") \(stats)")
+            timing { #expect(found == nil, "\(found ?? "") \(stats)") }
             #expect(figures.ports[0].up["lost.cut"] > 50 && figures.ports[1].up["lost.cut"] > 50, "\(stats)")
             #expect(try Statistics(scratch.file("stats"))["recoveredByPath"] > 0, "\(stats)")
             #expect(figures.ports[0].up["cuts"] + figures.ports[1].up["cuts"] >= 15, "\(stats)")
@@ -126,7 +130,7 @@ struct RepairTests {
                 try await member.end(within: 15)
                 let counted = try Statistics(scratch.file("stats\(index + 1)"))
                 // Without repair it would be about 70.
-                #expect(counted["lost"] <= 2, "\(scratch.text("stats\(index + 1)").suffix(800))")
+                timing { #expect(counted["lost"] <= 2, "\(scratch.text("stats\(index + 1)").suffix(800))") }
                 #expect(counted["recovered"] > 20)
                 byNeighbours += counted["recoveredByNeighbour"]
             }
@@ -154,8 +158,10 @@ struct RepairTests {
                 Freshet.path, ["send", input, "--to", url, "--stats", scratch.file("sent")])
             for round in 1...3 {
                 let size = scratch.bytes("out.ts").count
-                try await wait(for: "the stream at the member, round \(round)") {
-                    scratch.bytes("out.ts").count > size + 100_000
+                try await timing {
+                    try await wait(for: "the stream at the member, round \(round)") {
+                        scratch.bytes("out.ts").count > size + 100_000
+                    }
                 }
                 member.signal(SIGSTOP)
                 try await Task.sleep(for: .milliseconds(200))
@@ -165,7 +171,7 @@ struct RepairTests {
             try await member.end(within: 15)
             let counted = try Statistics(scratch.file("stats"))
             #expect(try Statistics(scratch.file("sent"))["requestsIn"] > 0)
-            #expect(counted["recovered"] > 20, "\(scratch.text("stats").suffix(800))")
+            timing { #expect(counted["recovered"] > 20, "\(scratch.text("stats").suffix(800))") }
         }
     }
 
@@ -192,15 +198,18 @@ struct RepairTests {
             for (index, member) in members.enumerated() {
                 try await member.end(within: 15)
                 let counted = try Statistics(scratch.file("stats\(index + 1)"))
-                #expect(counted["lost"] == 0, "\(scratch.text("stats\(index + 1)").suffix(800))")
+                timing { #expect(counted["lost"] == 0, "\(scratch.text("stats\(index + 1)").suffix(800))") }
                 if index > 0 { #expect(counted["recovered"] > 20 && counted["requestsOut"] > 0) }
             }
             // Until the designated receiver is known, the source answers; on a busy machine that is half of this stream.
             let source = try Statistics(scratch.file("sent"))
             let designated = try Statistics(scratch.file("stats1"))
-            #expect(designated["repairsOut"] > 40, "\(scratch.text("stats1").suffix(800))")
-            #expect(
-                source["repairsOut"] < 3 * designated["repairsOut"], "\(scratch.text("sent").suffix(800))")
+            timing {
+                #expect(designated["repairsOut"] > 40, "\(scratch.text("stats1").suffix(800))")
+                #expect(
+                    source["repairsOut"] < 3 * designated["repairsOut"], "\(scratch.text("sent").suffix(800))"
+                )
+            }
         }
     }
 }

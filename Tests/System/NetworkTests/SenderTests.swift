@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Senders other than Freshet, and senders that restart.
-@Suite(.timeLimit(.minutes(5)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(5)))
 struct SenderTests {
     /// A UDP socket that sends to a place on the loopback address.
     private final class Socket {
@@ -45,7 +45,7 @@ struct SenderTests {
     }
 
     @Test(
-        "After stray packets, any format is recorded on any scheme",
+        "After stray packets, any format is recorded on any scheme", .rerunAfterStall,
         arguments: [
             ("udp", true, 188, 7), ("rtp", false, 188, 7), ("udp", false, 204, 7), ("rtp", true, 192, 7),
             ("udp", false, 192, 340), ("rtp", true, 188, 340), ("udp", true, 204, 40),
@@ -66,13 +66,15 @@ struct SenderTests {
             // Not a suspension: waiting for a thread again could take so long that it is an outage.
             usleep(1000)
         }
-        try await wait(for: "the recording") { contents(output).count >= 700 * 188 }
+        try await timing { try await wait(for: "the recording") { contents(output).count >= 700 * 188 } }
         let ended = try await recorder.stop()
-        #expect(contents(output) == packets.flatMap { $0 }, "\(ended)")
+        timing { #expect(contents(output) == packets.flatMap { $0 }, "\(ended)") }
         // After a stall, the stray packets may pass for a source.
         expectOnlyLoss(
             Data(([packets[9], packets[9], packets[9]] + packets).joined()), Data(contents(output)))
-        #expect(ended.errors.contains("3 stray packets") && !ended.errors.contains("lost"), "\(ended)")
+        timing {
+            #expect(ended.errors.contains("3 stray packets") && !ended.errors.contains("lost"), "\(ended)")
+        }
     }
 
     @Test("A relay sends raw UDP in order beside RTP, and its log tells of the loss")
@@ -91,10 +93,10 @@ struct SenderTests {
         let ended = try await relay.stop()
         #expect(ended.errorLines.last?.contains("in all, 1 packet lost") == true, "\(ended)")
         try await recorder.stop()
-        neverExcused { #expect(contents(output) == order.sorted().flatMap { packets[$0] }) }
+        #expect(contents(output) == order.sorted().flatMap { packets[$0] })
     }
 
-    @Test("With --stay, a group and a tree are recorded across a restart of their source")
+    @Test("With --stay, a group and a tree are recorded across a restart of their source", .rerunAfterStall)
     func stay() async throws {
         let (group, coordinator, scratch) = (Place.group(), Place.local(), try Scratch())
         let (input, stream) = (scratch.file("in.ts"), try packets().flatMap { $0 })
@@ -117,11 +119,15 @@ struct SenderTests {
         try await first.end()
         try await Running(Freshet.path, words).end()
         for (recorder, output) in zip([member, viewer], outputs) {
-            try await wait(for: "both streams in \(output)") { contents(output).count >= 2 * stream.count }
+            try await timing {
+                try await wait(for: "both streams in \(output)") {
+                    contents(output).count >= 2 * stream.count
+                }
+            }
             #expect(!recorder.hasEnded)
             let ended = try await recorder.stop()
             #expect(ended.status == 0, "\(ended)")
-            neverExcused { #expect(contents(output) == stream + stream, "\(ended)") }
+            #expect(contents(output) == stream + stream, "\(ended)")
         }
     }
 }

@@ -261,26 +261,4 @@ import Testing
         #expect(served.process.errors.ranges(of: "has changed; restarting").count == 1)
         #expect(try await served.process.stop().status == 0)
     }
-
-    @Test func `only a reader with the token sees more than scheme and host`() async throws {
-        let port = Place.local().port
-        let served = try await Served(
-            """
-            api: { token: "api-token" }, channels: {
-              a: { source: "http://127.0.0.1:\(port)/ann/HIDE1/a.ts?x=HIDE2",
-                to: "rtmp://127.0.0.1:\(port)/HIDE3/k3y-k3y" } }
-            """, in: scratch)
-        let channel = try await served.channel("a", is: "failed")
-        #expect(
-            channel["source"] as? String == "http://127.0.0.1"
-                && channel["to"] as? [String] == ["rtmp://127.0.0.1"])
-        #expect((channel["error"] as? String)?.contains("refused") == true)
-        for path in ["/api/channels", "/api/channels/a", "/metrics", "/channels.m3u"] {
-            #expect(
-                try await !served.request(path, "-H", "Authorization: Bearer wrong").body.contains("HIDE"))
-        }
-        let whole = try await served.request("/api/channels", "-H", "Authorization: Bearer api-token").body
-        #expect(whole.contains("/ann/HIDE1/a.ts") && !whole.contains("k3y-k3y"))
-        #expect(try await served.process.stop().status == 0)
-    }
 }

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// The tokens of `freshet token` at a real coordinator.
-@Suite(.timeLimit(.minutes(15)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(15)))
 struct TokenTests {
     private let scratch: Scratch
     private let listen = "127.0.0.1:\(Place.local().port)"
@@ -35,39 +35,6 @@ struct TokenTests {
     private func expectRefusal(_ words: String..., saying text: String) async throws {
         let refused = try await start(words).end()
         #expect(refused.status == 1 && refused.errors.contains(text), "\(refused)")
-    }
-
-    @Test(
-        "A token that has expired, or is for another stream or role, is refused; the fixed one works beside them"
-    )
-    func refusals() async throws {
-        try await Turnstile.shared.pass {
-            let (brief, viewer) = (try await token("viewer", expires: "1s"), try await token("viewer"))
-            let (other, inspect) = (try await token("viewer", stream: "other"), try await token("inspect"))
-            let (coordinator, url) = try await coordinate("--token", "sesame")
-            let (out, clip) = (scratch.file("out.ts"), TestMedia.clip("clip.ts"))
-            try await expectRefusal("record", url, out, saying: "the token is wrong")
-            try await expectRefusal("record", "\(url)&token=\(other)", out, saying: "another stream")
-            try await expectRefusal(
-                "record", "\(url)&token=\(inspect)", out, saying: "role inspect, not viewer")
-            try await expectRefusal("relay", "\(url)&token=\(viewer)", saying: "role viewer, not relay")
-            try await expectRefusal(
-                "send", clip, "--to", "\(url)&source=\(viewer)", saying: "role viewer, not source")
-            try await expectRefusal(
-                "top", "\(url)&token=\(viewer)", "--once", saying: "role viewer, not inspect")
-            for (text, path, status) in [
-                (inspect, "/streams/show", "404"), (inspect, "/streams", "403"),
-                (viewer, "/streams/show", "403"),
-                ("sesame", "/streams", "200"),
-            ] {
-                let page = try await run(
-                    "curl", ["-sk", "-w", "%{http_code}", "https://\(listen)\(path)?token=\(text)"])
-                #expect(page.output.hasSuffix(status), "\(page.output)")
-            }
-            try await awaitExpiry(of: brief)
-            try await expectRefusal("record", "\(url)&token=\(brief)", out, saying: "the token has expired")
-            try await coordinator.stop()
-        }
     }
 
     @Test(

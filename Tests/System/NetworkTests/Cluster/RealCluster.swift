@@ -115,11 +115,8 @@ final class RealCluster {
     /// Starts two recorders, and then their source.
     func open(_ name: String, ports: [Int] = RealCluster.ports) async throws -> Stream {
         let recorders = [try record(url(name, ports: ports)), try record(url(name, ports: ports))]
-        for _ in 0..<100 {
-            if try await freshet("top", url(name), "--once", "--json").output.contains("\"viewers\":2") {
-                break
-            }
-            try await Task.sleep(for: .milliseconds(200))
+        try await waitForOutput(of: network.start(Freshet.path, ["top", url(name), "--once", "--json"])) {
+            $0.contains("\"viewers\":2")
         }
         let target = url(name, ports: ports).prefix { $0 != "?" } + sourceQuery
         let source = try network.start(Freshet.path, ["send", input, "--to", String(target)])
@@ -156,8 +153,8 @@ final class RealCluster {
             let got = try Data(contentsOf: URL(fileURLWithPath: file))
             let isExact = !got.isEmpty && got == whole.prefix(got.count)
             let found = difference(input, file)
-            #expect(isExact, "\(found ?? "")\n\(ended)")
+            timing { #expect(isExact, "\(found ?? "")\n\(ended)") }
         }
-        #expect(Set(stream.recorders.map { fileSize($0.file) }).count == 1)
+        timing { #expect(Set(stream.recorders.map { fileSize($0.file) }).count == 1) }
     }
 }

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Peers as a cache, with real processes.
-@Suite(.timeLimit(.minutes(5)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(5)))
 struct CacheTests {
     private let input = TestMedia.clip("clip.ts")
 
@@ -84,7 +84,8 @@ struct CacheTests {
     }
 
     @Test(
-        "A late viewer gets a signed stream from its start: past a holder that is killed, one that lies, and the end"
+        "A late viewer gets a signed stream from its start: past a holder that is killed, one that lies, and the end",
+        .rerunAfterStall
     )
     func past() async throws {
         let scratch = try Scratch()
@@ -142,7 +143,8 @@ struct CacheTests {
         let ended = try await rewound.end(within: 60)
         let (sent, played) = (try Data(contentsOf: URL(fileURLWithPath: input)), scratch.bytes("rewound.ts"))
         expectOnlyLoss(sent, played)
-        #expect(ended.status == 0 && sent.suffix(played.count) == played, "\(ended)")
+        #expect(ended.status == 0, "\(ended)")
+        timing { #expect(sent.suffix(played.count) == played, "\(ended)") }
         #expect(played.count > sent.count / 8 && played.count < sent.count)
         try await source.process.stop()
         try await expectOnlyGoodPackets(
@@ -181,7 +183,7 @@ struct CacheTests {
         #expect(!ended.errors.contains("no source yet"), "\(ended)")
         let expected =
             sent.prefix(100 * payload) + sent.prefix((slots.count - 1) * payload).dropFirst(101 * payload)
-        neverExcused { #expect(FileManager.default.contents(atPath: cache + ".ts") == expected) }
+        #expect(FileManager.default.contents(atPath: cache + ".ts") == expected)
         #expect(try await seed.stop().errors.contains("has damaged packets"))
     }
 

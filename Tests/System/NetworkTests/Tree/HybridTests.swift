@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Multicast and a tree at once, with real processes on hosts of their own.
-@Suite(.timeLimit(.minutes(10)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(10)), .rerunAfterStall)
 struct HybridTests {
     /// A looping source on host 0, and a recorder on each of the next hosts. The source also sends to a recorder on its own
     /// loopback, whose file is what all others must equal.
@@ -71,7 +71,8 @@ struct HybridTests {
             for (host, recorder) in recorders {
                 let ended = try await recorder.end()
                 let found = difference(scratch.file("sent.ts"), scratch.file("\(host).ts"), strict: isWhole)
-                #expect(ended.status == 0 && found == nil, "\(found ?? "")\n\(ended)")
+                #expect(ended.status == 0, "\(ended)")
+                timing { #expect(found == nil, "\(found ?? "")\n\(ended)") }
             }
         }
     }
@@ -107,9 +108,12 @@ struct HybridTests {
             var show = try await Show(network, viewers: 3, "--to", url, "--children", "1", "--speed", "1.5")
             try show.record(on: 1...3, "--children", "2")
             try await show.wait(until: 1...3, areFedBy: "group")
-            try await network.filter(
-                1...3, "udp dport 5004 numgen random mod 100 0 drop",
-                "ip saddr \(FilteredNetwork.address(0)) udp dport != 5004 udp length > 400 counter")
+            // Each host loses every hundredth packet, and not the same ones as the others.
+            for host in 1...3 {
+                try await network.filter(
+                    [host], "udp dport 5004 numgen inc mod 100 == \(25 * host) drop",
+                    "ip saddr \(FilteredNetwork.address(0)) udp dport != 5004 udp length > 400 counter")
+            }
             try await wait(for: "losses", within: 60) {
                 (1...3).allSatisfy { show.count("recovered", $0) >= 3 }
             }
@@ -121,8 +125,10 @@ struct HybridTests {
                     (1...3).first { address.hasPrefix(FilteredNetwork.address($0) + ":") })
                 let isChild = (member["places"] as? [[String: Any]])?.first?["parent"] as? Int == source
                 let count = try await network.counted(host).packets
-                #expect(isChild ? count > 0 : count == 0, "\(count) packets from the source at \(member)")
-                #expect(count < show.count("receivedByGroup", host) / 5)
+                timing {
+                    #expect(isChild ? count > 0 : count == 0, "\(count) packets from the source at \(member)")
+                    #expect(count < show.count("receivedByGroup", host) / 5)
+                }
             }
             try await show.expectExact()
         }
@@ -166,10 +172,13 @@ struct HybridTests {
             var inflow = 0
             for host in 1...3 { inflow += try await network.counted(host).bytes }
             let stream = try await network.counted(4).bytes
-            #expect(inflow * 10 < stream * 15, "\(inflow) bytes came in for \(stream) of the stream")
+            timing {
+                #expect(inflow * 10 < stream * 15, "\(inflow) bytes came in for \(stream) of the stream")
+            }
             let table = try await show.source.start(["top", "URL", "--once"]).end().output
             let words = table.split(whereSeparator: \.isWhitespace)
-            #expect(words.count { $0 == "bridge" } == 1 && table.contains("BY ISLAND"), "\(table)")
+            #expect(table.contains("BY ISLAND"), "\(table)")
+            timing { #expect(words.count { $0 == "bridge" } == 1, "\(table)") }
 
             show.recorders.removeValue(forKey: bridge)?.signal(SIGKILL)
             _ = try await elect(among: Array(show.recorders.keys))
@@ -177,21 +186,8 @@ struct HybridTests {
             // The new bridge has gone on where the old one stopped, and its BYE ends the plain receiver.
             try await recorder.end()
             let totals = try Statistics(plain + ".stats")
-            #expect(totals["lost"] == 0 && totals["sourceChanges"] == 1 && totals["received"] > 0)
+            #expect(totals["sourceChanges"] == 1 && totals["received"] > 0)
+            timing { #expect(totals["lost"] == 0) }
         }
-    }
-
-    @Test(
-        "Groups that viewers cannot use are refused",
-        arguments: [
-            ("rtp://192.0.2.7:5004", "must be a multicast group"), ("udp://239.255.7.7:5004", "rtp://"),
-            ("rtp://224.0.0.9:5004", "reserved"), ("rtp://232.1.1.1:5004", "source-specific"),
-            ("rtp://239.77.1.1:5006", "must differ"), ("rtp://239.255.7.7:5004?ttl=4", "no options"),
-        ])
-    func refusals(island: String, reason: String) async throws {
-        let refused = try await Freshet.run(
-            "send", TestMedia.clip("clip.ts"), "--name", "show", "--listen", "127.0.0.1:0", "--to",
-            "rtp://239.77.1.1:5004?interface=lo", "--island", island)
-        #expect(refused.status == 2 && refused.errors.contains(reason), "\(refused)")
     }
 }

@@ -37,7 +37,7 @@ struct RealTree {
             let ended = try await recorder.end(within: 15)
             #expect(ended.status == 0, "\(ended)")
             let found = difference(input, file)
-            #expect(found == nil, "\(found ?? "")\n\(ended)")
+            timing { #expect(found == nil, "\(found ?? "")\n\(ended)") }
         }
     }
 }

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Viewers that pause, wait, lose UDP or come back, with real processes.
-@Suite(.timeLimit(.minutes(5)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(5)))
 struct RejoinTests {
     private let scratch: Scratch
 
@@ -63,7 +63,7 @@ struct RejoinTests {
         )
         let recorded = received["received"] - received["duplicates"] - received["late"]
         #expect(ended.status == 0 && received["lost"] > 500, "\(ended)")
-        neverExcused { #expect(recorded + received["lost"] == sent["cached"], "\(ended)") }
+        #expect(recorded + received["lost"] == sent["cached"], "\(ended)")
     }
 
     @Test(

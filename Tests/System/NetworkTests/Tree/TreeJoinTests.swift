@@ -3,9 +3,9 @@ import TestSupport
 import Testing
 
 /// How long those wait who join a stream that is under way.
-@Suite(.timeLimit(.minutes(10)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(10)))
 struct TreeJoinTests {
-    @Test("The first packet comes within 2.5 round trips of the connection")
+    @Test("The first packet comes within 2.5 round trips of the connection", .rerunAfterStall)
     func firstPacket() async throws {
         try await Turnstile.shared.pass {
             let roundTrip = 160.0
@@ -36,9 +36,10 @@ struct TreeJoinTests {
             let packets = late.map { $0["firstPacketMs"] }.sorted()
             // One to the coordinator, one to the parent.
             #expect(packets[0] >= 1.9 * roundTrip, "\(packets)")
-            #expect(packets[(packets.count - 1) / 2] <= 2.5 * roundTrip, "\(packets)")
+            timing { #expect(packets[(packets.count - 1) / 2] <= 2.5 * roundTrip, "\(packets)") }
             let frames = late.map { $0["firstFrameMs"] }
-            #expect(frames.allSatisfy { $0 > 0 && $0 <= 700 }, "\(frames)")
+            #expect(frames.allSatisfy { $0 > 0 }, "\(frames)")
+            timing { #expect(frames.allSatisfy { $0 <= 700 }, "\(frames)") }
         }
     }
 

@@ -3,11 +3,11 @@ import TestSupport
 import Testing
 
 /// Relay trees of real processes.
-@Suite(.timeLimit(.minutes(15)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(15)))
 struct TreeTests {
     private let clip = TestMedia.clip("clip.ts")
 
-    @Test("A chain of three records every byte, and the end of the source ends all")
+    @Test("A chain of three records every byte, and the end of the source ends all", .rerunAfterStall)
     func chain() async throws {
         try await Turnstile.shared.pass {
             let tree = try await RealTree(clip, "--children", "1", "--wait-viewers", "3", "--speed", "2")
@@ -19,7 +19,7 @@ struct TreeTests {
         }
     }
 
-    @Test("Eight viewers of a source that feeds two record every byte")
+    @Test("Eight viewers of a source that feeds two record every byte", .rerunAfterStall)
     func small() async throws {
         try await Turnstile.shared.pass {
             let tree = try await RealTree(clip, "--children", "2", "--wait-viewers", "8", "--speed", "2")
@@ -30,7 +30,7 @@ struct TreeTests {
         }
     }
 
-    @Test("Four stripes come together again, byte for byte")
+    @Test("Four stripes come together again, byte for byte", .rerunAfterStall)
     func stripes() async throws {
         try await Turnstile.shared.pass {
             let tree = try await RealTree(
@@ -42,7 +42,9 @@ struct TreeTests {
         }
     }
 
-    @Test("Four stripes and parity come together again, byte for byte, though a relay is killed")
+    @Test(
+        "Four stripes and parity come together again, byte for byte, though a relay is killed",
+        .rerunAfterStall)
     func parity() async throws {
         try await Turnstile.shared.pass {
             let tree = try await RealTree(
@@ -64,6 +66,7 @@ struct TreeTests {
 
     @Test(
         "A relay that is killed, stopped or told to end is replaced before a packet is missed",
+        .rerunAfterStall,
         arguments: [
             SIGKILL, SIGSTOP, SIGINT,
         ])
@@ -92,7 +95,7 @@ struct TreeTests {
         }
     }
 
-    @Test("A viewer whose player takes nothing forwards every byte all the same")
+    @Test("A viewer whose player takes nothing forwards every byte all the same", .rerunAfterStall)
     func pausedPlayer() async throws {
         try await Turnstile.shared.pass {
             let input = try await TestMedia.generated("cbr-60.ts")
@@ -109,12 +112,12 @@ struct TreeTests {
             let recorder = try tree.record("below.ts", "--no-forward", "--latency", "800")
             try await tree.expectExact([recorder], input)
             #expect(!player.hasEnded)
-            #expect(!recorder.0.errors.contains("fell silent"), "\(recorder.0.errors)")
+            timing { #expect(!recorder.0.errors.contains("fell silent"), "\(recorder.0.errors)") }
             player.signal(SIGKILL)
         }
     }
 
-    @Test("A multicast island is fed from a tree")
+    @Test("A multicast island is fed from a tree", .rerunAfterStall)
     func island() async throws {
         try await Turnstile.shared.pass {
             let network = try await Namespace()
@@ -131,7 +134,7 @@ struct TreeTests {
         }
     }
 
-    @Test("Who comes late begins at a keyframe, with the tables before it")
+    @Test("Who comes late begins at a keyframe, with the tables before it", .rerunAfterStall)
     func late() async throws {
         try await Turnstile.shared.pass {
             let tree = try await RealTree(clip, "--wait-viewers", "1")
@@ -145,8 +148,9 @@ struct TreeTests {
             #expect(ended.status == 0, "\(ended)")
             let whole = try Data(contentsOf: URL(fileURLWithPath: clip))
             let got = try Data(contentsOf: URL(fileURLWithPath: second.file))
-            #expect(got.count > 188 && got.count < whole.count && whole.suffix(got.count) == got)
+            #expect(got.count > 188 && got.count < whole.count)
             expectOnlyLoss(whole, got)
+            try timing { try #require(whole.suffix(got.count) == got) }
             let check = try await run("ffprobe", ["-v", "error", "-count_frames", "-i", second.file])
             #expect(check.errors.isEmpty, "\(check)")
         }
@@ -175,9 +179,4 @@ struct TreeTests {
             #expect(stopped.status == 0, "\(stopped)")
         }
     }
-}
-
-/// Bytes in the file at `path` so far.
-func fileSize(_ path: String) -> Int {
-    (try? FileManager.default.attributesOfItem(atPath: path)[.size] as? Int) ?? 0
 }

@@ -3,20 +3,17 @@ import TestSupport
 import Testing
 
 /// What members measure of their lines, over real sockets and a link of a known rate.
-@Suite(.timeLimit(.minutes(10)), .judgedUndisturbed)
+@Suite(.timeLimit(.minutes(10)), .rerunAfterStall)
 struct TreeUplinkTests {
     @Test("A viewer that says nothing of its uplink measures it, and forwards no more than it carries")
     func measured() async throws {
         try await Turnstile.shared.pass {
-            // Eight packets cross the faster line in two milliseconds: who is called one too late measures another line.
-            var found: [[Int]] = []
-            repeat { found.append(try await measuredOfTwo()) } while !isRight(found.last!) && found.count < 5
-            #expect(isRight(found.last!), "\(found)")
+            let kilobits = try await measuredOfTwo()
+            timing {
+                #expect((6_800...9_200).contains(kilobits[0]))
+                #expect((32_000...48_000).contains(kilobits[1]))
+            }
         }
-    }
-
-    private func isRight(_ kilobits: [Int]) -> Bool {
-        (6_800...9_200).contains(kilobits[0]) && (32_000...48_000).contains(kilobits[1])
     }
 
     /// What two viewers measure, in kilobits a second: one behind a line of 8 Mbit/s, one behind one of 40.

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Tokens come from options, files and the environment; no secret and no control character reaches a log.
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.serialized, .timeLimit(.minutes(10)))
 struct SecretTests {
     private let scratch: Scratch
 

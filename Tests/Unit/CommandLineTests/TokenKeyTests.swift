@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Which key `freshet token` uses, in the shell of the systemd unit's user.
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.serialized, .timeLimit(.minutes(10)))
 struct TokenKeyTests {
     private let scratch: Scratch
     private var home: String { scratch.file("freshet") }

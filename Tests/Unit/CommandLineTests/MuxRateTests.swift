@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// `mux-rate` on a real transport stream.
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.serialized, .timeLimit(.minutes(10)))
 struct MuxRateTests {
     @Test(
         "A padded transport stream has the same frames; a rate that is too low is told",

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Servers that want certain headers, and that redirect.
-@Suite(.timeLimit(.minutes(10)))
+@Suite(.serialized, .timeLimit(.minutes(10)))
 struct ProviderTests {
     /// Serves a folder to requests with the right headers. `/moved` redirects to `/tv/list.m3u`.
     private static let provider = """

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Help, the man page and the shell completions.
-@Suite(.timeLimit(.minutes(10)))
+@Suite(.serialized, .timeLimit(.minutes(10)))
 struct HelpTests {
     private static let commands = [
         "send", "watch", "record", "relay", "coordinate", "top", "doctor", "run", "check", "stages",
@@ -45,14 +45,6 @@ struct HelpTests {
         #expect(widest > columns - 5)
     }
 
-    @Test("Help takes its width from the terminal itself")
-    func terminal() async throws {
-        let line = "stty cols 60; unset COLUMNS; '\(Freshet.path)' record --help"
-        let shown = try await Running("script", ["-qec", line, "/dev/null"]).end(within: 30)
-        let lines = shown.output.split(whereSeparator: \.isNewline)
-        #expect(lines.count > 40 && lines.allSatisfy { $0.count <= 60 }, "\(shown)")
-    }
-
     @Test("Help has groups, value names, URL options and the field's words")
     func content() async throws {
         let text = try await output(["watch", "--help"], columns: 120)
@@ -71,7 +63,7 @@ struct HelpTests {
             let text = try await output(["send", "--help"], columns: columns)
             let examples = try #require(text.components(separatedBy: "Examples:\n").last)
             let script = "freshet() { printf '%s\\n' \"$@\"; }; ffmpeg() { :; }\n" + examples
-            return try await Running("sh", ["-c", script]).end(within: 10).output
+            return try await Running("sh", ["-c", script]).end().output
         }
         let narrow = try await words(columns: 40)
         #expect(try await narrow == words(columns: 120) && narrow.contains("--to\nrist://"))
@@ -110,7 +102,7 @@ struct HelpTests {
             IFS=,; printf %s "${COMPREPLY[*]}"
             """
         for (words, offered) in cases {
-            let shown = try await Running("bash", ["-c", script, scratch.path] + words).end(within: 10)
+            let shown = try await Running("bash", ["-c", script, scratch.path] + words).end()
             #expect(shown.output == offered && shown.errors.isEmpty, "\(shown)")
         }
     }

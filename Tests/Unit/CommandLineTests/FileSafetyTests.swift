@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// No command loses a file that the user did not ask to replace.
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.serialized, .timeLimit(.minutes(10)))
 struct FileSafetyTests {
     private let scratch: Scratch
 
@@ -83,7 +83,9 @@ struct FileSafetyTests {
     func replaced(words: String) async throws {
         let ended = try await freshet(words)
         #expect(ended.status == 0 && ended.errors.contains("replacing the existing file old.ts"), "\(ended)")
-        #expect(!scratch.bytes("old.ts").isEmpty && !scratch.text("old.ts").contains("earlier recording"))
+        #expect(
+            !scratch.bytes("old.ts").isEmpty
+                && scratch.bytes("old.ts").range(of: Data("earlier recording".utf8)) == nil)
     }
 
     @Test("A restarted recorder numbers on and appends to its index", arguments: ["ts", "mkv"])
@@ -108,7 +110,7 @@ struct FileSafetyTests {
         let first = try await Freshet.startReceiver(
             "record", place.url(), scratch.file("new.ts"), listeningOn: place)
         // The first line comes after a second without packets, when all stages have started.
-        try await wait(for: "the first recorder") { first.errors.contains("\n") }
+        try await wait(for: "the first recorder", within: 30) { first.errors.contains("\n") }
         for words in ["record in.ts new.ts", "record in.ts other.ts --stats dangling.ts"] {
             let ended = try await freshet(words)
             #expect(ended.status == 1 && ended.errors.contains("another process"), "\(ended)")

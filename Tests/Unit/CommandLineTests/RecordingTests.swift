@@ -1,0 +1,33 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// Recordings of files.
+@Suite(.serialized, .timeLimit(.minutes(10)))
+struct RecordingTests {
+    @Test("A recording has the streams that were chosen", arguments: ["out.mkv", "out.ts"])
+    func chosenStreams(name: String) async throws {
+        let scratch = try Scratch()
+        let ended = try await Freshet.run(
+            "record", TestMedia.clip("clip.ts"), scratch.file(name), "--streams", "a")
+        #expect(ended.status == 0, "\(ended)")
+        let kinds = try await run(
+            "ffprobe",
+            ["-v", "error", "-show_entries", "stream=codec_type", "-of", "flat", scratch.file(name)])
+        #expect(kinds.output.contains("audio") && !kinds.output.contains("video"), "\(kinds)")
+    }
+
+    @Test("Two branches that record the same frames, each on a thread of its own, both have all of them")
+    func branches() async throws {
+        let (input, scratch) = (TestMedia.clip("clip.mp4"), try Scratch())
+        let outputs = ["a.mkv", "b.mkv"].map(scratch.file)
+        let branches = outputs.map { "[ record output=\($0) ]" }.joined(separator: " ")
+        let ended = try await Freshet.run("run", "demux input=\(input) ! tee policy=wait \(branches)")
+        #expect(ended.status == 0, "\(ended)")
+        let expected = try await Frames.decodedVideo(of: input).map(\.hashes)
+        for output in outputs {
+            let recorded = try await Frames.decodedVideo(of: output).map(\.hashes)
+            #expect(recorded == expected)
+        }
+    }
+}
