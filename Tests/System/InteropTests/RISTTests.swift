@@ -13,6 +13,11 @@ struct RISTTests {
     enum Sender: String, CaseIterable, Sendable {
         case ristsender, gstreamer, ffmpeg
 
+        /// The recorder's latency in milliseconds. NACKs go to the address of the sender's reports. GStreamer sends
+        /// its first report up to 750 ms into the stream, and then only two a second until it has measured the rate.
+        /// The link may lose some of them.
+        var latency: Int { self == .gstreamer ? 3000 : 1000 }
+
         func command(from input: Place, to target: Place) -> [String] {
             let address = "rist://\(target.host):\(target.port)"
             switch self {
@@ -25,6 +30,8 @@ struct RISTTests {
             case .gstreamer:
                 return [
                     "gst-launch-1.0", "-q", "udpsrc", "address=\(input.host)", "port=\(input.port)",
+                    // The default buffer holds only 120 ms of the stream.
+                    "buffer-size=4194304",
                     "caps=video/mpegts,systemstream=true,packetsize=188", "!", "rtpmp2tpay", "!", "ristsink",
                     "address=\(target.host)", "port=\(target.port)", "sender-buffer=4000",
                 ]
@@ -96,8 +103,8 @@ struct RISTTests {
             let path = try await EmulatedPath(to: place, both: RISTTests.link, seed: RISTTests.seed)
             let output = scratch.file("out.ts")
             let recorder = try await Freshet.startReceiver(
-                "record", place.url("rist"), output, "--latency", "1000", "--timeout", "5", "--stats",
-                scratch.file("stats"), listeningOn: place)
+                "record", place.url("rist"), output, "--latency", "\(sender.latency)", "--timeout", "5",
+                "--stats", scratch.file("stats"), listeningOn: place)
             let command = sender.command(from: feed, to: path.entrance)
             let peer = try Running(command[0], Array(command.dropFirst()))
             try await feed.isHeard(by: peer)
@@ -108,7 +115,7 @@ struct RISTTests {
             let figures = try await path.figures()
             #expect(figures.forward["lost.random"] > 20)
             let found = try fault(input, output)
-            timing { #expect(found == nil, "\(scratch.text("stats").suffix(700))") }
+            timing { #expect(found == nil, "\(scratch.text("stats").split(separator: "\n").suffix(1))") }
         }
     }
 
@@ -140,7 +147,7 @@ struct RISTTests {
             let figures = try await path.figures()
             #expect(figures.forward["lost.random"] > 20)
             let found = difference(input, output)
-            timing { #expect(found == nil, "\(scratch.text("stats").suffix(700))") }
+            timing { #expect(found == nil, "\(scratch.text("stats").split(separator: "\n").suffix(1))") }
         }
     }
 
