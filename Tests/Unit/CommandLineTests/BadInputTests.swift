@@ -5,6 +5,19 @@ import Testing
 /// What is wrong is said in one sentence, with the right exit status.
 @Suite(.serialized, .timeLimit(.minutes(10)))
 struct BadInputTests {
+    private let group = "rtp://239.77.250.1:19000?interface=lo"
+    private let scratch: Scratch
+
+    init() throws { scratch = try Scratch() }
+
+    /// Makes a small media file outside the checkout, which may be read-only, and returns its path.
+    private func generate(_ name: String) async throws -> String {
+        let script = Repository.path("scripts/make-test-media")
+        let made = try await run(script, ["--into", scratch.path, name], within: 180)
+        try #require(made.status == 0, "\(made)")
+        return scratch.file(name)
+    }
+
     /// Expects one sentence on standard error that has all of `words` in it.
     private func expect(_ status: Int32, _ words: [String], from arguments: [String]) async throws {
         let ended = try await Running(Freshet.path, arguments).end()
@@ -15,13 +28,11 @@ struct BadInputTests {
         }
     }
 
-    private let group = "rtp://239.77.250.1:19000?interface=lo"
-
     @Test(
         "Missing, empty, damaged, encrypted and foreign files",
         arguments: ["empty.mp4", "text.mp4", "no-index.mp4", "encrypted.mp4"])
     func files(name: String) async throws {
-        let input = try await TestMedia.generated(name)
+        let input = try await generate(name)
         try await expect(1, [name], from: ["send", input, "--to", group])
     }
 
@@ -115,7 +126,6 @@ struct BadInputTests {
 
     @Test("A malformed pipeline file is shown by file, line and column")
     func malformed() async throws {
-        let scratch = try Scratch()
         let path = scratch.file("bad.json5")
         try Data("{\n  // a comment\n  stages: [ { stage: 'demux' ],\n}\n".utf8).write(
             to: URL(fileURLWithPath: path))
@@ -131,7 +141,7 @@ struct BadInputTests {
         "Without transcoding, what a transport stream does not carry is refused in one sentence",
         arguments: ["vp9-opus.webm", "av1-opus.mkv"])
     func codecs(name: String) async throws {
-        let input = try await TestMedia.generated(name)
+        let input = try await generate(name)
         let sent = try await Freshet.run(
             "send", input, "--transcode", "off", "--to", Place.group().url(), within: 30)
         #expect(sent.status == 1, "\(sent)")

@@ -76,7 +76,8 @@ struct CoordinateTests {
             (["top", "http://a/b"], "begins with freshet://"),
             (["top", "freshet://a:1/b?pin=short"], "not copied whole"),
         ] {
-            let shown = try await Running(Freshet.path, words).end()
+            let shown = try await Running(Freshet.path, words, environment: ["XDG_STATE_HOME": scratch.path])
+                .end()
             #expect(shown.status == 2, "\(shown)")
             #expect(shown.errors.contains(told), "\(shown)")
             #expect(shown.errors.split(separator: "\n").count == 1, "\(shown)")

@@ -89,7 +89,7 @@ struct ServeTests {
             """
         let words = [Freshet.path, Repository.path("docs/examples/\(name).json5"), scratch.path]
         let checked = try await run(
-            "sh", ["-c", "cd \"$2\" && \(script) && exec \"$0\" check a.json5"] + words)
+            "sh", ["-c", "cd \"$2\" && \(script) && XDG_STATE_HOME=\"$2\" exec \"$0\" check a.json5"] + words)
         #expect(
             checked.status == 0 && checked.output.contains("show: ") && checked.errors.isEmpty, "\(checked)")
     }
