@@ -38,6 +38,10 @@ let package = Package(
         .target(name: "CSodium", dependencies: ["CLoader"], path: "Sources/System/CSodium"),
         .systemLibrary(name: "CPrefetch", path: "Sources/System/CPrefetch"),
 
+        // Builds the pipelines, scenarios and pages in a target's folder into the program.
+        .plugin(
+            name: "EmbedFiles", capability: .buildTool(), path: "Sources/EmbedFiles", exclude: ["embed.sh"]),
+
         // Pure modules: bytes, packets and instants; no clock, socket, thread, file or randomness of their own.
         .target(name: "FreshetCore", dependencies: ["CPrefetch"], swiftSettings: common),
         .target(name: "FreshetWire", dependencies: ["FreshetCore"], swiftSettings: pure),
@@ -74,41 +78,7 @@ let package = Package(
         .target(
             name: "FreshetSimulator",
             dependencies: ["FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay"],
-            resources: [
-                .embedInCode("Scenarios/unicast-loss.json5"),
-                .embedInCode("Scenarios/two-paths.json5"),
-                .embedInCode("Scenarios/implosion.json5"),
-                .embedInCode("Scenarios/island.json5"),
-                .embedInCode("Scenarios/speed.json5"),
-                .embedInCode("Scenarios/slow-link.json5"),
-                .embedInCode("Scenarios/slow-uplink.json5"),
-                .embedInCode("Scenarios/gossip.json5"),
-                .embedInCode("Scenarios/browsers.json5"),
-                .embedInCode("Scenarios/browsers-faults.json5"),
-                .embedInCode("Scenarios/fault-sweep.json5"),
-                .embedInCode("Scenarios/hybrid.json5"),
-                .embedInCode("Scenarios/hybrid-all.json5"),
-                .embedInCode("Scenarios/hybrid-none.json5"),
-                .embedInCode("Scenarios/hybrid-islands.json5"),
-                .embedInCode("Scenarios/hybrid-outage.json5"),
-                .embedInCode("Scenarios/hybrid-bridge.json5"),
-                .embedInCode("Scenarios/hybrid-scale.json5"),
-                .embedInCode("Scenarios/tree-churn.json5"),
-                .embedInCode("Scenarios/tree-churn-long.json5"),
-                .embedInCode("Scenarios/tree-prm.json5"),
-                .embedInCode("Scenarios/tree-prm-baseline.json5"),
-                .embedInCode("Scenarios/tree-crash.json5"),
-                .embedInCode("Scenarios/tree-half.json5"),
-                .embedInCode("Scenarios/tree-region.json5"),
-                .embedInCode("Scenarios/tree-stripe.json5"),
-                .embedInCode("Scenarios/tree-coordinator.json5"),
-                .embedInCode("Scenarios/tree-primary.json5"),
-                .embedInCode("Scenarios/tree-relays.json5"),
-                .embedInCode("Scenarios/tree-deaf.json5"),
-                .embedInCode("Scenarios/tree-flash.json5"),
-                .embedInCode("Scenarios/tree-scale.json5"),
-            ],
-            swiftSettings: common),
+            swiftSettings: common, plugins: ["EmbedFiles"]),
 
         // The engine, which joins pure and I/O modules; the service, the built-in pipelines, and the command line.
         .target(
@@ -125,39 +95,14 @@ let package = Package(
                 "FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetNet", "FreshetMedia", "FreshetEngine",
                 "FreshetWeb", "CLinux",
             ],
-            resources: [.embedInCode("HTTP/openapi.json")],
-            swiftSettings: common),
+            swiftSettings: common, plugins: ["EmbedFiles"]),
         .target(
             name: "FreshetWeb",
-            resources: [
-                "dashboard.html", "watch.html", "buffers.js", "chunk.js", "clock.js", "codecs.js",
-                "controls.js", "dashboard.js", "feed.js", "page.js", "playback.js", "player.js", "plots.js",
-                "sentences.js", "steering.js", "target.js", "tree.js", "watch.js",
-                "delivery.js", "gateways.js", "link.js", "peers.js", "sites.js", "transfer.js", "upstream.js",
-                "quality.js",
-                "api.js", "channels.js", "dialogs.js", "elements.js", "format.js", "health.js", "history.js",
-                "links.js", "list.js", "model.js", "pager.js", "panel.js", "poller.js", "preview.js",
-                "query.js", "sections.js", "settings.js", "streams.js", "table.js", "viewers.js",
-                "player.css", "style.css",
-            ].map { .embedInCode("Files/\($0)") },
-            swiftSettings: common),
+            swiftSettings: common, plugins: ["EmbedFiles"]),
         .target(
             name: "FreshetPipelines",
             path: "Pipelines",
-            resources: [
-                .embedInCode("send.json5"),
-                .embedInCode("watch.json5"),
-                .embedInCode("record.json5"),
-                .embedInCode("relay.json5"),
-                .embedInCode("seed.json5"),
-                .embedInCode("parts/sources.json5"),
-                .embedInCode("parts/processing.json5"),
-                .embedInCode("parts/cache.json5"),
-                .embedInCode("parts/outputs.json5"),
-                .embedInCode("parts/renditions.json5"),
-                .embedInCode("parts/channel.json5"),
-            ],
-            swiftSettings: common),
+            swiftSettings: common, plugins: ["EmbedFiles"]),
         .executableTarget(
             name: "freshet",
             dependencies: [
@@ -203,6 +148,14 @@ package.targets += [
     support("TestPackets", "FreshetCore", "FreshetWire"),
     // Two ends and two bad links in virtual time, for the repair tests and for `repair-grid`.
     support("RepairLoop", "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay"),
+    // Virtual time for code with real sockets. The linker puts it between the test program and the host's clocks.
+    .target(
+        name: "VirtualTime", dependencies: ["FreshetCore", "FreshetNet", "CLinux"],
+        path: "Tests/Support/VirtualTime",
+        swiftSettings: common + [.enableExperimentalFeature("Extern")],
+        linkerSettings: ["monotonic_nanoseconds", "realtime_nanoseconds", "receive"].map {
+            .unsafeFlags(["-Xlinker", "--wrap=clinux_\($0)"])
+        }),
 ]
 
 // Unit tests judge no duration, and need no network but IPv4 on the loopback interface.
@@ -224,11 +177,12 @@ package.targets += [
     unit(
         "FreshetEngineTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay",
         "FreshetEngine",
-        "FreshetNet", "FreshetPipelines", "TestSupport", "TestPackets"),
+        "FreshetNet", "FreshetPipelines", "TestSupport", "TestPackets", "VirtualTime"),
     unit(
         "FreshetServiceTests", "FreshetCore", "FreshetNet", "FreshetEngine", "FreshetService",
         "FreshetPipelines",
         "FreshetTrust", "FreshetWire", "TestSupport"),
+    unit("CommandLineTests", "TestSupport", "freshet"),
     unit("RepositoryTests", "TestSupport"),
 ]
 
@@ -281,7 +235,16 @@ if let names = Context.environment["FRESHET_ONLY_TARGETS"] {
             fatalError("FRESHET_ONLY_TARGETS names '\(name)', which is no target")
         }
         for case .byNameItem(let dependency, _) in target.dependencies { waiting.append(dependency) }
+        for case .plugin(let plugin, _) in target.plugins ?? [] { waiting.append(plugin) }
     }
     package.products = []
     package.targets.removeAll { !needed.contains($0.name) }
+}
+
+// `FRESHET_WITHOUT_FILES` names files and folders of targets, separated by spaces, that are not compiled.
+for file in Context.environment["FRESHET_WITHOUT_FILES"]?.split(separator: " ") ?? [] {
+    for target in package.targets {
+        guard let folder = target.path, file.hasPrefix(folder + "/") else { continue }
+        target.exclude.append(String(file.dropFirst(folder.count + 1)))
+    }
 }

@@ -19,58 +19,16 @@ package struct WebFile: Sendable {
     package static let policy =
         "default-src 'self'; img-src 'self' data:; media-src 'self' blob:; base-uri 'none'; form-action 'none'"
 
-    private static let assets = [
-        "/assets/buffers.js": PackageResources.buffers_js,
-        "/assets/chunk.js": PackageResources.chunk_js,
-        "/assets/clock.js": PackageResources.clock_js,
-        "/assets/codecs.js": PackageResources.codecs_js,
-        "/assets/controls.js": PackageResources.controls_js,
-        "/assets/dashboard.js": PackageResources.dashboard_js,
-        "/assets/feed.js": PackageResources.feed_js,
-        "/assets/page.js": PackageResources.page_js,
-        "/assets/playback.js": PackageResources.playback_js,
-        "/assets/player.js": PackageResources.player_js,
-        "/assets/plots.js": PackageResources.plots_js,
-        "/assets/sentences.js": PackageResources.sentences_js,
-        "/assets/steering.js": PackageResources.steering_js,
-        "/assets/target.js": PackageResources.target_js,
-        "/assets/tree.js": PackageResources.tree_js,
-        "/assets/watch.js": PackageResources.watch_js,
-        "/assets/delivery.js": PackageResources.delivery_js,
-        "/assets/gateways.js": PackageResources.gateways_js,
-        "/assets/link.js": PackageResources.link_js,
-        "/assets/peers.js": PackageResources.peers_js,
-        "/assets/quality.js": PackageResources.quality_js,
-        "/assets/sites.js": PackageResources.sites_js,
-        "/assets/transfer.js": PackageResources.transfer_js,
-        "/assets/upstream.js": PackageResources.upstream_js,
-        "/assets/api.js": PackageResources.api_js,
-        "/assets/channels.js": PackageResources.channels_js,
-        "/assets/dialogs.js": PackageResources.dialogs_js,
-        "/assets/elements.js": PackageResources.elements_js,
-        "/assets/format.js": PackageResources.format_js,
-        "/assets/health.js": PackageResources.health_js,
-        "/assets/history.js": PackageResources.history_js,
-        "/assets/links.js": PackageResources.links_js,
-        "/assets/list.js": PackageResources.list_js,
-        "/assets/model.js": PackageResources.model_js,
-        "/assets/pager.js": PackageResources.pager_js,
-        "/assets/panel.js": PackageResources.panel_js,
-        "/assets/poller.js": PackageResources.poller_js,
-        "/assets/preview.js": PackageResources.preview_js,
-        "/assets/query.js": PackageResources.query_js,
-        "/assets/sections.js": PackageResources.sections_js,
-        "/assets/settings.js": PackageResources.settings_js,
-        "/assets/streams.js": PackageResources.streams_js,
-        "/assets/table.js": PackageResources.table_js,
-        "/assets/viewers.js": PackageResources.viewers_js,
-        "/assets/player.css": PackageResources.player_css,
-        "/assets/style.css": PackageResources.style_css,
-    ]
+    /// The script or style at `path`.
+    private static func asset(at path: String) -> [UInt8]? {
+        let folder = "/assets/"
+        guard path.hasPrefix(folder), path.hasSuffix(".js") || path.hasSuffix(".css") else { return nil }
+        return PackageResources.byName[String(path.dropFirst(folder.count))]
+    }
 
     /// The file at `path` of a server that shows `page`; `nil` when there is none.
     package init?(path: String, page: Page) {
-        if let asset = WebFile.assets[path] {
+        if let asset = WebFile.asset(at: path) {
             type = "text/\(path.hasSuffix(".css") ? "css" : "javascript"); charset=utf-8"
             body = asset
             return

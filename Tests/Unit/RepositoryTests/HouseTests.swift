@@ -98,13 +98,13 @@ struct HouseTests {
 
     @Test("Every ready-made pipeline says what it does and is listed for embedding")
     func pipelines() throws {
-        let manifest = try Repository.text("Package.swift")
+        let list = try Repository.text("Pipelines/EmbeddedPipelines.swift")
         let files = Repository.files(below: "Pipelines", named: ".json5")
         #expect(files.count >= 4)
         for path in files {
             #expect(try Repository.text(path).trimmed.hasPrefix("//"), "\(path) begins with no comment")
-            let name = String(path.dropFirst("Pipelines/".count))
-            #expect(manifest.contains("\"\(name)\""), "\(name) is not in Package.swift")
+            let name = URL(fileURLWithPath: path).deletingPathExtension().lastPathComponent
+            #expect(list.contains("\"\(name)\""), "\(name) is not in EmbeddedPipelines")
         }
     }
 }

@@ -19,6 +19,7 @@ enum RoomRules {
         ],
         "FreshetPipelines": [],
         "FreshetWeb": [],
+        "EmbedFiles": [],
         "FreshetEngine": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
             "FreshetThreads", "FreshetNet", "FreshetMedia", "FreshetPipelines", "FreshetWeb", "CLinux",
