@@ -14,14 +14,22 @@ public struct Place: Sendable {
     /// on one machine seldom meet, and stay below the range that the system hands out by itself.
     private static func nextNumber() -> Int {
         next.withLock { next in
-            next += 1
-            return (Int(getpid()) % 20 * 100 + next) % 2000
+            for _ in 0..<2000 {
+                next += 1
+                let number = (Int(getpid()) % 20 * 100 + next) % 2000
+                if portsOfOtherPrograms.isDisjoint(with: port(of: number)..<port(of: number + 1)) {
+                    return number
+                }
+            }
+            fatalError("other programs hold the ports from 20000 to 31999")
         }
     }
 
+    private static func port(of number: Int) -> Int { 20_000 + 6 * number }
+
     private init(number: Int, address: String) {
         self.address = address
-        port = 20_000 + 6 * number
+        port = Place.port(of: number)
     }
 
     /// A multicast group of IPv4 (the site's scope).

@@ -22,7 +22,8 @@ struct BadInputTests {
     private func expect(_ status: Int32, _ words: [String], from arguments: [String]) async throws {
         let ended = try await Running(Freshet.path, arguments).end()
         #expect(ended.status == status, "\(ended)")
-        #expect(ended.errorLines.count == 1, "\(ended)")
+        // Without root, a receiver also says when the kernel limits its buffer.
+        #expect(ended.errorLines.count { !$0.contains("raise net.core.rmem_max") } == 1, "\(ended)")
         for word in words {
             #expect(ended.errors.lowercased().contains(word.lowercased()), "no '\(word)': \(ended)")
         }

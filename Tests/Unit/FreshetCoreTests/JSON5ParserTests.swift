@@ -72,11 +72,13 @@ import Testing
     }
 
     @Test func randomTextNeverTraps() {
-        var generator = SystemRandomNumberGenerator()
+        var generator = PRNG(seed: 1)
         let alphabet = Array("{}[]:,'\"\\/*\n\r abc0123.+-eEx$\u{FFFD}ütruefalsnl")
         for _ in 0..<20_000 {
             let text = String(
-                (0..<Int.random(in: 0..<40, using: &generator)).map { _ in alphabet.randomElement() ?? " " })
+                (0..<Int.random(in: 0..<40, using: &generator)).map { _ in
+                    alphabet.randomElement(using: &generator) ?? " "
+                })
             _ = try? parse(text)
         }
     }

@@ -18,6 +18,9 @@ import Testing
 
     @Test func `the way to an address is the interface whose address the kernel would send from`() throws {
         #expect(NetworkInterface.sending(to: try #require(SocketAddress("127.0.0.1", port: 9)))?.name == "lo")
+    }
+
+    @Test func `the sending interface is found, on the IPv6 loopback`() throws {
         #expect(NetworkInterface.sending(to: try #require(SocketAddress("::1", port: 9)))?.name == "lo")
     }
 

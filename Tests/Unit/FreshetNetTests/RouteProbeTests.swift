@@ -17,12 +17,13 @@ import Testing
         return (probe.hopCount, probe.routers)
     }
 
-    @Test(arguments: ["127.0.0.1", "::1"]) func `this host is one hop away, with no router between`(
-        host: String
-    )
-        throws
-    {
-        let found = try finished(host)
+    @Test func `this host is one hop away, with no router between`() throws {
+        let found = try finished("127.0.0.1")
+        #expect(found.hopCount == 1 && found.routers.isEmpty)
+    }
+
+    @Test func `this host is one hop away, on the IPv6 loopback`() throws {
+        let found = try finished("::1")
         #expect(found.hopCount == 1 && found.routers.isEmpty)
     }
 

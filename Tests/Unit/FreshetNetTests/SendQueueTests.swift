@@ -125,8 +125,15 @@ import Testing
         #expect(queue.refusedCount >= 2)
     }
 
-    @Test(arguments: ["127.0.0.1", "::1"])
-    func `a relay's destinations change between packets, and all hear from its port`(_ host: String) throws {
+    @Test func `a relay's destinations change between packets, and all hear from its port`() throws {
+        try changeDestinations(on: "127.0.0.1")
+    }
+
+    @Test func `a relay's destinations change, on the IPv6 loopback`() throws {
+        try changeDestinations(on: "::1")
+    }
+
+    private func changeDestinations(on host: String) throws {
         let (leaving, staying, joining) = (try Listener(host), try Listener(host), try Listener(host))
         let relay = try Listener(host)
         let queue = SendQueue(through: relay.socket.number)

@@ -53,7 +53,7 @@ import Testing
         #expect(error?.message == "cannot set the TTL to 256: Invalid argument")
     }
 
-    @Test func `IPv6 carries datagrams too, and leaves the IPv4 port alone`() throws {
+    @Test func `a socket carries datagrams and leaves the IPv4 port alone, on the IPv6 loopback`() throws {
         let listener = try Listener("::1")
         let neighbour = try UDPSocket(.ipv4)
         try neighbour.bind(.any(.ipv4, port: listener.address.port), isShared: false)

@@ -69,8 +69,11 @@ private final class FeedBench {
 }
 
 struct FeedListenerTests {
-    @Test("A feed without a host takes IPv4 and IPv6", arguments: [SocketAddress.Family.ipv4, .ipv6])
-    func dualStack(family: SocketAddress.Family) throws {
+    @Test func `a feed without a host takes IPv4`() throws { try expectFeed(by: .ipv4) }
+
+    @Test func `a feed without a host takes IPv6, on the IPv6 loopback`() throws { try expectFeed(by: .ipv6) }
+
+    private func expectFeed(by family: SocketAddress.Family) throws {
         let bench = try FeedBench()
         #expect(try bench.fetch(bench.ticket(), by: family).numbers == Array(100..<300))
     }

@@ -25,9 +25,16 @@ import Testing
         return nil
     }
 
-    @Test(arguments: ["", "0.0.0.0", "[::]"])
+    @Test(arguments: ["", "0.0.0.0"])
     func `a target without an address is this host, and its answers come back`(host: String) throws {
-        let family: SocketAddress.Family = host == "[::]" ? .ipv6 : .ipv4
+        try expectAnswer(from: host, .ipv4)
+    }
+
+    @Test func `a target without an address is this host, on the IPv6 loopback`() throws {
+        try expectAnswer(from: "[::]", .ipv6)
+    }
+
+    private func expectAnswer(from host: String, _ family: SocketAddress.Family) throws {
         let target = try UDPSocket(family)
         try target.bind(.loopback(family, port: 0), isShared: false)
         let bound = target.localAddress

@@ -30,30 +30,16 @@ final class FECBench {
     var alter: ([UInt8]) -> [[UInt8]] = { [$0] }
 
     init(fec: String, receiving texts: [(name: String, text: String)] = [("fec", "on")]) throws {
-        let end = MonotonicClock.now + .seconds(5)
-        while true {
-            let port = freePort()
-            let target = port &+ 20_000
-            var relays = FixedSlots<Relay>(capacity: 4)
-            do {
-                for (index, offset) in [UInt16(0), 1, 2, 4].enumerated() {
-                    guard let address = SocketAddress("127.0.0.1", port: port + offset) else {
-                        throw NotInTime()
-                    }
-                    let socket = try UDPSocket(.ipv4)
-                    try socket.bind(address, isShared: false)
-                    relays.put(Relay(socket: socket), at: index)
-                }
-                receiver = try StreamBench.receiver("rtp://127.0.0.1:\(target)", texts)
-            } catch {
-                if MonotonicClock.now > end { throw error }
-                continue
-            }
-            self.port = port
-            self.target = target
-            self.relays = relays
-            break
+        port = freePort()
+        target = freePort()
+        var relays = FixedSlots<Relay>(capacity: 4)
+        for (index, offset) in offsets.enumerated() {
+            let socket = try UDPSocket(.ipv4)
+            try socket.bind(.loopback(.ipv4, port: port + offset), isShared: false)
+            relays.put(Relay(socket: socket), at: index)
         }
+        self.relays = relays
+        receiver = try StreamBench.receiver("rtp://127.0.0.1:\(target)", texts)
         sender = try StreamBench(UDPSendStage.self, [("to", "rtp://127.0.0.1:\(port)"), ("fec", fec)])
     }
 

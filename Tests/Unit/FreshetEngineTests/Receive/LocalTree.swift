@@ -5,35 +5,14 @@ import FreshetWire
 @testable import FreshetEngine
 @testable import FreshetOverlay
 
-/// The time of a tree: the machine's, but while the machine does something else it stands still. A silence that nobody
-/// kept would be one parent's that died.
-final class TreeClock {
-    /// As much goes by between two turns of everybody at most.
-    private static let stepLimit = Nanoseconds.milliseconds(2)
-
-    private(set) var now = MonotonicClock.now
-    private var seen = MonotonicClock.now
-
-    /// Everybody is turned next.
-    func turn() {
-        let real = MonotonicClock.now
-        now = now + min(real - seen, TreeClock.stepLimit)
-        seen = real
-    }
-
-    /// For `span` nobody is turned, and time goes by.
-    func stall(_ span: Nanoseconds) {
-        // Really: the kernel's stamps on what waits in the sockets must not come to lie behind.
-        let end = seen + span
-        while MonotonicClock.now < end {}
-        seen = end
-        now = now + span
-    }
+extension VirtualClock {
+    /// Lets the time between two turns of a tree's members pass.
+    func turn() { advance(by: .microseconds(500)) }
 }
 
 /// A coordinator in the test's own process, with a channel for each member.
 final class LocalCoordinator {
-    let clock = TreeClock()
+    let clock = VirtualClock()
     private var coordinator: Coordinator
     private var channels: [UInt32: LocalChannel] = [:]
 
@@ -142,7 +121,7 @@ final class LocalMember {
     var ssrc: UInt32
     /// As an input counts the sources that it has seen.
     var epoch: UInt32 = 0
-    private let clock: TreeClock
+    private let clock: VirtualClock
 
     init(
         _ coordinator: LocalCoordinator, _ role: JoinMessage.Role, children: Int = 4, ssrc: UInt32 = 0,
@@ -150,7 +129,7 @@ final class LocalMember {
         seed: UInt64
     ) throws {
         clock = coordinator.clock
-        context = StageContext(pool: pool, random: PRNG(seed: seed), now: clock.now)
+        var context = StageContext(pool: pool, random: PRNG(seed: seed), now: clock.now)
         channel = coordinator.channel()
         self.ssrc = ssrc
         var options = TreeOptions()
@@ -167,7 +146,8 @@ final class LocalMember {
                 descriptor: UDPReceiveStage.descriptor, texts: [("url", group)])
             plan.direct = try ReceiveOptions(ReceiveOptions.urls(group), arguments)
         }
-        driver = try NodeDriver(plan, context: &context)
+        driver = try clock.drive { try NodeDriver(plan, context: &context) }
+        self.context = context
     }
 
     /// What `body` says of its tree path.
@@ -191,8 +171,10 @@ final class LocalMember {
         context.now = clock.now
         context.isReadable = true
         context.isControlReadable = true
-        do throws(StageError) { try driver.run(into: &output, context: &context) } catch {
-            failure = error.message
+        clock.drive {
+            do throws(StageError) { try driver.run(into: &output, context: &context) } catch {
+                failure = error.message
+            }
         }
         while !isPaused, let packet = output.popFirst() {
             received[packet.info.extendedSequence] = packet.bytes.uint8(
@@ -244,7 +226,7 @@ final class LocalMember {
         _ = driver.sockets.send(bytes.span.bytes, from: .tree, to: other.address.peerAddress)
     }
 
-    func finish() throws -> Bool { try driver.finish(into: &output, context: &context) }
+    func finish() throws -> Bool { try clock.drive { try driver.finish(into: &output, context: &context) } }
     func end() { driver.node.tree?.end() }
     func leave() {
         context.now = clock.now
@@ -276,7 +258,7 @@ final class LocalTree {
     /// The next packet's number.
     var next: Int64 = 65_000
     private var nextAt = Instant.zero
-    private var clock: TreeClock { coordinator.clock }
+    private var clock: VirtualClock { coordinator.clock }
 
     init(_ configuration: CoordinatorConfiguration = CoordinatorConfiguration(), children: Int = 4) throws {
         coordinator = LocalCoordinator(configuration)

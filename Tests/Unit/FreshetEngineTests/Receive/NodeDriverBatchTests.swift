@@ -28,7 +28,7 @@ extension Line {
 extension NodeDriverTests {
     /// A receiver whose pipeline is in no hurry. Its clock stands, and it has just read.
     private func gatherer(repair: String, batch: String) throws -> (bench: StreamBench, port: UInt16) {
-        let (bench, port) = try loopback([("repair", repair), ("batch", batch), ("buffer", "200000")])
+        let (bench, port) = try loopback([("repair", repair), ("batch", batch)])
         bench.gathers(for: .seconds(4))
         bench.hold()
         bench.skip(.milliseconds(1))
@@ -86,25 +86,21 @@ extension NodeDriverTests {
 
     /// A loop with a line for each of `count` receivers.
     private func loop(count: Int, gatherInterval: Nanoseconds = .zero) throws -> (Loop, [UInt16]) {
-        for _ in 0..<20 {
-            let pool = PacketPool(slotCount: 1024)
-            let ports = (0..<count).map { _ in freePort() }
-            let lines = try ports.map { port in
-                let arguments = try StageArguments(
-                    descriptor: UDPReceiveStage.descriptor, texts: [("url", "rtp://127.0.0.1:\(port)")])
-                func context() -> StageContext { StageContext(pool: pool, random: PRNG(seed: 1)) }
-                let receiver = StageBox(try UDPReceiveStage(arguments: arguments), context: context())
-                receiver.context.gatherInterval = gatherInterval
-                let stages: [AnyStage] = [receiver, StageBox(Sink(), context: context())]
-                let steps = stages.map { LineStep($0, at: nil, batchCapacity: 64) }
-                return Line(steps, hasOwnSource: true, isBranch: false, release: {})
-            }
-            let loop = try Loop(pool: pool, lines: lines, controlWakeup: Wakeup())
-            loop.start()
-            // Another program may have a port.
-            if !loop.isFinished { return (loop, ports) }
+        let pool = PacketPool(slotCount: 1024)
+        let ports = (0..<count).map { _ in freePort() }
+        let lines = try ports.map { port in
+            let arguments = try StageArguments(
+                descriptor: UDPReceiveStage.descriptor, texts: [("url", "rtp://127.0.0.1:\(port)")])
+            func context() -> StageContext { StageContext(pool: pool, random: PRNG(seed: 1)) }
+            let receiver = StageBox(try UDPReceiveStage(arguments: arguments), context: context())
+            receiver.context.gatherInterval = gatherInterval
+            let stages: [AnyStage] = [receiver, StageBox(Sink(), context: context())]
+            let steps = stages.map { LineStep($0, at: nil, batchCapacity: 64) }
+            return Line(steps, hasOwnSource: true, isBranch: false, release: {})
         }
-        throw NotInTime()
+        let loop = try Loop(pool: pool, lines: lines, controlWakeup: Wakeup())
+        loop.start()
+        return (loop, ports)
     }
 
     private func turn(_ loop: Loop, until condition: () -> Bool) throws {

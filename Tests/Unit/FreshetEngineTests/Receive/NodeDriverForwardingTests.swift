@@ -57,8 +57,7 @@ private struct Chain {
             chain.send(counts[0])
             counts.append(counts.removeFirst())
         }
-        // A machine that stands still makes members ask for what is on its way.
-        #expect(chain.viewer.count(.duplicates) < 100)
+        #expect(chain.viewer.count(.duplicates) == 0)
         #expect(chain.viewer.parent(of: 0) == chain.relay.id)
         let lacking = (chain.tree.next - 100..<chain.tree.next).filter { number in
             chain.relay.inspect { $0.repair.sender.withKept(number) { _ in true } } == nil
@@ -106,7 +105,7 @@ private struct Chain {
         let clock = chain.tree.coordinator.clock
         chain.send(3)
         chain.tree.source.turn()
-        clock.stall(.milliseconds(20))
+        clock.advance(by: .milliseconds(20))
         let read = clock.now
         let isRead = chain.tree.run(.seconds(5), isSending: false) {
             chain.relay.received[chain.tree.next - 1] != nil

@@ -14,16 +14,16 @@ extension NodeDriverTests {
         for number in 0..<30 { hand.send(transportPacket(number)) }
         try bench.run(untilSeen: 30)
         neighbour.tell(ControlDatagram(ssrc: 77, highest: 4, count: 5, isGoodbye: true))
-        let end = MonotonicClock.now + StreamEnding.grace * 2
-        var next = MonotonicClock.now
+        let end = bench.now + StreamEnding.grace * 2
+        var next = bench.now
         var count = 30
         try bench.run {
-            if MonotonicClock.now >= next {
+            if bench.now >= next {
                 hand.send(transportPacket(count))
                 count += 1
-                next = MonotonicClock.now + .milliseconds(5)
+                next = bench.now + .milliseconds(5)
             }
-            return MonotonicClock.now >= end
+            return bench.now >= end
         }
         try bench.run(untilSeen: count)
         #expect(!bench.isFinished)
@@ -44,8 +44,7 @@ extension NodeDriverTests {
             return bench.seen.count > 10
         }
         stranger.tell(ControlDatagram(ssrc: 8, highest: 0, count: 1, isGoodbye: true))
-        let end = MonotonicClock.now + StreamEnding.grace * 2
-        try bench.run { MonotonicClock.now >= end }
+        try bench.run(for: StreamEnding.grace * 2)
         #expect(!bench.isFinished)
         hand.send(rtp(10))
         try bench.run { bench.seen.last?.bytes == rtp(10) }

@@ -24,6 +24,8 @@ import Testing
         // What is still to come, what was there, what was long ago, in order as a stream would be.
         for sequence in [1101..<1200, 1000..<1040, 0..<200, 30_000..<30_100].joined() {
             liar.send(repair(sequence, payload: 7))
+            // All of them at once would overflow the socket.
+            if sequence % 50 == 49 { try bench.turn() }
         }
         neighbour.send(repair(1050, payload: 1050))
         try bench.run { bench.seen.contains { $0.sequence == 1050 } }

@@ -1,6 +1,5 @@
 import FreshetCore
 import FreshetNet
-import Glibc
 import Testing
 
 @testable import FreshetEngine
@@ -9,13 +8,8 @@ import Testing
 /// One stream by two paths (SMPTE ST 2022-7).
 @Suite struct NodeDriverPathsTests {
     private func pair() throws -> (bench: StreamBench, ports: (UInt16, UInt16)) {
-        let end = MonotonicClock.now + .seconds(5)
-        while true {
-            let ports = (freePort(), freePort())
-            let url = "rtp://127.0.0.1:\(ports.0),rtp://127.0.0.1:\(ports.1)"
-            if let bench = try? StreamBench.receiver(url), bench.events.isEmpty { return (bench, ports) }
-            if MonotonicClock.now > end { throw NotInTime() }
-        }
+        let ports = (freePort(), freePort())
+        return (try StreamBench.receiver("rtp://127.0.0.1:\(ports.0),rtp://127.0.0.1:\(ports.1)"), ports)
     }
 
     @Test func `one source by two paths is one stream, numbered alike on both`() throws {
@@ -71,13 +65,13 @@ import Testing
         second.send(rtp(0))
         try bench.run { bench.count(.received) == 2 }
         let notices = { bench.events.compactMap { if case .notice(let text) = $0 { text } else { nil } } }
-        let end = MonotonicClock.now + .seconds(10)
+        let end = bench.now + .seconds(10)
         var count = 1
-        while notices().isEmpty, MonotonicClock.now < end {
+        while notices().isEmpty, bench.now < end {
             first.send(rtp(count))
             count += 1
             try bench.run(untilSeen: count)
-            usleep(20_000)
+            bench.skip(.milliseconds(20))
         }
         #expect(notices().count == 1 && notices()[0].contains("nothing has come by 127.0.0.1:\(ports.1)"))
         second.send(rtp(count))

@@ -12,17 +12,8 @@ import Testing
     func loopback(
         _ texts: [(name: String, text: String)] = [], scheme: String = "rtp", slotCount: Int = 1024
     ) throws -> (bench: StreamBench, port: UInt16) {
-        let end = MonotonicClock.now + .seconds(5)
-        while true {
-            let port = freePort()
-            // Another program may have the port.
-            if let bench = try? StreamBench.receiver(
-                "\(scheme)://127.0.0.1:\(port)", texts, slotCount: slotCount), bench.events.isEmpty
-            {
-                return (bench, port)
-            }
-            if MonotonicClock.now > end { throw NotInTime() }
-        }
+        let port = freePort()
+        return (try StreamBench.receiver("\(scheme)://127.0.0.1:\(port)", texts, slotCount: slotCount), port)
     }
 
     /// A designated receiver stays for its neighbours; without a group it has none.
@@ -64,12 +55,10 @@ import Testing
         let (bench, port) = try loopback()
         let hand = try Hand("127.0.0.1", port)
         bench.hold()
-        // The kernel begins to stamp a moment after it was asked to; until then the time of reading counts.
-        while MonotonicClock.now < bench.now + .milliseconds(20) {}
-        let sent = MonotonicClock.now
+        bench.skip(.milliseconds(20))
         for sequence in 0..<3 { hand.send(rtp(sequence)) }
-        try bench.run(untilSeen: 3)
-        #expect(bench.seen.allSatisfy { $0.arrival > sent - .milliseconds(1) })
+        try bench.turn(lag: .milliseconds(20))
+        #expect(bench.seen.map(\.arrival) == [bench.now, bench.now, bench.now])
     }
 
     @Test func `a lost tail is counted exactly, after the grace`() throws {
@@ -107,8 +96,7 @@ import Testing
         let (bench, port) = try loopback(scheme: "udp")
         let hand = try Hand("127.0.0.1", port)
         hand.tell(ControlDatagram(ssrc: 2, highest: 5, count: 6, isGoodbye: true))
-        let said = MonotonicClock.now
-        try bench.run { MonotonicClock.now > said + .milliseconds(10) }
+        try bench.run(for: .milliseconds(10))
         hand.send(transportPacket(1))
         try bench.run(untilSeen: 1)
         for _ in 0..<3 {
@@ -124,8 +112,7 @@ import Testing
         let (bench, port) = try loopback(scheme: "rist")
         let hand = try Hand("127.0.0.1", port)
         hand.tell(ControlDatagram(ssrc: 2, highest: 0, count: 0))
-        let said = MonotonicClock.now
-        try bench.run { MonotonicClock.now > said + .milliseconds(10) }
+        try bench.run(for: .milliseconds(10))
         hand.send(rtp(1))
         hand.send(rtp(3))
         try bench.run(untilSeen: 2)
@@ -245,6 +232,8 @@ import Testing
         for sequence in 0..<110 {
             hand.send(rtp(sequence))
             stranger.send(junk[sequence % junk.count])
+            // All of it at once would overflow the socket.
+            if sequence % 50 == 49 { try bench.turn() }
         }
         try bench.run(untilSeen: 110)
         #expect(bench.seen.map(\.bytes) == (0..<110).map { rtp($0) })
@@ -384,21 +373,11 @@ import Testing
     @Test func `packets carry the kernel's arrival times, not those of reading`() throws {
         let (bench, port) = try loopback()
         let hand = try Hand("127.0.0.1", port)
-        let end = MonotonicClock.now + .seconds(5)
-        var count = 0
-        while true {
-            let before = MonotonicClock.now
-            hand.send(rtp(count))
-            let after = MonotonicClock.now
-            while MonotonicClock.now < after + .milliseconds(20) {}
-            count += 1
-            try bench.run(untilSeen: count)
-            let arrival = try #require(bench.seen.last).arrival
-            #expect(arrival >= before - .milliseconds(1))
-            // The kernel begins to stamp a moment after it was asked to.
-            if arrival <= after + .milliseconds(5) { return }
-            if arrival > end { throw NotInTime() }
-        }
+        let sent = bench.now
+        hand.send(rtp(0))
+        bench.skip(.milliseconds(20))
+        try bench.run(untilSeen: 1)
+        #expect(bench.seen.map(\.arrival) == [sent])
     }
 
     @Test func `a port that is taken is a failure in a sentence, a control port that is taken a notice`()
@@ -419,8 +398,7 @@ import Testing
         let hand = try Hand("127.0.0.1", port)
         for sequence in 30_000..<30_010 { hand.send(rtp(sequence)) }
         try bench.run(untilSeen: 10)
-        let silence = MonotonicClock.now + SourceSelector.silenceCeiling + .milliseconds(50)
-        _ = MonotonicClock.sleep(until: silence)
+        bench.skip(SourceSelector.silenceCeiling + .milliseconds(50))
         for sequence in 10_000..<10_010 { hand.send(rtp(sequence)) }
         try bench.run(untilSeen: 20)
         #expect(bench.seen.map(\.epoch) == Array(repeating: 0, count: 10) + Array(repeating: 1, count: 10))

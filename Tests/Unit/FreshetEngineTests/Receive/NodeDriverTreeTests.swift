@@ -97,7 +97,7 @@ import Testing
         for _ in 0..<6 { _ = try tree.join(children: 2) }
         tree.run(.milliseconds(600))
         for span in [250, 700, 1_300] {
-            tree.coordinator.clock.stall(.milliseconds(Int64(span)))
+            tree.coordinator.clock.advance(by: .milliseconds(Int64(span)))
             tree.run(.milliseconds(900))
         }
         let last = tree.next - 1

@@ -102,21 +102,11 @@ import Testing
         private var source: SocketAddress?
 
         init() throws {
-            let end = MonotonicClock.now + .seconds(5)
-            while true {
-                if MonotonicClock.now > end { throw NotInTime() }
-                let port = freePort()
-                guard let address = SocketAddress("127.0.0.1", port: port) else { throw NotInTime() }
-                let media = try UDPSocket(.ipv4), control = try UDPSocket(.ipv4)
-                do {
-                    try media.bind(address, isShared: false)
-                    try control.bind(address.with(port: port + 1), isShared: false)
-                } catch { continue }
-                self.media = media
-                self.control = control
-                self.port = port
-                return
-            }
+            port = freePort()
+            media = try UDPSocket(.ipv4)
+            control = try UDPSocket(.ipv4)
+            try media.bind(.loopback(.ipv4, port: port), isShared: false)
+            try control.bind(.loopback(.ipv4, port: port + 1), isShared: false)
         }
 
         func listen() throws {

@@ -48,15 +48,8 @@ private final class Asker {
 @Suite struct SenderDriverRepairTests {
     /// The ports of a receiver, for media and for control.
     private func receiver() throws -> (port: UInt16, media: Asker, control: Asker) {
-        let end = MonotonicClock.now + .seconds(5)
-        while MonotonicClock.now < end {
-            let port = freePort()
-            // Another program may have one of them.
-            if let media = try? Asker(port: port), let control = try? Asker(port: port + 1) {
-                return (port, media, control)
-            }
-        }
-        throw NotInTime()
+        let port = freePort()
+        return (port, try Asker(port: port), try Asker(port: port + 1))
     }
 
     @Test func `many ports that ask for one destination cause what one does, and each has its echo`() throws {

@@ -28,12 +28,8 @@ import Testing
 
     /// Media and control beside it, both free.
     private func ears() throws -> (media: Ear, control: Ear, port: UInt16) {
-        let end = MonotonicClock.now + .seconds(5)
-        while MonotonicClock.now < end {
-            let port = freePort()
-            if let media = try? Ear(port), let control = try? Ear(port + 1) { return (media, control, port) }
-        }
-        throw NotInTime()
+        let port = freePort()
+        return (try Ear(port), try Ear(port + 1), port)
     }
 
     private func give(_ numbers: Range<Int>, isRTP: Bool = true, to bench: StreamBench) throws {

@@ -2,21 +2,15 @@ import FreshetCore
 @testable import FreshetEngine
 import FreshetNet
 import FreshetWire
-import Synchronization
 @_exported import TestPackets
 import Testing
+@_exported import VirtualTime
 
-/// A port with a free one after it that no other test of this process has, below those that the system gives.
-func freePort() -> UInt16 {
-    let number = portNumber.wrappingAdd(1, ordering: .relaxed).newValue
-    return UInt16(10_000 + Int(MonotonicClock.now.nanoseconds / 1_000 % 90) * 100 + number % 50 * 2)
-}
-
-private let portNumber = Atomic(0)
-
-/// One network stage run by hand in real time: woken as the engine wakes it, its deadlines kept. The clock
-/// can be moved on, or held.
+/// One network stage with real sockets, run by hand in virtual time: woken as the engine wakes it, its deadlines kept.
 final class StreamBench {
+    /// The virtual time that each turn takes, unless the clock is held.
+    private static let turnInterval = Nanoseconds.microseconds(50)
+
     // In this order: packets go home before their pool goes.
     private let box: AnyStage
     var input: PacketBatch
@@ -24,8 +18,8 @@ final class StreamBench {
     var seen: [Seen] = []
     var events: [StageEvent] = []
     private var poller: Poller
-    private var skipped = Nanoseconds.zero
-    private var held: Instant?
+    let clock = VirtualClock()
+    private var isHeld = false
     /// False leaves what comes out where it is, as a stage behind that is stuck does.
     var isDraining = true
     let pool: PacketPool
@@ -45,11 +39,11 @@ final class StreamBench {
         let arguments = try StageArguments(descriptor: Body.descriptor, texts: texts)
         box = StageBox(
             try Body(arguments: arguments),
-            context: StageContext(pool: pool, random: PRNG(seed: 7), now: MonotonicClock.now))
+            context: StageContext(pool: pool, random: PRNG(seed: 7), now: clock.now))
         input = PacketBatch(capacity: batch)
         output = PacketBatch(capacity: batch)
         poller = try Poller()
-        try box.start()
+        try clock.drive { try box.start() }
         for (tag, number) in [box.pollDescriptor, box.controlDescriptor].enumerated() where number >= 0 {
             try poller.add(number, tag: UInt64(tag), onEdge: true)
         }
@@ -57,21 +51,19 @@ final class StreamBench {
         box.context.isControlReadable = true
     }
 
-    /// A receiver at `url`.
+    /// A receiver at `url`. Its socket buffer is one that every host grants without root.
     static func receiver(_ url: String, _ texts: [(name: String, text: String)] = [], slotCount: Int = 1024)
         throws -> StreamBench
     {
-        try StreamBench(UDPReceiveStage.self, [("url", url)] + texts, slotCount: slotCount)
+        try StreamBench(
+            UDPReceiveStage.self, [("url", url), ("buffer", "200000")] + texts, slotCount: slotCount)
     }
 
-    var now: Instant { held ?? MonotonicClock.now + skipped }
+    var now: Instant { clock.now }
     /// Moves the stage's clock on.
-    func skip(_ span: Nanoseconds) {
-        skipped = skipped + span
-        if let held { self.held = held + span }
-    }
+    func skip(_ span: Nanoseconds) { clock.advance(by: span) }
     /// Holds the stage's clock where it is, so that nothing ends by time.
-    func hold() { held = now }
+    func hold() { isHeld = true }
 
     /// Puts RTP packet `number` of source 2 into the input.
     func give(_ number: Int) throws {
@@ -93,7 +85,10 @@ final class StreamBench {
     var nextDeadline: Instant? { box.nextDeadline }
 
     /// One turn as the engine does it, after whatever has become ready.
-    func turn() throws {
+    ///
+    /// The stage is told that the turn began `lag` ago.
+    func turn(lag: Nanoseconds = .zero) throws {
+        if !isHeld { skip(StreamBench.turnInterval) }
         for index in 0..<(try poller.wait(until: .zero)) {
             if poller[index].tag == 0 {
                 box.context.isReadable = true
@@ -101,9 +96,13 @@ final class StreamBench {
                 box.context.isControlReadable = true
             }
         }
-        box.context.now = now
-        if let deadline = box.nextDeadline, deadline <= now, !output.isFull { try box.advance(into: &output) }
-        if !output.isFull { try box.process(&input, into: &output) }
+        box.context.now = now - lag
+        try clock.drive {
+            if let deadline = box.nextDeadline, deadline <= box.context.now, !output.isFull {
+                try box.advance(into: &output)
+            }
+            if !output.isFull { try box.process(&input, into: &output) }
+        }
         while let event = box.context.events.popFirst() { events.append(event) }
         if isDraining { drain() }
     }
@@ -120,20 +119,26 @@ final class StreamBench {
         }
     }
 
-    /// Turns until `condition` holds; throws after five seconds.
+    /// Turns until `condition` holds; throws after the turns of five seconds.
     func run(until condition: () throws -> Bool) throws {
-        let end = MonotonicClock.now + .seconds(5)
-        while try !condition() {
+        for _ in 0..<Nanoseconds.seconds(5).count / StreamBench.turnInterval.count {
+            if try condition() { return }
             try turn()
-            if MonotonicClock.now > end { throw NotInTime() }
         }
+        throw NotInTime()
+    }
+
+    /// Turns until `duration` has passed.
+    func run(for duration: Nanoseconds) throws {
+        let end = now + duration
+        try run { now >= end }
     }
 
     /// Ends the stage's input and runs it dry.
     func finish() throws {
         var isDone = false
         try run {
-            if !isDone { isDone = try input.isEmpty && box.finish(into: &output) }
+            if !isDone { isDone = try input.isEmpty && clock.drive { try box.finish(into: &output) } }
             return isDone
         }
     }

@@ -181,7 +181,7 @@ import Testing
 
     /// For how many milliseconds the kernel bears silence on each connection of this process to `port`.
     private func patience(to port: Int) -> [UInt32] {
-        (Int32(0)..<1_024).compactMap { descriptor in
+        (Int32(0)..<8_192).compactMap { descriptor in
             var address = sockaddr_in()
             var size = socklen_t(MemoryLayout<sockaddr_in>.size)
             let status = withUnsafeMutableBytes(of: &address) { bytes in

@@ -3,7 +3,7 @@ import Glibc
 import TestSupport
 import Testing
 
-/// These give files to another user, which takes root, as the network tests do.
+/// Giving a file to another user takes root.
 @Suite struct KeyFileTests {
     private let scratch: Scratch
     private let certificate: ControlCertificate
@@ -30,7 +30,7 @@ import Testing
     }
 
     @Test(arguments: ["state/coordinator.pem", "state", "link"])
-    func `another user's key, folder or link is refused`(name: String) throws {
+    func `another user's key, folder or link is refused, as root`(name: String) throws {
         try #require(lchown(scratch.file(name), 65534, 65534) == 0)
         expectRefusal("belongs to user 65534")
     }
@@ -42,7 +42,9 @@ import Testing
     }
 
     @Test(arguments: [("state", "link"), ("link", "link/below")])
-    func `no key is created in another user's folder or through their link`(foreign: String, folder: String)
+    func `no key is created in another user's folder or through their link, as root`(
+        foreign: String, folder: String
+    )
         throws
     {
         try #require(unlink(scratch.file("state/coordinator.pem")) == 0)

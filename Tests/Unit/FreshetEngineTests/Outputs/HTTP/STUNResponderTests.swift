@@ -7,11 +7,18 @@ import Testing
 @testable import FreshetEngine
 
 @Suite struct STUNResponderTests {
+    @Test func `it responds from the address that was asked, and says when its port is taken`() async throws {
+        try await expectResponse(from: "127.0.0.2", listeningAt: "http://0.0.0.0:0")
+    }
+
     @Test(arguments: ["127.0.0.2", "::1"])
-    func `it responds from the address that was asked, and says when its port is taken`(host: String)
-        async throws
-    {
-        let (place, port) = (try ListenAddress("http://[::]:0"), Int(Place.local().port))
+    func `it responds in both address families, on the IPv6 loopback`(host: String) async throws {
+        try await expectResponse(from: host, listeningAt: "http://[::]:0")
+    }
+
+    private func expectResponse(from host: String, listeningAt url: String) async throws {
+        let place = try ListenAddress(url)
+        let port = Place.local().port
         let responder = try STUNResponder(beside: place, port: port)
         let server = try #require(SocketAddress(host, port: UInt16(port)))
         let client = try MessageSocket(.loopback(server.family, port: 0), isShared: false)
