@@ -37,10 +37,11 @@ struct ProgramTests {
 
     private func packets(_ name: String, where isWanted: (Int) -> Bool) -> [Data] {
         let bytes = scratch.bytes(name)
-        return stride(from: 0, to: bytes.count - 187, by: 188)
-            .filter { isWanted(Int(bytes[$0 + 1] & 31) << 8 | Int(bytes[$0 + 2])) }.map {
-                bytes[$0..<$0 + 188]
-            }
+        return stride(from: 0, to: bytes.count - 187, by: 188).compactMap { (start: Int) -> Data? in
+            let high = Int(bytes[start + 1] & 31)
+            let low = Int(bytes[start + 2])
+            return isWanted(high << 8 | low) ? bytes[start...].prefix(188) : nil
+        }
     }
 
     private func expectSecondProgram(in name: String) async throws {

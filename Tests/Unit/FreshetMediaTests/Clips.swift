@@ -47,9 +47,12 @@ final class Clips {
         process.standardOutput = output
         process.standardError = try FileHandle(forWritingTo: errors)
         process.standardInput = FileHandle.nullDevice
+        // `waitUntilExit` polls, which adds up over a thousand runs.
+        let exited = DispatchSemaphore(value: 0)
+        process.terminationHandler = { _ in exited.signal() }
         try process.run()
         let data = output.fileHandleForReading.readDataToEndOfFile()
-        process.waitUntilExit()
+        exited.wait()
         guard process.terminationStatus == 0 else {
             let complaint = (try? String(contentsOf: errors, encoding: .utf8)) ?? ""
             throw ToolFailure(text: "\(program) \(arguments.joined(separator: " ")): \(complaint)")
@@ -89,19 +92,19 @@ struct Contents: Equatable {
 
     /// What is in `path`. One that `isCut` begins in the middle: decoders complain of that.
     init(_ path: String, isCut: Bool = false) throws {
-        let kinds = try Contents.kinds(path)
-        pictures =
-            kinds.contains("video")
-            ? try Contents.hashes(
-                [
-                    "-v", isCut ? "quiet" : "error", "-i", path, "-map", "0:v:0", "-vsync", "passthrough",
-                    "-f", "framemd5", "-",
-                ]) : []
-        audio = try (0..<kinds.filter { $0 == "audio" }.count).map { stream in
-            try Contents.hashes([
-                "-flags2", "+skip_manual", "-i", path, "-map", "0:a:\(stream)", "-f", "framemd5", "-",
-            ])
+        // One run for all streams, since starting FFmpeg takes longer than decoding a clip.
+        let input = ["-v", isCut ? "quiet" : "error", "-flags2:a", "+skip_manual", "-i", path]
+        let output = ["-map", "0:v:0?", "-map", "0:a?", "-vsync", "passthrough", "-f", "framemd5", "-"]
+        let lines = try Clips.run("ffmpeg", input + output).split(whereSeparator: \.isNewline)
+        let kinds = lines.filter { $0.hasPrefix("#media_type") }
+        var hashes = [[String]](repeating: [], count: kinds.count)
+        for line in lines where !line.hasPrefix("#") {
+            let fields = line.split(separator: ",")
+            let stream = try #require(Int(fields[0]))
+            hashes[stream].append(fields[fields.count - 1].trimmingCharacters(in: .whitespaces))
         }
+        pictures = kinds.first?.hasSuffix("video") == true ? hashes.removeFirst() : []
+        audio = hashes
     }
 
     /// The kind of each stream: "video", "audio", …
@@ -109,12 +112,6 @@ struct Contents: Equatable {
         try Clips.run("ffprobe", ["-v", "error", "-show_entries", "stream=codec_type", "-of", "flat", path])
             .split(whereSeparator: \.isNewline).filter { $0.hasPrefix("streams.") }
             .compactMap { $0.split(separator: "\"").last.map(String.init) }
-    }
-
-    private static func hashes(_ arguments: [String]) throws -> [String] {
-        try Clips.run("ffmpeg", ["-v", "error"] + arguments)
-            .split(whereSeparator: \.isNewline).filter { !$0.hasPrefix("#") }
-            .compactMap { $0.split(separator: ",").last?.trimmingCharacters(in: .whitespaces) }
     }
 
     /// The times of all coded frames of a stream, in the order of decoding, in seconds.

@@ -201,9 +201,9 @@ import Testing
     {
         let source = try Clips.read(try clips.make("a.ts", Self.arguments))
         // libavformat gives the second stream PID 0x101.
-        let silent = stride(from: 0, to: source.count, by: 188).filter {
-            !(source[$0 + 1] & 0x1F == 1 && source[$0 + 2] == 1)
-        }.flatMap { source[$0..<$0 + 188] }
+        func isAudio(_ start: Int) -> Bool { source[start + 1] & 0x1F == 1 && source[start + 2] == 1 }
+        let starts: [Int] = stride(from: 0, to: source.count, by: 188).filter { !isAudio($0) }
+        let silent: [UInt8] = starts.flatMap { source[$0...].prefix(188) }
         let out = clips.path("out.\(kind)")
         let bench = Bench()
         try bench.record(silent, .init(path: out))
@@ -309,7 +309,7 @@ import Testing
             #expect(throws: StageError.self) { try Recorder(.init(path: path)) }
         }
         for path in ["a.ts", "b", "c.2026", "d.part"] {
-            #expect(throws: Never.self) { try Recorder(.init(path: path)) }
+            #expect(throws: Never.self) { try Recorder(.init(path: clips.path(path))) }
         }
     }
 

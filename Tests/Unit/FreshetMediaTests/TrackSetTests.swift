@@ -196,10 +196,13 @@ import Testing
         #expect(facts.versions == [0, 1, 2, 3, 4, 5] && facts.continuityErrorCount == 0)
         let (first, last) = (try #require(facts.references.first), try #require(facts.references.last))
         for reference in facts.references {
-            let ideal = Int64(reference.packet - first.packet) * 188 * 8 * 27_000_000 / 3_000_000
+            let bitCount: Int64 = Int64(reference.packet - first.packet) * 188 * 8
+            let ideal = bitCount * 27_000_000 / 3_000_000
             #expect(abs(reference.ticks - first.ticks - ideal) <= 13)
         }
-        #expect(abs(Double(last.ticks - first.ticks) / 27e6 - 3 * 4.17) < 0.3)
+        let seconds = Double(last.ticks - first.ticks) / 27e6
+        let deviation: Double = seconds - 3 * 4.17
+        #expect(abs(deviation) < 0.3)
     }
 
     @Test(arguments: ["aac", "ts"]) func `AAC keeps its pace where its sample rate changes`(ending: String)

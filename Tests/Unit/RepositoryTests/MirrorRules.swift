@@ -1,6 +1,7 @@
 import Foundation
 
-/// `Tests/Unit/RoomTests/ThingTests.swift` tests `Sources/Room/…/Thing.swift`, and `ThingAspectTests.swift` one aspect of it.
+/// `Tests/Unit/RoomTests/ThingTests.swift` tests `Sources/Room/…/Thing.swift`, and `ThingAspectTests.swift`
+/// one aspect of it.
 enum MirrorRules {
     static func findings(tests: [String], sources: [String]) -> [Finding] {
         tests.compactMap { path in

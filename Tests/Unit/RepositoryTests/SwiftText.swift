@@ -26,9 +26,10 @@ struct SwiftText {
         var state = State.code
         var index = 0
         func starts(_ word: String) -> Bool {
-            let wanted = Array(word)
-            return index + wanted.count <= characters.count
-                && Array(characters[index..<index + wanted.count]) == wanted
+            let character = characters[index]
+            // Every delimiter begins with one of these, and the comparison is slow in a debug build.
+            guard character == "/" || character == "*" || character == "\"" else { return false }
+            return characters[index...].starts(with: word)
         }
         while index < characters.count {
             let character = characters[index]

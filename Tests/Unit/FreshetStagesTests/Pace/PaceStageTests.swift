@@ -44,11 +44,14 @@ import Testing
     }
 
     @Test func packetsDepartWhenTheirMediaTimeSays() throws {
-        let ticks = (0..<2000).map { Int64($0 * $0 % 50_000 + $0 * 35_532) }.sorted()
+        let ticks = (0..<2000).map { (index: Int64) -> Int64 in index * index % 50_000 + index * 35_532 }
+            .sorted()
         let seen = try departures(of: ticks)
         #expect(seen.map(\.tag) == (0..<2000).map { Int64($0) })
         for (index, item) in seen.enumerated() {
-            #expect(item.instant == (ticks[index] - ticks[0]) * 1000 / 27)
+            let elapsed: Int64 = ticks[index] - ticks[0]
+            let ideal = elapsed * 1000 / 27
+            #expect(item.instant == ideal)
         }
     }
 
@@ -154,7 +157,8 @@ import Testing
             let ideal = Int64(index) * 1_000_000 - 5_000_000
             #expect(abs(item.instant - ideal) <= 5_000_000)
         }
-        #expect(Set(seen.map(\.instant)).count <= 1000 / 11 + 1)
+        let wakeUpLimit = 1000 / 11 + 1
+        #expect(Set(seen.map(\.instant)).count <= wakeUpLimit)
     }
 
     @Test func speedAndOff() throws {

@@ -70,7 +70,8 @@ import Testing
     }
 
     private func deviations(_ instants: [Int64], skipping count: Int) -> [Int64] {
-        (count..<instants.count).map { abs(instants[$0] - instants[$0 - 1] - 1_316_000) }.sorted()
+        let gaps: [Int64] = (count..<instants.count).map { instants[$0] - instants[$0 - 1] }
+        return gaps.map { abs($0 - 1_316_000) }.sorted()
     }
 
     @Test(arguments: [-100, 0, 100] as [Int64])
