@@ -121,10 +121,7 @@ def main(tools: ModuleType, words: list[str]) -> int:
     if options is None:
         return 0
     tools.enter_namespace(["cluster"] + words)
-    program = os.environ.get("CONTROL_LOAD")
-    if not program:
-        subprocess.run(["swift", "build", "-c", "release", "--product", "control-load"], cwd=tools.ROOT, check=True)
-        program = os.path.join(tools.ROOT, ".build", "release", "control-load")
+    program = os.environ.get("CONTROL_LOAD") or tools.build_product("control-load")
     for fault in (signal.SIGKILL, signal.SIGSTOP):
         times = [takeover(tools, fault) for _ in range(options["repeats"])]
         print(f"newcomer after {fault.name}: median {statistics.median(times):.1f} s, at most {max(times):.1f} s")

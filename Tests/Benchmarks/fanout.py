@@ -33,10 +33,7 @@ def build(tools):
     """Path of tree-load, built."""
     if os.environ.get("TREE_LOAD"):
         return os.environ["TREE_LOAD"]
-    words = ["swift", "build", "-c", "release", "--product", "tree-load", "--package-path", tools.ROOT]
-    subprocess.run(words, check=True, stdout=subprocess.DEVNULL)
-    where = subprocess.run(words + ["--show-bin-path"], check=True, stdout=subprocess.PIPE, text=True).stdout
-    return os.path.join(where.strip(), "tree-load")
+    return tools.build_product("tree-load")
 
 
 class Fanout:

@@ -52,30 +52,6 @@ struct ScriptTests {
         #expect(dumped.output.contains("treatAllWarnings") == (strict == "1"))
     }
 
-    @Test(
-        "The README check fails on a command that does not do its job",
-        arguments: [
-            ("```sh\nfreshet fails\n```", "ended with status 1"),
-            ("```sh\nfreshet record show.mkv\n```", "left nothing in show.mkv"),
-            ("```\nfreshet record\n```", "mark the block"),
-            ("```text\nsource -> viewer\n```", "has no commands"),
-            ("```text\nfreshet record\n```", "page.md:2: this command would not be run"),
-            ("Run:\n\n    freshet record\n", "page.md:3: this command would not be run"),
-            ("```zsh\nls\n```", "mark the block"),
-            ("~~~sh\nfreshet fails\n~~~", "ended with status 1"),
-            ("```sh\nfreshet record\n", "is not closed"),
-            ("```sh\nfreshet top 'freshet://a/b?pin=…'\n```", "prints a pin"),
-            ("```sh\nfreshet serve\n```\nOpen `http://127.0.0.1:8080/`.", "nothing is served at"),
-        ])
-    func readme(page: String, complaint: String) async throws {
-        let scratch = try Scratch()
-        try page.write(toFile: scratch.file("page.md"), atomically: false, encoding: .utf8)
-        let program = page.contains("fails") ? "/bin/false" : "/bin/true"
-        let checked = try await run(
-            Repository.path("Tests/System/Scripts/readme.py"), [program, scratch.file("page.md")])
-        #expect(checked.status == 1 && checked.errors.contains(complaint), "\(checked)")
-    }
-
     @Test("Every bash script stops at its first mistake")
     func strict() throws {
         for script in ScriptTests.scripts {

@@ -1,0 +1,68 @@
+# shellcheck shell=bash
+# What each step of scripts/test runs, from the top folder.
+
+source scripts/whole-module.sh
+
+# shellcheck disable=SC2034 # scripts/test reads it.
+declare -A builds_of=(
+    [unit]=build [repository]=build [clip]=build [host]=system-build [races]=races-build
+    [sweep]=release-build [allocations]=release-build [package]=release-build [readme]=release-build
+    [network]="system-build release-build"
+)
+export FRESHET_STRICT=1 NO_COLOR=1
+# Swift Testing otherwise starts all test cases at once, and those in real time then miss whole streams.
+export SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=8
+# Some tests hold hundreds of connections.
+ulimit -Sn 8192 2>/dev/null || ulimit -Sn hard
+
+# The names of the unit tests that need more of the host end with these words.
+host_tests=', (on the IPv6 loopback|as root)`'
+
+build_tests() { FRESHET_OPTIMIZE_PURE=1 swift build --build-tests --scratch-path .build/tests "${whole_module[@]}"; }
+
+# Fails if no test matches. With a proxy, curl and FFmpeg would not reach the tests' servers.
+run_tests() {
+    env -u http_proxy -u https_proxy -u all_proxy -u HTTP_PROXY -u HTTPS_PROXY -u ALL_PROXY \
+        .build/tests/debug/freshetPackageTests.xctest --testing-library swift-testing "$@" </dev/null
+}
+
+step-format() { swift format lint --strict --recursive --parallel Package.swift Sources Tests Pipelines docs/examples; }
+step-lint() { scripts/lint; }
+
+step-build() { FRESHET_ONLY_TARGETS=$(basename -a Tests/Unit/*/ | xargs) build_tests; }
+step-unit() { run_tests --skip "^(Repository|Network|Interop)Tests|MainJobTests|$host_tests"; }
+step-repository() { run_tests --filter ^RepositoryTests; }
+step-clip() { run_tests --filter MainJobTests; }
+
+step-release-build() { scripts/build && scripts/build allocation-check && scripts/build coding-bench; }
+step-system-build() { build_tests; }
+step-races-build() { Tests/System/Scripts/races --build; }
+step-example() { Tests/System/Scripts/example; }
+step-fuzz() { scripts/fuzz --seconds 5; }
+step-api() { Tests/System/Scripts/api; }
+step-sweep() { scripts/soak fault-sweep --seeds 1..140; }
+step-web() {
+    DENO_NO_UPDATE_CHECK=1 DENO_DIR=$PWD/.build/deno .build/tools/bin/deno test --no-check --no-config Tests/System/Web
+}
+step-host() { run_tests --filter "$host_tests"; }
+step-races() { Tests/System/Scripts/races; }
+step-allocations() { .build/release/allocation-check && .build/release/coding-bench; }
+step-package() { Tests/System/Scripts/package; }
+step-readme() { Tests/System/Scripts/readme.py .build/release/freshet; }
+
+step-network() {
+    local -x FRESHET_PROGRAM
+    local status=0 suite
+    # These suites each start many processes at once. Together with the others, they delay every test by seconds.
+    local crowds=('NetworkTests\.(Cluster|Hybrid|Rejoin|TreeCongestion)Tests'
+        'NetworkTests\.(Cache|Chat|Program|Sender|Serve(File|Import|Output|SRTPublisher|SRTReader)?)Tests')
+    FRESHET_PROGRAM=$(realpath .build/release/freshet)
+    # The step unit has run these on the debug program. Some faults show only in an optimised one.
+    run_tests --filter ^CommandLineTests || status=1
+    run_tests --filter ^NetworkTests --skip "${crowds[0]}|${crowds[1]}" || status=1
+    run_tests --filter ^InteropTests --skip PageTests || status=1
+    for suite in "${crowds[@]}" ViewerPageTests ForwardingPageTests RenditionPageTests; do
+        run_tests --filter "$suite" || status=1
+    done
+    return $status
+}
