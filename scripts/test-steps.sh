@@ -56,12 +56,14 @@ step-network() {
     # These suites each start many processes at once. Together with the others, they delay every test by seconds.
     local crowds=('NetworkTests\.(Cluster|Hybrid|Rejoin|TreeCongestion)Tests'
         'NetworkTests\.(Cache|Chat|Program|Sender|Serve(File|Import|Output|SRTPublisher|SRTReader)?)Tests')
+    # This suite measures a rate from gaps of a millisecond between packets, which other processes distort.
+    local sensitive=TreeUplinkTests
     FRESHET_PROGRAM=$(realpath .build/release/freshet)
     # The step unit has run these on the debug program. Some faults show only in an optimised one.
     run_tests --filter ^CommandLineTests || status=1
-    run_tests --filter ^NetworkTests --skip "${crowds[0]}|${crowds[1]}" || status=1
+    run_tests --filter ^NetworkTests --skip "${crowds[0]}|${crowds[1]}|$sensitive" || status=1
     run_tests --filter ^InteropTests --skip PageTests || status=1
-    for suite in "${crowds[@]}" ViewerPageTests ForwardingPageTests RenditionPageTests; do
+    for suite in "${crowds[@]}" "$sensitive" ViewerPageTests ForwardingPageTests RenditionPageTests; do
         run_tests --filter "$suite" || status=1
     done
     return $status
