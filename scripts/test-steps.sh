@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What each step of scripts/test runs, from the top folder.
+# What each step of scripts/test runs, from the top folder. scripts/test sets `scratch` to a temporary folder.
 
 source scripts/whole-module.sh
 
@@ -22,7 +22,7 @@ build_tests() { FRESHET_OPTIMIZE_PURE=1 swift build --build-tests --scratch-path
 
 # Fails if no test matches. With a proxy, curl and FFmpeg would not reach the tests' servers.
 run_tests() {
-    env -u http_proxy -u https_proxy -u all_proxy -u HTTP_PROXY -u HTTPS_PROXY -u ALL_PROXY \
+    env -u http_proxy -u https_proxy -u all_proxy -u HTTP_PROXY -u HTTPS_PROXY -u ALL_PROXY TMPDIR="${scratch:?}" \
         .build/tests/debug/freshetPackageTests.xctest --testing-library swift-testing "$@" </dev/null
 }
 

@@ -2,7 +2,9 @@ import Foundation
 
 /// Starting processes with files for their three streams.
 enum Spawn {
-    /// Starts `words[0]` with the rest as its arguments, in a process group of its own; gives the process.
+    /// Starts `words[0]` with the rest as its arguments; gives the process.
+    ///
+    /// The process stays in the process group of the tests, so that Ctrl-C reaches it.
     static func start(
         _ words: [String], variables: [String: String], input: String, output: String, errors: String
     ) throws -> Int32 {
@@ -23,9 +25,7 @@ enum Spawn {
         sigfillset(&all)
         posix_spawnattr_setsigmask(&attributes, &none)
         posix_spawnattr_setsigdefault(&attributes, &all)
-        posix_spawnattr_setpgroup(&attributes, 0)
-        posix_spawnattr_setflags(
-            &attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP))
+        posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
 
         var arguments = words.map { strdup($0) } + [nil]
         var environment = variables.map { strdup("\($0.key)=\($0.value)") } + [nil]

@@ -39,6 +39,21 @@ struct ScriptTests {
     }
 
     @Test(
+        "The demo refuses a second or unusable directory before it builds",
+        arguments: [(["one", "two"], Int32(2)), (["/dev/null/demo"], Int32(1))])
+    func demoDirectory(words: [String], status: Int32) async throws {
+        let shown = try await run(Repository.path("scripts/demo"), words)
+        #expect(shown.status == status, "\(shown)")
+        #expect(shown.errorLines.count == 1, "\(shown)")
+    }
+
+    @Test("Ctrl-C reaches the programs that tests start")
+    func processGroup() throws {
+        let child = try Running("sleep", ["600"])
+        withExtendedLifetime(child) { #expect(getpgid(child.identifier) == getpgrp()) }
+    }
+
+    @Test(
         "A warning is an error for the tests, but not for a package that depends on this one",
         arguments: ["", "1"])
     func warnings(strict: String) async throws {
