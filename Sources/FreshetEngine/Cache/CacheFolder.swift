@@ -52,7 +52,10 @@ final class CacheFolder {
 
     deinit {
         if isTemporary { CacheFolder.removeTemporary(path) }
-        if marker >= 0 { close(marker) }
+        guard marker >= 0 else { return }
+        // Closing alone would leave the lock with a child process that is just starting.
+        flock(marker, LOCK_UN)
+        close(marker)
     }
 
     /// A new folder that is removed when it is released. Those that killed programs have left behind are removed now.

@@ -22,7 +22,12 @@ final class StateFile {
 
     init(path: String) { self.path = path }
 
-    deinit { if let lock { close(lock) } }
+    deinit {
+        guard let lock else { return }
+        // Closing alone would leave the lock with a child process that is just starting.
+        flock(lock, LOCK_UN)
+        close(lock)
+    }
 
     /// The state file of the service with the file at `path`. Links are not resolved, since a deployment may move them.
     static func defaultPath(ofServiceFile path: String, listen: ListenAddress) -> String {

@@ -159,6 +159,15 @@ import Testing
         #expect(saved == text)
     }
 
+    @Test func `a child process that is starting does not keep a closed state file locked`() throws {
+        let inherited = try withExtendedLifetime(start()) { service in
+            try service.send("put", "a", "'\(Self.source)'")
+            return try inheritedDescriptor(of: path + ".lock")
+        }
+        defer { close(inherited) }
+        #expect(try start().lineup.channels.map(\.name) == ["a"])
+    }
+
     @Test func `a change that cannot be saved is refused, and loses no earlier one`() throws {
         let (service, second) = (try start(), try start())
         try service.send("put", "a", "'\(Self.source)'")

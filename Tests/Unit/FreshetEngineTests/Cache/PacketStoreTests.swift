@@ -104,6 +104,15 @@ struct PacketStoreTests {
         #expect(store.add([3]) == [.stored] && store.readable() == [3])
     }
 
+    @Test func `a child process that is starting does not keep a closed folder locked`() throws {
+        let scratch = try Scratch()
+        let inherited = try withExtendedLifetime(CacheFolder(scratch.path, isReadOnly: false)) {
+            try inheritedDescriptor(of: scratch.file("freshet-cache"))
+        }
+        defer { close(inherited) }
+        #expect(throws: Never.self) { try CacheFolder(scratch.path, isReadOnly: false) }
+    }
+
     @Test("A folder that is in use, or of a later format, is refused and left as it is")
     func refusals() throws {
         let scratch = try Scratch()
