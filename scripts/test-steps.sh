@@ -7,7 +7,7 @@ source scripts/whole-module.sh
 declare -A builds_of=(
     [unit]=build [repository]=build [clip]=build [host]=system-build [races]=races-build
     [sweep]=release-build [allocations]=release-build [package]=release-build [readme]=release-build
-    [network]="system-build release-build"
+    [media]=release-build [network]="system-build release-build"
 )
 export FRESHET_STRICT=1 NO_COLOR=1
 # Swift Testing otherwise starts all test cases at once, and those in real time then miss whole streams.
@@ -49,6 +49,7 @@ step-races() { Tests/System/Scripts/races; }
 step-allocations() { .build/release/allocation-check && .build/release/coding-bench; }
 step-package() { Tests/System/Scripts/package; }
 step-readme() { Tests/System/Scripts/readme.py .build/release/freshet; }
+step-media() { Tests/System/Media/sweep.py .build/release/freshet 1..60; }
 
 step-network() {
     local -x FRESHET_PROGRAM

@@ -1,0 +1,157 @@
+"""What each output must have. A difference is allowed only if the input has its cause and the program has reported it."""
+
+import itertools
+import json
+import math
+import re
+
+import channel
+import decoding
+import group
+import transport
+from comparison import Expectation, differences
+from recipe import TRANSPORT_STREAMS
+
+
+class Checks:
+    """The checks of one input. Each method yields the name of an output and a sentence for each fault."""
+
+    def __init__(self, program, recipe, path, processes):
+        self.program = program
+        self.recipe = recipe
+        self.path = path
+        self.processes = processes
+        self.folder = processes.folder
+        self.source = decoding.read(path)
+        self.all_tracks = list(range(len(recipe.sounds)))
+        self.is_late = bool(recipe.late_sound or recipe.late_video or recipe.sound_lag)
+
+    def faults(self):
+        if bool(self.source.pictures) != bool(self.recipe.video) or len(self.source.tracks) != len(self.all_tracks):
+            yield "input", "FFmpeg does not find its tracks"
+            return
+        failed = group.send(self.program, self.recipe, self.path, self.processes)
+        for name in failed:
+            yield name, f"the command has failed: {self.processes.log(name).strip()}"
+        if not failed:
+            yield from self.of_group()
+            yield from self.of_recordings()
+            yield from self.of_channel()
+
+    def has_told(self, name, pattern):
+        return re.search(pattern, self.processes.log(name)) is not None
+
+    def compare(self, name, parts, tracks, **allowances):
+        shows_hidden = bool(self.recipe.trim) and self.has_told("send", "edit list hides")
+        open_gop_count = 0 if self.recipe.video == "h264" else self.recipe.b_frames
+        expected = Expectation(tracks, may_show_hidden=shows_hidden, open_gop_count=open_gop_count, **allowances)
+        for sentence in differences(parts, self.source, expected):
+            yield name, sentence
+
+    def read(self, name):
+        return decoding.read(self.folder / name)
+
+    def of_group(self):
+        stream = (self.folder / "group.ts").read_bytes()
+        if self.recipe.container in TRANSPORT_STREAMS:
+            given = self.path.read_bytes()
+            size = 192 if self.recipe.container == "m2ts" else 188
+            if stream != b"".join(given[end - 188 : end] for end in range(size, len(given) + 1, size)):
+                yield "group", "MPEG-TS has not passed bit for bit"
+            return
+        yield from self.compare("group", [self.read("group.ts")], self.all_tracks, has_languages=True)
+        steps_back, late = transport.timing_faults(stream)
+        is_excused = self.recipe.way == "rtmp" and self.is_late and self.has_told("send", "after they are due")
+        if steps_back or (late and not is_excused):
+            yield "group", f"the PCR steps back {steps_back} times, and {late} PES packets come after they are due"
+        health = json.loads((self.folder / "send.json").read_text().splitlines()[-1])["health"]
+        has_gap = self.recipe.video_pause or self.recipe.sound_pause or self.recipe.late_sound or self.recipe.late_video
+        if errors := [key for key, count in health.items() if count and not (has_gap and key in ("pts", "pid"))]:
+            yield "group", f"it has health errors: {errors}"
+
+    def of_recordings(self):
+        for ending in group.CONTAINERS[1:]:
+            paths = sorted(self.folder.glob(f"group*.{ending}"), key=lambda path: path.stem)
+            restarts = self.is_late and self.has_told(ending, "track begins.*continues in")
+            parts = [decoding.read(path) for path in paths]
+            yield from self.compare(ending, parts, self.all_tracks, has_languages=True, may_restart=restarts)
+
+    def of_channel(self):
+        runs = channel.play(self.program, (self.folder / "group.ts").read_bytes(), self.processes)
+        main = self.all_tracks[self.recipe.main_sound :][:1]
+        times = [time for _, time in self.source.pictures]
+        # A viewer begins with the first picture. The last one that is decoded, which B-frames may be shown after, is
+        # left out if it fills its last TS packet, since it cannot be told from a frame that is cut short.
+        live = {"start": times[0], "end": times[-2 - self.recipe.b_frames]} if times else {}
+        yield from self.compare("RTMP", [self.read("rtmp.flv")], main, **live)
+        if self.is_late and self.has_told("serve", "audio begins.*from the next keyframe"):
+            live["sound_start"] = self.source.tracks[0].beeps[0][0] + max(0, self.recipe.sound_lag) + self.longest_gop + 1
+        yield from self.compare("HLS", [self.read("hls.ts")], main, has_languages=True, **live)
+        is_ended = self.is_late and self.has_told("serve", "stream.mp4: .*track begins.*must connect again")
+        yield from self.compare("stream.mp4", [self.read("stream.mp4")], main, may_lose_at_restart=is_ended, **live)
+        yield from self.of_browser_feed(runs, main, live)
+        if times:
+            yield from self.of_rendition(main, live)
+
+    @property
+    def longest_gop(self):
+        """The GOP counts pictures, and transcoded video has one of a second."""
+        return max(1, self.recipe.gop) * (2 if self.recipe.is_variable else 1)
+
+    def of_browser_feed(self, runs, main, live):
+        parts = []
+        for number, (video, audio) in enumerate(runs):
+            (self.folder / f"video{number}.mp4").write_bytes(video)
+            (self.folder / f"audio{number}.mp4").write_bytes(audio)
+            parts.append(self.read(f"video{number}.mp4"))
+            parts[-1].tracks = self.read(f"audio{number}.mp4").tracks
+        restarts = (self.is_late or self.recipe.video_pause > 5) and self.has_told(
+            "serve", "the page: .*(begins|has stopped)"
+        )
+        # The feed has no gaps: a picture begins where the one before was expected to end.
+        longest_step = max(
+            (later - earlier for (_, earlier), (_, later) in itertools.pairwise(self.source.pictures)), default=0
+        )
+        yield from self.compare(
+            "browser feed",
+            parts,
+            main,
+            may_restart=restarts,
+            may_lose_at_restart=restarts,
+            picture_tolerance=longest_step,
+            **live,
+        )
+
+    def of_rendition(self, main, live):
+        times = dict(self.source.pictures)
+        reading = self.read("rendition.ts")
+        start = times.get(reading.pictures[0][0], live["start"]) if reading.pictures else math.inf
+        # It begins at the first keyframe after a second.
+        latest = live["start"] + 1 + self.longest_gop + self.recipe.video_pause
+        if latest < min(start, live["end"]) and not self.has_told("serve", "rendition .* is left out while"):
+            yield "rendition", "it begins too late"
+        if not reading.pictures or self.has_told("serve", "too slow to encode"):
+            return
+        ahead = max(0, -self.recipe.sound_lag)
+        yield from self.compare(
+            "rendition", [reading], self.all_tracks, start=start, sound_start=start + ahead, has_languages=True
+        )
+        labels = [segment_labels((self.folder / f"{name}.m3u8").read_text()) for name in ("hls", "variant")]
+        if any(one != other for one, other in zip(*map(reversed, labels), strict=False)):
+            yield "HLS variant", "its segments have other numbers, dates or durations than the source's"
+        # Its HLS begins with the first segment that begins with one of its keyframes.
+        start += 2.5
+        if start + 1 < live["end"]:
+            yield from self.compare(
+                "HLS variant", [self.read("variant.ts")], main, has_languages=True, **live | {"start": start}
+            )
+
+
+def segment_labels(playlist):
+    """The discontinuity sequence number and the lines of each segment."""
+    number = int(re.search(r"DISCONTINUITY-SEQUENCE:(\d+)|$", playlist)[1] or 0)
+    labels = []
+    for tag, lines in re.findall(r"(#EXT-X-DISCONTINUITY\n)?((?:#EXT-X-PROGRAM.*\n)?#EXTINF.*\n.*)", playlist):
+        number += bool(tag)
+        labels.append((number, lines))
+    return labels

@@ -1,0 +1,46 @@
+"""Sends an input to a multicast group, and records the group in each container."""
+
+import functools
+import http.server
+import subprocess
+import threading
+
+import flv
+from processes import TIMEOUT, wait_for_port
+
+GROUP = "rtp://239.77.1.1:5004"
+CONTAINERS = ["ts", "mkv", "mp4"]
+# Without any pacing, the recorders' socket buffers would overflow.
+SPEED = 20
+
+
+class Files(http.server.SimpleHTTPRequestHandler):
+    def log_message(self, *_):
+        pass
+
+
+def send(program, recipe, path, processes):
+    """Leaves `group.ts` and so on, and `send.json`. Returns the names of the processes that have failed."""
+    started = {
+        ending: processes.start(ending, program, f"record {GROUP} group.{ending} --latency 2s") for ending in CONTAINERS
+    }
+    wait_for_port("udp", 5004, len(CONTAINERS))
+    source = path.name
+    stdin = subprocess.DEVNULL
+    if recipe.way == "pipe":
+        source = "-"
+        stdin = processes.start("cat", "cat", path.name, stdout=subprocess.PIPE).stdout
+    elif recipe.way == "http":
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 9000), functools.partial(Files, directory=path.parent))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        source = f"http://127.0.0.1:9000/{path.name}"
+    elif recipe.way == "rtmp":
+        source = "rtmp://127.0.0.1:1935/live/key?listen=1"
+    speed = 1 if recipe.way == "rtmp" else SPEED
+    sender = processes.start("send", program, f"send {source} --to {GROUP} --speed {speed} --stats send.json", stdin)
+    if recipe.way == "rtmp":
+        wait_for_port("tcp", 1935)
+        flv.publish(path.read_bytes(), 1935, recipe.sound_lag)
+    if sender.wait(TIMEOUT) != 0:
+        return ["send"]
+    return [name for name, process in started.items() if process.wait(TIMEOUT) != 0]

@@ -1,0 +1,122 @@
+"""Makes the input of a recipe. Each picture shows its number in bars. Each half second of sound has a beep, whose length
+is its number and whose pitch is that of its track."""
+
+import fractions
+import math
+import random
+import subprocess
+
+import flv
+import transport
+from recipe import PAUSE_START
+
+BAR_COUNT = 10
+WIDTH = 16 * BAR_COUNT
+HEIGHT = 64
+PITCHES = [500, 1000, 2000]
+BEEP_RATE = 16000
+ENCODERS = {
+    "h264": "libx264 -preset superfast -sc_threshold 0",
+    "hevc": "libx265 -preset ultrafast -x265-params log-level=none:pools=none:frame-threads=1",
+    "vp8": "libvpx -deadline realtime -cpu-used 8",
+    "vp9": "libvpx-vp9 -deadline realtime -cpu-used 8",
+    "mpeg2video": "mpeg2video -sc_threshold 1000000000",
+    "mpeg4": "mpeg4 -sc_threshold 1000000000",
+    "flv1": "flv",
+    "aac": "aac -aac_coder fast",
+    "mp3": "libmp3lame",
+    "opus": "libopus -compression_level 0",
+    "vorbis": "libvorbis",
+}
+# The file's name and the muxer's options.
+MUXERS = {
+    "mp4": ("in.mp4", "-movflags +faststart"),
+    "fmp4": ("in.mp4", "-movflags +delay_moov+default_base_moof -frag_duration {fragment}000000"),
+    "mkv": ("in.mkv", ""),
+    "ts": ("in.ts", ""),
+    "m2ts": ("in.m2ts", ""),
+    "flv": ("in.flv", ""),
+    "hls": ("in.m3u8", "-hls_time {fragment} -hls_list_size 0"),
+    "hls-fmp4": ("in.m3u8", "-hls_time {fragment} -hls_list_size 0 -hls_segment_type fmp4"),
+}
+# The first lines of both languages begin together, and later lines overlap.
+SUBTITLES = [[(3, 6)], [(3, 7), (4, 5), (5, 7)]]
+
+
+def ffmpeg(words, folder):
+    subprocess.run(["ffmpeg", "-nostdin", "-v", "fatal", "-y", *words.split()], cwd=folder, check=True, timeout=300)
+
+
+def pictures(count):
+    noise = random.Random(0)
+    for number in range(count):
+        bars = b"".join(bytes([255 * (number >> bit & 1)]) * 16 for bit in range(BAR_COUNT))
+        # The noise gives the video a higher rate than its rendition.
+        yield bars * (HEIGHT - 8) + noise.randbytes(WIDTH * 8)
+
+
+def beeps(seconds, pitch):
+    length = BEEP_RATE // pitch
+    period = bytes(128 + round(90 * math.sin(2 * math.pi * index / length)) for index in range(length))
+    for number in range(2 * seconds):
+        tone = period * round(pitch * (0.06 + 0.006 * number))
+        yield (b"\x80" * (BEEP_RATE // 10) + tone).ljust(BEEP_RATE // 2, b"\x80")
+
+
+def selection(late, pause):
+    """FFmpeg's expression for the frames that a track has."""
+    return f"gte(t,{late})*(lt(t,{PAUSE_START})+gte(t,{PAUSE_START + pause}))"
+
+
+def make(recipe, folder):
+    """Writes the input into `folder`, and returns its path."""
+    sources = []
+    options = []
+    if recipe.video:
+        rate = fractions.Fraction(recipe.frame_rate)
+        (folder / "pictures").write_bytes(b"".join(pictures(int(recipe.seconds * rate))))
+        sources.append(f"-f rawvideo -pix_fmt gray -s {WIDTH}x{HEIGHT} -framerate {rate} -i pictures")
+        kept = selection(recipe.late_video, recipe.video_pause) + ("*lt(mod(n*n,23),12)" if recipe.is_variable else "")
+        # FFmpeg gives a wrong time to the keyframe of an open GOP that begins an fMP4 segment.
+        closed = ":open-gop=0" if (recipe.video, recipe.container) == ("hevc", "hls-fmp4") else ""
+        options.append(
+            f"-vf select='{kept}' -vsync passthrough -pix_fmt yuv420p -c:v {ENCODERS[recipe.video]}{closed} -b:v 200k"
+            f" -g {round(recipe.gop * rate)} -bf {recipe.b_frames}"
+        )
+    for index, sound in enumerate(recipe.sounds):
+        (folder / f"sound{index}").write_bytes(b"".join(beeps(recipe.seconds, PITCHES[index])))
+        sources.append(f"-f u8 -ar {BEEP_RATE} -i sound{index}")
+        is_main = index == recipe.main_sound
+        kept = selection(recipe.late_sound, recipe.sound_pause * is_main)
+        role = "visual_impaired" if sound.is_description else "default" if is_main else "0"
+        options.append(
+            f"-filter:a:{index} aresample={recipe.sample_rate},asetnsamples=960,aselect='{kept}' -ac:a:{index} 2"
+            f" -c:a:{index} {ENCODERS.get(sound.codec, sound.codec)} -disposition:a:{index} {role}"
+            f" -metadata:s:a:{index} language={sound.language}"
+        )
+    for index, lines in enumerate(SUBTITLES[: recipe.subtitle_count]):
+        text = "".join(f"1\n00:00:0{start},000 --> 00:00:0{end},000\nText\n\n" for start, end in lines)
+        (folder / f"{index}.srt").write_text(text)
+        sources.append(f"-i {index}.srt")
+        options.append(f"-c:s:{index} {'mov_text' if recipe.container == 'mp4' else 'srt'}")
+    if recipe.has_data and recipe.container == "mp4":
+        options.append("-timecode 01:00:00:00")
+    options += [f"-map {index}" for index in range(len(sources))]
+    name, muxer = MUXERS[recipe.container]
+    muxer = muxer.format(fragment=recipe.fragment)
+    ffmpeg(
+        f"-copyts {' '.join(sources + options)} -threads 1 -strict -2 -max_interleave_delta 0"
+        f" -output_ts_offset {recipe.offset} {muxer} {name}",
+        folder,
+    )
+    if recipe.trim:
+        ffmpeg(f"-ss {recipe.trim} -i {name} -map 0 -dn -c copy {muxer} trimmed.mp4", folder)
+        name = "trimmed.mp4"
+    path = folder / name
+    if recipe.sound_lag:
+        delay = flv.delay_sound if recipe.container == "flv" else transport.delay_sound
+        path.write_bytes(delay(path.read_bytes(), recipe.sound_lag))
+    if recipe.has_data:
+        for stream in folder.glob("*.ts"):
+            stream.write_bytes(transport.add_private_data(stream.read_bytes()))
+    return path

@@ -1,0 +1,89 @@
+#!/usr/bin/env python3
+"""The media sweep: makes an input from each seed, runs it to every output, and compares with FFmpeg's reading of it."""
+
+import argparse
+import concurrent.futures
+import os
+import pathlib
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+
+sys.dont_write_bytecode = True
+import inputs  # noqa: E402
+import recipe  # noqa: E402
+from checks import Checks  # noqa: E402
+from processes import Processes  # noqa: E402
+
+# The PID namespace ends every process of a seed with it.
+ISOLATION = [
+    "unshare",
+    "-Urnp",
+    "--kill-child",
+    "--mount-proc",
+    "sh",
+    "-c",
+    'ip link set lo up multicast on && ip route add 224.0.0.0/4 dev lo && "$@"',
+    "sh",
+]
+
+
+def seed_range(text):
+    match = re.fullmatch(r"(\d+)(?:\.\.(\d+))?", text)
+    if not match or int(match[2] or match[1]) < int(match[1]):
+        raise argparse.ArgumentTypeError("write a number, or FIRST..LAST")
+    return range(int(match[1]), int(match[2] or match[1]) + 1)
+
+
+def check(program, seed, folder):
+    """Prints the faults of `seed`. It must run in a network namespace of its own."""
+    chosen = recipe.choose(seed)
+    with Processes(folder) as processes:
+        for output, sentence in Checks(program, chosen, inputs.make(chosen, folder), processes).faults():
+            print(f"  {output}: {sentence}", flush=True)
+
+
+def run(arguments, seed):
+    """Runs `seed`, and reports it if it fails; True when it passes."""
+    with tempfile.TemporaryDirectory() as scratch:
+        folder = tempfile.mkdtemp(prefix=f"seed-{seed}-", dir=arguments.keep) if arguments.keep else scratch
+        command = [sys.argv[0], arguments.program, str(seed)]
+        environment = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
+        done = subprocess.run(
+            [*ISOLATION, sys.executable, *command, "--inside", folder],
+            env=environment | {"XDG_STATE_HOME": scratch},
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
+    if done.returncode == 0 and not done.stdout:
+        return True
+    print(f"seed {seed} FAILED: {recipe.choose(seed)}\n{done.stdout}  repeat: {shlex.join(command)} --keep .", flush=True)
+    return False
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("program", help="the path of freshet")
+    parser.add_argument("seeds", nargs="+", type=seed_range, help="a number, or FIRST..LAST")
+    parser.add_argument("--keep", metavar="DIR", help="keep each seed's input, outputs and logs in a new folder there")
+    parser.add_argument("--inside", help=argparse.SUPPRESS)
+    arguments = parser.parse_args()
+    seeds = [seed for each in arguments.seeds for seed in each]
+    if not os.access(arguments.program, os.X_OK):
+        parser.error(f"{arguments.program} is no program")
+    if arguments.keep and not os.path.isdir(arguments.keep):
+        parser.error(f"{arguments.keep} is no folder")
+    if arguments.inside:
+        return check(os.path.abspath(arguments.program), seeds[0], pathlib.Path(arguments.inside).absolute())
+    # A seed spends about half of its time waiting.
+    with concurrent.futures.ThreadPoolExecutor(2 * len(os.sched_getaffinity(0))) as pool:
+        passed = sum(pool.map(lambda seed: run(arguments, seed), seeds))
+    print(f"media sweep: {passed} of {len(seeds)} seeds passed")
+    return int(passed < len(seeds))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
