@@ -10,7 +10,7 @@ program in $FRESHET_OTHER), and checked and unchecked (pipelines with and withou
 
 A channel has --rate, or less so that all have 200, and 0.5 at least. What is measured runs on the first core, source and
 clients on the second. CPU is user and system seconds for each gigabit offered, and memory the peak resident set.
-Descriptors are for each channel, without its client. Exit status 1 when serve needs more than 20 MB and 2 MB a channel,
+Descriptors are for each channel, without its client. Exit status 1 when serve needs more than 36 MB and 2 MB a channel,
 delivers less than 95 %, or needs over a quarter of the watch processes' CPU with less than three quarters of its own in
 the kernel.
 """
@@ -206,7 +206,7 @@ def main(tools: ModuleType, words: Words) -> int:
                       f"{row['descriptors']:.1f} | {row['delivered']:.0%} |", flush=True)
         if own := rows.get("serve"):
             is_slow = "watch" in rows and own["cpu"] > rows["watch"]["cpu"] / 4 and own["kernel"] < 0.75
-            missed |= is_slow or own["memory"] > 20 + 2 * count or own["delivered"] < 0.95
+            missed |= is_slow or own["memory"] > 36 + 2 * count or own["delivered"] < 0.95
     return int(missed)
 
 

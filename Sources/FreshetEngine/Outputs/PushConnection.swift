@@ -8,7 +8,7 @@ internal import Synchronization
 ///
 /// It reads a ring, so a peer that is slow or away never slows the pipeline. After a break it goes on at a keyframe.
 /// FFmpeg looks the host name up at each attempt. Nothing can interrupt that, so nobody waits for the thread.
-final class PushConnection: LiveRemuxerEnds, @unchecked Sendable {
+final class PushConnection: @unchecked Sendable {
     // Safe to share: the variables but `thread` are the thread's own; the rest is atomic or locked.
 
     private static let peerTimeout = Nanoseconds.seconds(10)
@@ -21,6 +21,7 @@ final class PushConnection: LiveRemuxerEnds, @unchecked Sendable {
     let byteCount = Atomic<Int>(0)
     private let url: String
     private let trust: TLSTrust
+    private let transcodes: Bool
     /// A listener waits for its peer without a limit.
     private let isListener: Bool
     private let srtLog: SRTLog?
@@ -34,15 +35,15 @@ final class PushConnection: LiveRemuxerEnds, @unchecked Sendable {
     private var isBound = false
 
     /// Starts to connect to `url`. The thread keeps this object until ``stop()``.
-    init(url: String, trust: TLSTrust, random: PRNG) throws(StageError) {
+    init(url: String, trust: TLSTrust, transcodes: Bool, random: PRNG) throws(StageError) {
         try ProtocolOutput.checkProtocol(of: url)
         self.url = url
         self.trust = trust
+        self.transcodes = transcodes
         status = Mutex(Status(url: url))
         isListener = URLParts.isListener(url)
         srtLog = FFmpegURL.log(for: url)
         scope = try InterruptScope()
-        super.init()
         // A TLS library writes without MSG_NOSIGNAL.
         signal(SIGPIPE, SIG_IGN)
         thread = LoopThread(name: "freshet-push") { [self] in scope.run { run(random) } }
@@ -134,24 +135,33 @@ final class PushConnection: LiveRemuxerEnds, @unchecked Sendable {
         let isFirst = status.withLock { $0.sentByteCount == 0 }
         let isEarly = isFirst && byteCount.load(ordering: .relaxed) < PushConnection.earlyByteCount
         cursor = isEarly ? .atFirstByte : .atKeyframe
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1316 * 16, alignment: 16)
+        defer { buffer.deallocate() }
         if isSRT {
-            let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1316 * 16, alignment: 16)
-            defer { buffer.deallocate() }
             while case let count = read(into: buffer), count > 0, write(.init(rebasing: buffer[..<count])) {}
         } else {
-            try FLVRemuxer.run(self) { [self] report in
-                switch report {
-                case .notice(let text): status.withLock { $0.note(text) }
-                case .failure(let reason): status.withLock { $0.fail(reason, next: nil) }
-                }
-            }
+            do { try sendFLV(through: buffer) } catch { throw writeFailure ?? error }
         }
         if let writeFailure { throw writeFailure }
         // An SRT receiver discards what it has not played when the connection closes.
         if isSRT { sleep(.seconds(1)) }
     }
 
-    override func read(into buffer: UnsafeMutableRawBufferPointer) -> Int {
+    /// It has a reader of its own, which waits with it for the peer and may begin at the stream's first byte.
+    private func sendFLV(through buffer: UnsafeMutableRawBufferPointer) throws(StageError) {
+        let reader = try FLVRemuxer.makeReader(transcodes: transcodes, write: write) { [self] report in
+            switch report {
+            case .notice(let text): status.withLock { $0.note(text) }
+            case .failure(let reason): status.withLock { $0.fail(reason, next: nil) }
+            }
+        }
+        while writeFailure == nil, case let count = read(into: buffer), count > 0 {
+            try reader.append(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
+        }
+        try reader.finish()
+    }
+
+    private func read(into buffer: UnsafeMutableRawBufferPointer) -> Int {
         while !MediaInterrupt.isRequested {
             let skipped = cursor.skippedByteCount
             switch ring.read(&cursor, into: buffer, waiting: .milliseconds(100)) {
@@ -165,7 +175,7 @@ final class PushConnection: LiveRemuxerEnds, @unchecked Sendable {
         return 0
     }
 
-    override func write(_ bytes: UnsafeRawBufferPointer) -> Bool {
+    private func write(_ bytes: UnsafeRawBufferPointer) -> Bool {
         do throws(StageError) { try output?.write(bytes) } catch {
             writeFailure = error
             return false

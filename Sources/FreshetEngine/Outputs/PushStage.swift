@@ -17,6 +17,9 @@ struct PushStage: Stage, ~Copyable {
                     "srt://HOST:PORT, srt://ADDRESS:PORT?mode=listener, or rtmp:// or rtmps:// with HOST/APP/KEY"
                 ),
                 StageParameter("pass", .flag, default: "false", "pass the packets to the next stage too"),
+                StageParameter(
+                    "transcode", .choice(["auto", "off"]), default: "auto",
+                    "whether tracks that RTMP cannot carry are re-encoded"),
             ] + TLSTrust.parameters,
             example:
                 "demux input=media/clip.ts ! packetize ! pace ! push to=srt://192.0.2.7:9000")
@@ -35,6 +38,7 @@ struct PushStage: Stage, ~Copyable {
 
     private let url: String
     private let passes: Bool
+    private let transcodes: Bool
     private let trust: TLSTrust
     /// Keeps outputs off the file of the authorities.
     private let files: InputFiles
@@ -59,6 +63,7 @@ struct PushStage: Stage, ~Copyable {
         let trust = try TLSTrust(arguments: arguments)
         url = parts.text
         passes = arguments.flag("pass")
+        transcodes = arguments.text("transcode") == "auto"
         self.trust = trust
         files = InputFiles(trust.caFile, rule: .current)
     }
@@ -67,7 +72,8 @@ struct PushStage: Stage, ~Copyable {
 
     mutating func start(context: inout StageContext) throws(StageError) {
         if !trust.caFile.isEmpty { try rule.check(trust.caFile, for: .input) }
-        connection = try PushConnection(url: url, trust: trust, random: context.random.split(by: 1))
+        connection = try PushConnection(
+            url: url, trust: trust, transcodes: transcodes, random: context.random.split(by: 1))
         health?.report(StageHealth.Status(state: .starting))
         nextDeadline = context.now
     }
@@ -127,6 +133,10 @@ struct PushStage: Stage, ~Copyable {
         let deadline = drainDeadline ?? context.now + PushStage.drainTimeout
         drainDeadline = deadline
         if context.isStopping || context.now >= deadline {
+            if closeDeadline == nil, !context.isStopping, !status.hasEnded, status.phase == .sending {
+                context.report(
+                    .notice("\(url): the end of the stream is left out, because sending it takes too long"))
+            }
             connection.interrupt()
             closeDeadline = closeDeadline ?? context.now + PushStage.closeTimeout
         } else {

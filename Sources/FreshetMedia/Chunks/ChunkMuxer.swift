@@ -10,6 +10,7 @@ final class ChunkMuxer: FrameWriter {
     private static let audioMicroseconds: Int64 = 40_000
     /// Chunks wait for the first audio, which the header needs. The audio is declared stopped long before this many.
     private static let waitingLimit = 2048
+    private static let earlyAudioLimit = 256
 
     /// The stream's own tracks, from the next format on.
     var source: [CodecLabel] = []
@@ -25,6 +26,8 @@ final class ChunkMuxer: FrameWriter {
     private var zero: Int64?
     /// How far the timeline has moved the last frame.
     private var sourceShift: Int64 = 0
+    /// Audio that has come before the first keyframe, and may be played after it.
+    private var earlyAudio: ArraySlice<(sample: Sample, time: Int64)> = []
     /// The chunks before the header; `nil` once that is given.
     private var waiting: [MediaChunk]?
 
@@ -51,6 +54,7 @@ final class ChunkMuxer: FrameWriter {
         let carried = tracks.indices.filter {
             tracks[$0].isVideo || transcoding == .off || CodecLabel(tracks[$0]).codec != nil
         }
+        earlyAudio = []
         header = ChunkHeader()
         header.transcoding = transcoding
         (header.source, header.tracks) = (source, carried.map { CodecLabel(tracks[$0]) })
@@ -75,7 +79,15 @@ final class ChunkMuxer: FrameWriter {
             audio = audioTrack.map { FragmentMuxer(tracks[$0], zero: zero) }
             self.zero = zero
         }
-        guard let zero else { return }
+        guard let zero else {
+            if number == audioTrack {
+                earlyAudio = earlyAudio.suffix(ChunkMuxer.earlyAudioLimit) + [(sample, time)]
+            }
+            return
+        }
+        while let audioTrack, let early = earlyAudio.popFirst() {
+            if early.time >= time { try audio?.write(early.sample, in: tracks[audioTrack].timeBase) }
+        }
         if number == videoTrack, let video {
             var chunk = MediaChunk(isKeyframe: isKeyframe, microseconds: time - zero)
             chunk.isRecoveryPoint =

@@ -1,6 +1,6 @@
 package import FreshetCore
 
-/// Turns a live transport stream into CMAF chunks for browsers, each frame as soon as its last packet has come.
+/// Turns the frames of a live stream into CMAF chunks for browsers, each frame as soon as its last packet has come.
 package enum ChunkRemuxer {
     /// Which tracks are transcoded, to H.264 and AAC.
     package enum Transcoding: String, CaseIterable, Sendable {
@@ -12,20 +12,24 @@ package enum ChunkRemuxer {
         /// A new run begins.
         case header(ChunkHeader)
         case chunk(MediaChunk)
+        /// Something to tell the operator.
+        case notice(String)
     }
 
-    /// Runs on the caller's thread until `ends` have no more to give. Throws what FFmpeg cannot read or encode.
-    package static func run(
-        _ ends: LiveRemuxerEnds, transcoding: Transcoding, output: @escaping (Output) -> Void
-    ) throws(StageError) {
-        var reading = Demuxer.Options(url: "the stream")
-        // Nothing but its own end interrupts it.
-        (reading.isLocal, reading.isImmediate) = (true, true)
-        let demuxer = try TransportStreamDemuxer(FFmpeg.load(), reading, bytes: ImmediateBytes(ends))
+    /// The output that makes chunks of the frames in `ring`, and passes them to `output`.
+    package static func makeOutput(
+        of ring: FrameRing, transcoding: Transcoding, output: @escaping (Output) -> Void
+    ) throws(StageError) -> LiveOutput {
         let muxer = ChunkMuxer(transcoding: transcoding, output: output)
         var options = try TranscodeOptions(.all)
         options.keepsVideo = transcoding == .audio
         let writer = transcoding == .off ? muxer : Transcoder(options, for: .fragmentedMP4, into: muxer)
-        try TrackChoice(into: writer) { muxer.source = $0.map(CodecLabel.init) }.takeAll(of: demuxer)
+        let source = ClosureWriter(finish: writer.finish) { event throws(StageError) in
+            if case .notice(let text) = event { return output(.notice(text)) }
+            if case .format(let format) = event { muxer.source = format.tracks.map(CodecLabel.init) }
+            _ = try writer.take(event)
+        }
+        // A browser plays no sound while it waits for a picture.
+        return LiveOutput(of: ring, into: KeyframeGate(into: source, keepsStoppedVideo: false))
     }
 }

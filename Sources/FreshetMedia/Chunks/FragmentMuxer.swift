@@ -60,21 +60,18 @@ final class FragmentMuxer {
         switch audioTimes.place(time, duration: duration) {
         case .afterGap:
             // libavformat closes gaps between fragments, and a new muxer has none.
-            try container.take()?.endFragment()
+            try container.take()?.writeHeldFrames()
             try write(sample, at: time, duration: duration)
         case .following(let start, let count):
             for index in 0..<Int64(count) {
-                guard let copy = Sample(ffmpeg, copying: packet) else {
-                    throw .failure("out of memory for a frame")
-                }
-                try write(copy, at: start + index * duration, duration: duration)
+                try write(sample.copy(ffmpeg), at: start + index * duration, duration: duration)
             }
         }
     }
 
     /// The fragments of the frames since the last call.
     func take() throws(StageError) -> [UInt8] {
-        if pendingMicroseconds > 0 { try container?.endFragment() }
+        if pendingMicroseconds > 0 { try container?.writeHeldFrames() }
         defer { (output.bytes, pendingMicroseconds) = ([], 0) }
         return output.bytes
     }
@@ -104,7 +101,7 @@ final class FragmentMuxer {
         try container.begin(settings: [], metadata: [], examples: [])
         guard try container.write(sample, to: stream, from: base) else { return false }
         // With delay_moov, the first request writes the header alone.
-        try container.endFragment()
+        try container.writeHeldFrames()
         if initialization.isEmpty { initialization = Array(output.bytes[start...]) }
         self.container = container
         return true

@@ -7,6 +7,13 @@ enum AudioHeaders {
         [AV_CODEC_ID_MP2, AV_CODEC_ID_MP3, AV_CODEC_ID_AC3, AV_CODEC_ID_EAC3].contains(codec)
     }
 
+    /// The codec of `frame`. A PMT does not tell the layers of MPEG audio apart, and not always AC-3 from E-AC-3.
+    static func codec(of frame: UnsafeRawBufferPointer) -> AVCodecID? {
+        guard signature(of: frame) != nil else { return nil }
+        if frame[0] == 0xFF { return frame[1] & 0x06 == 0x02 ? AV_CODEC_ID_MP3 : AV_CODEC_ID_MP2 }
+        return frame[5] >> 3 > 10 ? AV_CODEC_ID_EAC3 : AV_CODEC_ID_AC3
+    }
+
     /// Bytes that differ when sample rate or layout do; `nil` when `frame` does not tell.
     static func signature(of frame: UnsafeRawBufferPointer) -> [UInt8]? {
         guard frame.count >= 8 else { return nil }

@@ -11,6 +11,8 @@ final class Demuxer: FrameReader {
         let follower: StreamFollower
         var times: DecodeTimes
         var order: PresentationOrder?
+        var hidden = HiddenFrames()
+        var hasBegun = false
     }
 
     /// The most packets read ahead at the start, and the pictures among them that show whether they have times.
@@ -22,7 +24,11 @@ final class Demuxer: FrameReader {
     private let ffmpeg: FFmpeg
     private let options: Options
     private let container: InputContainer
-    private var immediate: ImmediateFrames?
+    private var interleaver: InputInterleaver?
+    /// True once a stream may have replaced another. That must be known before more is read, so nothing is read ahead.
+    private var replacesStreams = false
+    /// The frames that were read ahead at the start, until the first event is read.
+    private var first: [TrackFrame]?
     /// By libavformat's number; `nil` for one that is not selected.
     private var streams: [Stream?] = []
     private var tracks = TrackSet(MediaFormat([], .init()), streams: [])
@@ -39,7 +45,6 @@ final class Demuxer: FrameReader {
         self.ffmpeg = ffmpeg
         self.options = options
         container = try InputContainer(ffmpeg, options, bytes: bytes)
-        if options.isImmediate { immediate = ImmediateFrames(ffmpeg) }
         super.init()
         let context = container.context
         let (selected, notice) = try options.selection.streams(ffmpeg, of: context, name: options.name)
@@ -56,22 +61,38 @@ final class Demuxer: FrameReader {
             medium(of: selected))
         let isStream = container.mayJump || !options.isLocal || container.formatName == "flv"
         tracks = TrackSet(format, streams: selected, mayStop: isStream)
-        tracks.hasFixedAudioLimit = options.isImmediate
         if let notice { tracks.events.append(.notice(notice)) }
-        pass(first)
+        self.first = first
     }
 
     override var usedOptions: Set<String>? { container.usedOptions }
     override var isEndless: Bool { container.context.pointee.duration <= 0 }
     override var formatName: String { container.formatName }
 
+    /// A ``LiveClock`` must see the frames of a network source as they arrive, unless they come in fragments.
+    override func setDelivery(_ delivery: Delivery) {
+        let hasFragments = container.isMP4 || ["hls", "dash"].contains(formatName)
+        guard !delivery.isFromNetwork || hasFragments else { return }
+        interleaver = InputInterleaver(
+            streamCount: streams.count, mayJump: container.mayJump, hasFragments: hasFragments)
+        for (index, stream) in streams.enumerated() where stream?.follower.track.movesClock == true {
+            interleaver?.setAwaited(true, stream: index)
+        }
+    }
+
     override func next() throws(StageError) -> FrameEvent? {
+        if let first = first.take() { pass(first) }
         while queue.isEmpty {
             if !tracks.events.isEmpty {
                 swap(&queue, &tracks.events)
                 queue.reverse()
             } else if !isAtEnd {
-                pass(read())
+                let start = SilenceTimeout.now()
+                let frames = read()
+                if !options.isLocal {
+                    interleaver?.noteWait(microseconds: (SilenceTimeout.now() - start) / 1000)
+                }
+                pass(frames)
             } else {
                 if let failure { throw failure }
                 return nil
@@ -83,7 +104,7 @@ final class Demuxer: FrameReader {
     private func medium(of selected: [Int]) -> MediaFormat.Medium {
         var medium = MediaFormat.Medium(
             metadata: ffmpeg.entries(container.context.pointee.metadata), mayJump: container.mayJump,
-            startMicroseconds: container.startMicroseconds)
+            isStored: !isEndless, startMicroseconds: container.startMicroseconds)
         let programs = InputProgram.all(of: container.context, ffmpeg)
         if container.formatName == "mpegts",
             let service = programs.first(where: { selected.allSatisfy($0.streams.contains) })
@@ -126,6 +147,7 @@ final class Demuxer: FrameReader {
         let mayReplace = streams.contains {
             $0?.follower.track.isPlayed == true && $0?.follower.track.kind == kind
         }
+        if mayReplace { replacesStreams = true }
         if !isSelected { tracks.substitutes.insert(index) }
         let isOtherRendition = !isRelated && container.formatName == "hls"
         try addStream(isWanted: isSelected ? !isOtherRendition : mayReplace && isRelated, isLate: true)
@@ -147,7 +169,10 @@ final class Demuxer: FrameReader {
             let awaitsVideo = reordered.contains { index in
                 frames.count { $0.stream == index } < Demuxer.orderWitnessCount
             }
-            guard awaitsAudio || awaitsVideo else { break }
+            let awaitsEdit =
+                container.isMP4 && !isEndless
+                && streams.contains { $0?.hasBegun == false && $0?.follower.track.isVideo == true }
+            guard awaitsAudio || awaitsVideo || awaitsEdit else { break }
             frames += read()
         }
         for index in reordered
@@ -161,13 +186,15 @@ final class Demuxer: FrameReader {
     private func read() -> [TrackFrame] {
         var ready: [TrackFrame] = []
         do throws(StageError) {
-            if let sample = options.isImmediate ? try immediate?.read(from: container) : try container.read()
-            {
+            if let sample = try container.read() {
                 let index = sample.track
                 while streams.count <= index { try addLateStream() }
                 guard let follower = streams[index]?.follower else { return [] }
                 if streams[index]?.times.complete(sample.packet, follower.track) == true {
-                    try follower.take(sample, ready: &ready)
+                    if streams[index]?.hasBegun == false { begin(follower.track, with: sample) }
+                    for kept in streams[index]?.hidden.append(sample, of: follower.track) ?? [] {
+                        try follower.take(kept, ready: &ready)
+                    }
                 } else {
                     hasDamagedTimes = true
                 }
@@ -177,6 +204,15 @@ final class Demuxer: FrameReader {
         isAtEnd = true
         for stream in streams { try? stream?.follower.finish(ready: &ready) }
         return ready
+    }
+
+    /// Notes how much of a video an edit list hides, if `sample`, its first frame, has come before the format is made.
+    private func begin(_ track: MediaTrack, with sample: Sample) {
+        streams[sample.track]?.hasBegun = true
+        guard format.tracks.isEmpty, track.isVideo, sample.isHidden,
+            let start = container.startMicroseconds(ofStream: sample.track)
+        else { return }
+        track.attributes.hiddenMicroseconds = start - track.microseconds(sample.packet.pointee.pts)
     }
 
     /// Turns `frames` into events.
@@ -190,7 +226,9 @@ final class Demuxer: FrameReader {
             }
         }
         if isAtEnd { for stream in streams { stream?.order?.finish(ready: &timed) } }
-        for frame in timed { tracks.take(frame) }
+        for frame in interleaver?.interleave(timed, drains: isAtEnd || replacesStreams) ?? timed {
+            tracks.take(frame)
+        }
         while let index = tracks.dropped.popLast() {
             if tracks.substitutes.contains(index) {
                 streams[index] = nil

@@ -27,9 +27,8 @@ final class InputContainer {
         var startMicroseconds: Int64 = 0
         /// True when nothing interrupts it: a local file, or bytes that end by themselves.
         var isLocal = false
-        /// True for a transport stream that is neither probed nor parsed, both of which wait for later frames. Its packets
-        /// are PES packets, and its tracks are unknown until their frames describe them.
-        var isImmediate = false
+        /// False to read the header only.
+        var isProbed = true
 
         /// The defaults for `url`, which messages call `name`.
         init(url: String, name: String? = nil) {
@@ -72,8 +71,7 @@ final class InputContainer {
         context.pointee.pb = bridge?.context
         if !options.isLocal { context.pointee.interrupt_callback = timeout.callback }
         // Frames that a container leaves without a presentation time get the one their order implies.
-        context.pointee.flags |=
-            options.isImmediate ? AVFMT_FLAG_NOPARSE | AVFMT_FLAG_NOFILLIN : AVFMT_FLAG_GENPTS
+        context.pointee.flags |= AVFMT_FLAG_GENPTS
         if let span = options.analyzeMicroseconds { context.pointee.max_analyze_duration = span }
         let nested = NestedInputs(
             ffmpeg, of: context, connection: options.connection, rule: options.fileRule, timeout: timeout)
@@ -90,7 +88,7 @@ final class InputContainer {
         timeout.watched = context
         if formatName == "flv" { cffmpeg_release_zero_pages(context) }
         if bridge != nil, options.url.contains("://"), formatName == "mpjpeg" { useArrivalTimes() }
-        if options.isImmediate { declareLATM() } else { try probe() }
+        if options.isProbed { try probe() }
     }
 
     deinit {
@@ -101,6 +99,8 @@ final class InputContainer {
 
     /// The name of the demuxer.
     var formatName: String { String(cString: context.pointee.iformat.pointee.name) }
+    /// True for MP4 and QuickTime.
+    var isMP4: Bool { formatName.hasPrefix("mov,") }
     /// True when the container's clock may jump (transport streams).
     var mayJump: Bool { context.pointee.iformat.pointee.flags & AVFMT_TS_DISCONT != 0 }
     /// True when the container has no presentation times.
@@ -119,17 +119,6 @@ final class InputContainer {
             ffmpeg.isClockTime(stream.start_time, in: stream.time_base)
         else { return nil }
         return ffmpeg.calls.av_rescale_q(stream.start_time, stream.time_base, .microseconds)
-    }
-
-    /// libavformat leaves stream type 0x11 (ISO/IEC 13818-1 table 2-34) to its probing.
-    private func declareLATM() {
-        for index in 0..<Int(context.pointee.nb_streams) {
-            guard let parameters = context.pointee.streams[index]?.pointee.codecpar,
-                parameters.pointee.codec_tag == 0x11
-            else { continue }
-            parameters.pointee.codec_type = AVMEDIA_TYPE_AUDIO
-            parameters.pointee.codec_id = AV_CODEC_ID_AAC_LATM
-        }
     }
 
     /// The pictures of a multipart response have no times, and each is shown when it comes. libavformat would count 25 a

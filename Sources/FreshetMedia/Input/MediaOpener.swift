@@ -105,6 +105,7 @@ struct MediaOpener {
         let opener = MediaOpener(options, location: location, mayPassWhole: mayPassWhole)
         var opened = try opener.open()
         opened.delivery = opener.delivery(of: opened)
+        if case .frames(let reader) = opened.source { reader.setDelivery(opened.delivery) }
         switch opened.source {
         case .list(let members):
             if lists.contains(location) {
@@ -236,9 +237,14 @@ struct MediaOpener {
                     name: name, bytes: packets, cutByteCount: cutByteCount, rounds: options.rounds)
                 opened = OpenedInput(source: .stream(source))
             } else {
-                let reading = demuxing(isLocal: isLocal, hasBytes: true)
+                var reading = demuxing(isLocal: isLocal, hasBytes: true)
+                let taken = (bytes as? ProtocolBytes)?.usedOptions ?? []
+                reading.settings = options.settings.filter { !taken.contains($0.name) }
                 opened = OpenedInput(
-                    source: .frames(try TransportStreamDemuxer(FFmpeg.load(), reading, bytes: packets)))
+                    source: .frames(
+                        try TransportStreamDemuxer.open(
+                            FFmpeg.load(), reading, bytes: packets, interleaves: isFinite || localPath != nil)
+                    ))
             }
         } else if let kind = options.formatName == "concat"
             ? .concat

@@ -84,7 +84,7 @@ final class PlaylistReader: FrameReader {
             if case .format(let format) = event {
                 tracks = format.tracks
                 awaited = Set(tracks.indices.filter { tracks[$0].isPlayed && tracks[$0].isKnown })
-            } else if case .frame(let sample) = event {
+            } else if case .frame(let sample) = event, tracks[sample.track].movesClock {
                 let shown = ffmpeg.calls.av_rescale_q(
                     sample.packet.pointee.pts, tracks[sample.track].timeBase, .ticks27M)
                 start = min(start ?? shown, shown)
@@ -104,14 +104,16 @@ final class PlaylistReader: FrameReader {
             return .format(MediaFormat(format.entries, medium))
         case .frame(let sample):
             roundHasFrames = true
-            clock.place(sample, in: tracks[sample.track].timeBase, ffmpeg)
+            let track = tracks[sample.track]
+            if track.movesClock { clock.note(sample, in: track.timeBase, ffmpeg) }
+            ffmpeg.move(sample.packet, in: track.timeBase, by: clock.offset, .ticks27M)
             return event
         case .notice: return event
         }
     }
 }
 
-/// Moves the frames of each member behind the end of the one before: where the last frame of any track stops playing.
+/// Moves the frames of each member behind the end of the one before: where its video and audio stop playing.
 private struct PlaylistClock {
     /// Ticks of 27 MHz that are added to the member's times.
     private(set) var offset: Int64 = 0
@@ -128,8 +130,8 @@ private struct PlaylistClock {
 
     mutating func beginFormat(trackCount: Int) { lastDecode = Array(repeating: nil, count: trackCount) }
 
-    /// Moves the times of `sample`, which are counted in `base`.
-    mutating func place(_ sample: Sample, in base: AVRational, _ ffmpeg: FFmpeg) {
+    /// Takes note of a video or audio frame, whose times are counted in `base`.
+    mutating func note(_ sample: Sample, in base: AVRational, _ ffmpeg: FFmpeg) {
         func ticks(_ time: Int64) -> Int64 { ffmpeg.calls.av_rescale_q(time, base, .ticks27M) }
         let packet = sample.packet.pointee
         let step = packet.dts - (lastDecode[sample.track] ?? packet.dts)
@@ -138,6 +140,5 @@ private struct PlaylistClock {
         if ticks(step) < -27 * TimestampLine.backwardLimit { end = nil }
         let stop = ticks(packet.pts + (packet.duration > 0 ? packet.duration : max(0, step)))
         end = max(end ?? stop, stop)
-        ffmpeg.move(sample.packet, in: base, by: offset, .ticks27M)
     }
 }

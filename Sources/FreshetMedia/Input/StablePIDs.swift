@@ -6,12 +6,23 @@ import FreshetWire
 /// Segments of one HLS playlist may be muxed with different PIDs, as inserted advertisements often are. libavformat
 /// would take those for new streams, and hold the last frames of the old ones back until their PID returns. It would
 /// also miss another codec on the same PID. No byte moves. A segment whose PMT spans several packets keeps its PIDs.
+///
+/// Private data becomes null packets. No container takes it, and libavformat would hold back all frames while it probes it.
 final class StablePIDs: MediaBytes {
     /// What the last PAT and PMT of a playlist said: a segment need not begin with its own.
     final class Tables {
         fileprivate var mapPID: UInt16?
         fileprivate var pids: [UInt16: UInt16] = [:]
+        /// For each stream whose codec the PMT does not name, whether it has shown itself to be video or audio.
+        fileprivate var unidentified: [UInt16: Bool] = [:]
     }
+
+    /// The stream types of audio and metadata: ISO/IEC 13818-1 table 2-34, ATSC, and Apple's sample encryption.
+    private static let namedTypes: [UInt8] = [
+        0x03, 0x04, 0x0F, 0x11, 0x15, 0x81, 0x87, 0xC1, 0xC2, 0xCF, 0xDB,
+    ]
+    /// Descriptors that name a codec: registration, teletext, subtitles, AC-3, E-AC-3 and DTS (ETSI EN 300 468 table 12).
+    private static let namingDescriptors: [UInt8] = [0x05, 0x56, 0x59, 0x6A, 0x7A, 0x7B]
 
     private let source: MediaBytes
     private let tables: Tables
@@ -66,6 +77,9 @@ final class StablePIDs: MediaBytes {
 
     private func rewrite(_ bytes: UnsafeMutableRawBufferPointer) {
         guard let packet = TSPacket(parsing: UnsafeRawBufferPointer(bytes).bytes) else { return }
+        if isPrivateData(packet, bytes: UnsafeRawBufferPointer(bytes)) {
+            return bytes.copyBytes(from: [TSPacket.syncByte, 0x1F, 0xFF])
+        }
         if let pid = tables.pids[packet.pid] { return write(pid, to: bytes, at: 1) }
         guard packet.pid == TSPacket.programAssociationPID || packet.pid == tables.mapPID,
             packet.flags.contains(.startsUnit)
@@ -76,9 +90,40 @@ final class StablePIDs: MediaBytes {
         if section.tableID == TableSection.programAssociation {
             tables.mapPID = section.firstProgram?.mapPID
         } else if section.tableID == TableSection.programMap, section.body.byteCount >= 4 {
+            noteUnidentified(in: section)
             let range = payload[(1 + Int(payload[0]))...].prefix(section.bytes.byteCount)
             rewriteMap(UnsafeMutableRawBufferPointer(rebasing: range))
         }
+    }
+
+    private func noteUnidentified(in map: borrowing TableSection) {
+        var found: [UInt16: Bool] = [:]
+        var streams = map.streams
+        while let stream = streams.next() {
+            var isNamed = stream.isVideo || StablePIDs.namedTypes.contains(stream.streamType)
+            var descriptors = ByteReader(stream.descriptors)
+            while !isNamed, let tag = descriptors.uint8(), let length = descriptors.uint8(),
+                descriptors.skip(Int(length))
+            {
+                isNamed = StablePIDs.namingDescriptors.contains(tag)
+            }
+            if !isNamed { found[stream.pid] = tables.unidentified[stream.pid] ?? false }
+        }
+        tables.unidentified = found
+    }
+
+    private func isPrivateData(_ packet: TSPacket, bytes: UnsafeRawBufferPointer) -> Bool {
+        guard tables.unidentified[packet.pid] == false else { return false }
+        let payload = UnsafeRawBufferPointer(rebasing: bytes[packet.payloadOffset...])
+        guard packet.flags.contains(.startsUnit), let header = PESHeader(parsing: payload.bytes) else {
+            return true
+        }
+        // AC-3 has no stream ID of its own.
+        let isPlayed =
+            header.isVideo || header.isAudio
+            || payload.dropFirst(header.headerByteCount).starts(with: [0x0B, 0x77])
+        tables.unidentified[packet.pid] = isPlayed
+        return !isPlayed
     }
 
     /// Chooses the PIDs by a valid PMT section, and writes them into it (ISO/IEC 13818-1 §2.4.4.9).

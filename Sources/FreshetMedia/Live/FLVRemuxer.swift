@@ -19,10 +19,8 @@ package final class FLVRemuxer {
     private static let interleaveMicroseconds: Int64 = 900_000
 
     private let ffmpeg: FFmpeg
-    private let output: LiveRemuxer.EndsOutput
     private let joiner: FLVJoiner
     private let report: (Report) -> Void
-    private var timeline = Timeline()
     private var format = MediaFormat([], .init())
     /// The demuxer's video track, and the same with the newest parameter sets.
     private var revision: (of: MediaTrack, track: MediaTrack)?
@@ -35,37 +33,32 @@ package final class FLVRemuxer {
     /// The decoding times that the muxer has taken, in microseconds.
     private var taken: ClosedRange<Int64>?
 
-    /// Runs on the caller's thread until `ends` have no more to give or want no more. Throws what FFmpeg cannot read.
-    package static func run(_ ends: LiveRemuxerEnds, report: @escaping (Report) -> Void) throws(StageError) {
-        let ffmpeg = try FFmpeg.load()
-        var reading = Demuxer.Options(url: "the stream")
-        // Nothing but its own end interrupts it.
-        reading.isLocal = true
-        let demuxer = try TransportStreamDemuxer(ffmpeg, reading, bytes: Input(ends))
-        let remuxer = FLVRemuxer(ffmpeg, into: LiveRemuxer.EndsOutput(ends), report: report)
-        do throws(StageError) {
-            while !remuxer.output.isUnwanted, let event = try demuxer.next() { try remuxer.take(event) }
-            try remuxer.muxer?.finish()
-        } catch {
-            if !remuxer.output.isUnwanted { throw error }
-        }
+    /// A reader that passes the FLV of its stream to `write`, and throws once that returns false. If it `transcodes`,
+    /// tracks that FLV cannot carry are re-encoded on the caller's thread.
+    package static func makeReader(
+        transcodes: Bool, write: @escaping (UnsafeRawBufferPointer) -> Bool,
+        report: @escaping (Report) -> Void
+    ) throws(StageError) -> LiveFrameReader {
+        let remuxer = FLVRemuxer(try FFmpeg.load(), into: ForwardedBytes(write), report: report)
+        let writer = ClosureWriter(
+            finish: { () throws(StageError) in try remuxer.muxer?.finish() }, remuxer.take)
+        let transcoder = Transcoder(
+            transcodes ? .auto : .off, for: .flv, into: InterleavingWriter(into: writer))
+        // Some servers take only the tracks that a stream begins with.
+        return try LiveFrameReader(into: transcoder, startTimeoutMicroseconds: 5_000_000)
     }
 
-    private init(_ ffmpeg: FFmpeg, into output: LiveRemuxer.EndsOutput, report: @escaping (Report) -> Void) {
+    private init(_ ffmpeg: FFmpeg, into output: ForwardedBytes, report: @escaping (Report) -> Void) {
         self.ffmpeg = ffmpeg
-        self.output = output
         self.report = report
         joiner = FLVJoiner(into: output)
     }
 
     private func take(_ event: FrameEvent) throws(StageError) {
         switch event {
-        case .format(let next):
-            timeline.begin(next)
-            try begin(next)
+        case .format(let next): try begin(next)
         case .frame(let sample): try write(sample)
-        // A connection joins the stream in the middle, so the demuxer's notices of cut frames mean nothing.
-        case .notice: break
+        case .notice(let text): report(.notice(text))
         }
     }
 
@@ -108,7 +101,7 @@ package final class FLVRemuxer {
     }
 
     private func write(_ sample: Sample) throws(StageError) {
-        let time = timeline.place(sample).decode
+        let time = format.tracks[sample.track].microseconds(sample.packet.pointee.dts)
         if needsMuxer { openMuxer(at: time) }
         if sample.isKeyframe, muxer?.takes(track: sample.track) == true {
             try followParameterSets(of: sample)
@@ -134,20 +127,11 @@ package final class FLVRemuxer {
         let zero = zeroMicroseconds ?? time - FLVRemuxer.leadMicroseconds
         (zeroMicroseconds, needsMuxer, taken) = (zero, false, nil)
         var options = MediaMuxer.Options(container: .flv, zeroMicroseconds: zero)
-        options.advice = LiveRemuxer.advice
+        options.advice = MediaMuxer.Options.liveAdvice
         joiner.beginFile()
         do throws(StageError) { muxer = try MediaMuxer(ffmpeg, format, into: joiner, options) } catch {
             needsKeyframe = true
             report(.failure(error.message))
-        }
-    }
-
-    private final class Input: MediaBytes {
-        private let ends: LiveRemuxerEnds
-        init(_ ends: LiveRemuxerEnds) { self.ends = ends }
-
-        override func read(into buffer: UnsafeMutableRawBufferPointer) throws(StageError) -> Int {
-            ends.read(into: buffer)
         }
     }
 }

@@ -142,7 +142,7 @@ package final class FailoverSwitch {
         let frames = FrameQueue(capacity: 64, wakeup: descriptor)
         let worker = try RemuxWorker(
             ffmpeg, name: "the source", isTransportStream: true, streams: "", writer: QueueWriter(frames),
-            pipeByteCount: 256 << 10)
+            pipeByteCount: 256 << 10, interleaves: false)
         demuxer = (worker, frames)
         return worker
     }
@@ -192,6 +192,7 @@ package final class FailoverSwitch {
         guard let format = side == .primary ? primary.format : backup.format else { return }
         var medium = format.medium
         medium.startMicroseconds = start
+        medium.isStored = false
         ready.append(.format(MediaFormat(format.entries, medium)))
     }
 }

@@ -61,7 +61,7 @@ struct LiveClock {
         let start = windowStart ?? arrival
         windowStart = start
         if arrival - start >= LiveClock.window { endWindow(span: arrival - start, at: arrival) }
-        var track = tracks[index] ?? LiveTrack(time: time, placed: time + shift, arrival: arrival)
+        var track = tracks[index] ?? begin(track: index, at: time, arrival: arrival)
         if tracks[index] != nil {
             let step = stepSize(to: time, of: track, index, arrival: arrival)
             track.advance(to: time, without: step, arrival: arrival)
@@ -72,6 +72,18 @@ struct LiveClock {
         return track.placed
     }
 
+    /// A track whose first frame has `time`. One that is on another clock begins where the others are.
+    private mutating func begin(track index: Int, at time: Int64, arrival: Int64) -> LiveTrack {
+        var placed = time + shift
+        if let others = tracks.values.map(\.placed).max(),
+            abs(placed - others) > InterleaveLimits.microseconds
+        {
+            corrections.append(.skew(track: index, placed - others))
+            placed = others
+        }
+        return LiveTrack(time: time, placed: placed, arrival: arrival)
+    }
+
     /// By how much the timestamps of `track` have jumped at `time`; 0 when they have not.
     private mutating func stepSize(to time: Int64, of track: LiveTrack, _ index: Int, arrival: Int64) -> Int64
     {
@@ -79,7 +91,7 @@ struct LiveClock {
         let isEarly = track.lead(of: advance, arrival: arrival) > track.bestLead + LiveClock.stepLimit
         let isForward =
             advance > max(LiveClock.stepLimit, 4 * track.interval) && isEarly && isMeasuring
-            && track.interval > 0
+            && (track.interval > 0 || advance > InterleaveLimits.microseconds)
             && !track.isRacing
         let isFrozen = advance < LiveTrack.leastAdvance && track.frozenCount >= LiveTrack.frozenLimit
         guard isForward || advance < -LiveClock.stepLimit || isFrozen else { return 0 }
@@ -154,7 +166,15 @@ struct LiveClock {
             track.lastSkew = skew
             guard abs(lasting) > (track.isSteered ? LiveClock.skewTolerance : skewLimit) else { continue }
             if abs(lasting) > skewLimit { corrections.append(.skew(track: index, lasting)) }
-            track.steer(by: -lasting)
+            guard lasting > LiveClock.startSkewLimit else {
+                track.steer(by: -lasting)
+                continue
+            }
+            // At half speed, the track would take twice as long as it is ahead. The others can move forward at once.
+            for other in tracks.keys where other != index { tracks[other]?.move(by: lasting) }
+            track.lastSkew -= lasting
+            track.isSteered = true
+            return
         }
     }
 }

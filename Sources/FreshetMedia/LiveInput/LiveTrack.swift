@@ -151,10 +151,15 @@ struct LiveTrack {
 
     /// Moves the track by `span`, as fast as that can be done.
     mutating func steer(by span: Int64) {
-        pending += span
+        move(by: span)
         lastSkew += span
-        leads = leads.map { $0 + span }
         isSteered = true
+    }
+
+    /// Moves the track by `span` together with the one that its skew is measured against.
+    mutating func move(by span: Int64) {
+        pending += span
+        leads = leads.map { $0 + span }
     }
 
     /// Damaged times must not overflow, so the result is limited to about a year.

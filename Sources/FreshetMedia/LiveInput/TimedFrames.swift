@@ -25,7 +25,7 @@ struct TimedFrames {
     private(set) var format: MediaFormat?
     /// When the next frame is due; `nil` when none waits.
     private(set) var deadline: Instant?
-    private var timeline = Timeline(closesGaps: true)
+    private var timeline = Timeline(longestGap: TimestampLine.jumpLimit)
     private var waiting: Frame?
     private var anchor: (instant: Instant, time: Int64)?
     /// Tracks are interleaved, so their times go to and fro.
@@ -62,6 +62,7 @@ struct TimedFrames {
         let isStart =
             video.map { $0 == sample.track && sample.isKeyframe } ?? format.tracks[sample.track].isAudio
         waiting = Frame(sample: sample, time: placement.decode, span: placement.span, isStart: isStart)
+        guard format.tracks[sample.track].movesClock else { return deadline = now }
         latest = anchor == nil ? placement.decode : max(latest, placement.decode)
         let origin = anchor ?? (now, latest)
         let due = origin.instant + .microseconds(min(latest - origin.time, 1 << 52))

@@ -42,7 +42,9 @@ struct FragmentStart {
         if isOwed {
             isOwed = isSilent.contains(true)
         } else {
-            // The header does not say when this track begins; its first fragment must.
+            // The header does not say when this track begins; its first fragment must. Nor has it an edit list for the
+            // track, which the muxer would rely on to take the delay of B-frames off.
+            _ = ffmpeg.calls.av_opt_set(context.pointee.priv_data, "use_editlist", "0", 0)
             _ = ffmpeg.calls.av_opt_set(context.pointee.priv_data, "movflags", "+frag_discont", 0)
         }
     }

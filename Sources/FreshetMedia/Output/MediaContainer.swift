@@ -108,9 +108,13 @@ struct MediaContainer {
         if codec == AV_CODEC_ID_AAC, usesADTS, track.aacFraming != .adts {
             return (track.inBandConfiguration ?? AudioSpecificConfig(track.extradata))?.fitsADTS == true
         }
+        if name == MediaContainer.hls.name, track.isAudio {
+            return MediaContainer.hlsAudioCodecs.contains(codec)
+        }
         if isTransportStream { return MediaContainer.transportStreamCodecs.contains(codec.rawValue) }
         if let own = MediaContainer.audioCodecs[muxerName] { return own.contains(codec.rawValue) }
         if MediaContainer.refusedCodecs[muxerName]?.contains(codec.rawValue) == true { return false }
+        if MediaContainer.taggedCodecs.contains(codec) { return false }
         // MP4 has no object type for MPEG-2.5 audio.
         if muxerName == "mp4", codec == AV_CODEC_ID_MP3, track.parameters.pointee.sample_rate < 16000 {
             return false
@@ -118,17 +122,40 @@ struct MediaContainer {
         if muxerName == "flv", codec == AV_CODEC_ID_MP3 {
             return [11025, 22050, 44100, 48000].contains(track.parameters.pointee.sample_rate)
         }
+        if muxerName == "flv", track.isAudio { return codec == AV_CODEC_ID_AAC }
         let muxer = track.ffmpeg.calls.av_guess_format(muxerName, nil, nil)
         return track.ffmpeg.calls.avformat_query_codec(muxer, codec, -1) == 1
+            && (!track.isPlayed || writesHeader(for: track))
     }
 
-    /// What `avformat_query_codec` accepts, and the muxer then refuses.
+    /// True when the muxer really takes `track`. Matroska's claims every codec, and others some that they then refuse.
+    private func writesHeader(for track: MediaTrack) -> Bool {
+        guard ["matroska", "mp4", "mov"].contains(muxerName) else { return true }
+        let unseekable = MediaContainer(
+            name: "", muxerName: muxerName, settings: isMP4 ? MediaContainer.fragmentedMP4.settings : [],
+            needsSeeking: false)
+        defer { track.ffmpeg.forgetLog() }
+        guard let trial = try? OutputContainer(track.ffmpeg, unseekable, into: MuxedBuffer()),
+            (try? trial.addStream(track, pid: 0)) != nil
+        else { return false }
+        return (try? trial.begin(settings: [], metadata: [], examples: [])) != nil
+    }
+
+    /// Video whose pixel format only its own container's tag states, so that a copy could not be decoded.
+    private static let taggedCodecs = [AV_CODEC_ID_RAWVIDEO, AV_CODEC_ID_UTVIDEO]
+
+    /// The audio that HLS players take in MPEG-TS.
+    private static let hlsAudioCodecs = [
+        AV_CODEC_ID_AAC, AV_CODEC_ID_MP2, AV_CODEC_ID_MP3, AV_CODEC_ID_AC3, AV_CODEC_ID_EAC3,
+    ]
+
+    /// What `avformat_query_codec` accepts, and the muxer then refuses or writes wrongly.
     private static let refusedCodecs: [String: Set<UInt32>] = [
         "mp4": [AV_CODEC_ID_TRUEHD.rawValue],
         "flv": [AV_CODEC_ID_MPEG4.rawValue, AV_CODEC_ID_H263.rawValue],
         "matroska": Set(
             [
-                AV_CODEC_ID_RAWVIDEO, AV_CODEC_ID_ATRAC3, AV_CODEC_ID_COOK, AV_CODEC_ID_RA_288,
+                AV_CODEC_ID_QTRLE, AV_CODEC_ID_ATRAC3, AV_CODEC_ID_COOK, AV_CODEC_ID_RA_288,
                 AV_CODEC_ID_SIPR, AV_CODEC_ID_RV10, AV_CODEC_ID_RV20, AV_CODEC_ID_RV30,
             ].map(\.rawValue)),
         "mov": Set(

@@ -9,6 +9,9 @@ import FreshetCore
 final class MediaMuxer {
     /// What to write and how.
     struct Options {
+        /// What to do about a track that a live output can neither carry nor transcode.
+        static let liveAdvice = "re-encode the stream with --transcode all"
+
         var container: MediaContainer
         /// Options for the muxer, on top of the container's.
         var settings: NamedValues = []
@@ -32,6 +35,8 @@ final class MediaMuxer {
     private let program: TransportStreamProgram?
     private var format: MediaFormat
     private var output: OutputContainer?
+    /// For a transport stream.
+    private var ordered: OrderedWriter?
     /// The stream of each track of the format; `nil` where it is left out.
     private var streamOfTrack: [OutputStream?] = []
     private var zeroMicroseconds: Int64?
@@ -66,8 +71,14 @@ final class MediaMuxer {
             if isCovered, !changes.isEmpty { notices.append(changes) }
             return isCovered
         }
-        if isCovered, carried.count == output?.streams.count { return true }
-        try output?.finish()
+        let pids = assignPIDs()
+        let isDescribed = carried.allSatisfy { index in
+            guard let stream = streamOfTrack[index], stream.pid == pids[index] else { return false }
+            let identity = next.tracks[index].identity
+            return identity.language == nil || identity == stream.track.identity
+        }
+        if isDescribed, carried.count == output?.streams.count { return true }
+        try finish()
         try open(carried)
         if !changes.isEmpty { notices.append("\(changes); the transport stream has a new PMT version") }
         return true
@@ -75,21 +86,13 @@ final class MediaMuxer {
 
     /// Takes the frames of `next` for which the header has a stream, and no others.
     func bind(_ next: MediaFormat) {
-        var free = output?.streams ?? []
-        let old = streamOfTrack
-        streamOfTrack = zip(next.tracks, next.predecessors(in: format.tracks)).map { track, predecessor in
-            guard let stream = predecessor.flatMap({ old[$0] }), stream.track.isCoded(like: track) else {
-                return nil
-            }
-            free.removeAll { $0 === stream }
-            return stream
+        let streams = output?.streams ?? []
+        // A stream is known by the track that it took last, or by its own while that is away.
+        let known = streams.map { stream in
+            streamOfTrack.firstIndex { $0 === stream }.map { format.tracks[$0] } ?? stream.track
         }
-        // A track that was away returns to its stream.
-        for (index, track) in next.tracks.enumerated() where streamOfTrack[index] == nil {
-            streamOfTrack[index] = free.firstIndex { $0.track.isCoded(like: track) }.map {
-                free.remove(at: $0)
-            }
-        }
+        let predecessors = TrackIdentity.predecessors(of: next.tracks, in: known) { $0.isCoded(like: $1) }
+        streamOfTrack = predecessors.map { $0.map { streams[$0] } }
         format = next
     }
 
@@ -114,7 +117,15 @@ final class MediaMuxer {
             * 1_000_000
         zeroMicroseconds = zero
         ffmpeg.move(sample.packet, in: base, by: -zero, .microseconds)
-        if try !output.write(sample, to: stream, from: base) {
+        if sample.isHidden, stream.track.isVideo {
+            tell(
+                "pictures that the input's edit list hides are copied, since others need them; --transcode all removes them"
+            )
+        }
+        if ordered != nil {
+            try ordered?.write(sample, of: format.tracks[sample.track], to: stream)
+            while let notice = ordered?.notices.popLast() { tell(notice) }
+        } else if try !output.write(sample, to: stream, from: base) {
             tell("damaged \(stream.track.kindName) frames are left out")
         }
     }
@@ -123,13 +134,25 @@ final class MediaMuxer {
     func flush() { output?.flush() }
 
     /// Writes the frames that wait to be interleaved.
-    func drain() throws(StageError) { try output?.drain() }
+    func drain() throws(StageError) {
+        try ordered?.drain()
+        try output?.drain()
+    }
 
     /// Ends a part of a transport stream. The next one begins with the tables.
-    func endSegment() throws(StageError) { try output?.endSegment() }
+    func endSegment() throws(StageError) {
+        try ordered?.drain()
+        try output?.endSegment()
+    }
+
+    /// Writes `packets` of a transport stream's tables again, with the next continuity counters.
+    func repeatTables(_ packets: [UInt8]) { _ = packets.withUnsafeBytes(bytes.write) }
 
     /// Ends the container.
-    func finish() throws(StageError) { try output?.finish() }
+    func finish() throws(StageError) {
+        try ordered?.drain()
+        try output?.finish()
+    }
 
     private func tell(_ notice: String) {
         if told.insert(notice).inserted { notices.append(notice) }
@@ -139,17 +162,17 @@ final class MediaMuxer {
     private func carriedTracks(of format: MediaFormat) throws(StageError) -> [Int] {
         let container = options.container
         var (carried, refused): ([Int], [MediaTrack]) = ([], [])
-        for (index, track) in format.tracks.enumerated() where !format.entries[index].isStopped {
+        // These containers cannot mark a default track, so players take the first.
+        let isByOrder = container.isTransportStream || container.isElementary
+        for index in isByOrder ? format.mainAudioFirst : Array(format.tracks.indices)
+        where !format.entries[index].isStopped {
+            let track = format.tracks[index]
             if !track.isKnown {
                 tell("the \(track.name) has not begun: left out until it does")
             } else if !container.carries(track) {
                 refused.append(track)
             } else if container.isElementary, !carried.isEmpty {
                 tell("\(container.name) holds one audio track: the others are left out")
-            } else if container.muxerName == "flv",
-                carried.contains(where: { format.tracks[$0].kind == track.kind })
-            {
-                tell("\(container.name) holds one \(track.kindName) track: the others are left out")
             } else {
                 carried.append(index)
             }
@@ -169,26 +192,29 @@ final class MediaMuxer {
         return carried
     }
 
+    /// The PID of each track by its number; none outside a transport stream.
+    private func assignPIDs() -> [Int: Int32] {
+        let numbers = format.mainAudioFirst.filter {
+            format.tracks[$0].isKnown && options.container.carries(format.tracks[$0])
+        }
+        return Dictionary(
+            uniqueKeysWithValues: zip(numbers, program?.pids(of: numbers.map { format.tracks[$0] }) ?? []))
+    }
+
     /// Writes a header for the `carried` tracks.
     private func open(_ carried: [Int]) throws(StageError) {
         let earlier = output?.streams ?? []
-        let kept = streamOfTrack
+        let pids = assignPIDs()
         streamOfTrack = Array(repeating: nil, count: format.tracks.count)
         output = nil
         if carried.isEmpty { return }
         let output = try OutputContainer(ffmpeg, options.container, into: bytes)
         // So long is a track awaited that is behind the others.
         output.context.pointee.max_interleave_delta = 1_000_000
-        var free = earlier.filter { stream in !carried.contains { kept[$0] === stream } }
         for index in carried {
             let (track, priming) = (format.tracks[index], format.entries[index].primingMicroseconds)
-            // A PID keeps its codec: some receivers do not notice another one on it.
-            let before =
-                (earlier.isEmpty ? nil : kept[index])
-                ?? free.firstIndex { $0.track.codec == track.codec }.map { free.remove(at: $0) }
-            let stream = try output.addStream(
-                track, pid: before?.pid ?? program?.pid(for: track, beside: earlier) ?? 0)
-            stream.lastDecode = before?.lastDecode
+            let stream = try output.addStream(track, pid: pids[index] ?? 0)
+            stream.lastDecode = earlier.first { $0.pid == stream.pid }?.lastDecode
             streamOfTrack[index] = stream
             // MP4 marks priming by the edit list that libavformat makes of negative times.
             if options.marksPriming, priming > 0, options.container.muxerName == "matroska" {
@@ -206,11 +232,15 @@ final class MediaMuxer {
                         + "--transcode all turns the picture upright")
             }
         }
-        let header = program?.beginVersion(of: format.medium, in: output.context)
+        let header = program?.beginVersion(of: format.medium, in: output)
         if let notice = header?.notice { tell(notice) }
         try output.begin(
             settings: options.settings + (header?.settings ?? []),
             metadata: format.medium.metadata + (header?.metadata ?? []), examples: options.examples)
         self.output = output
+        guard program != nil else { return }
+        ordered = OrderedWriter(
+            output, delayMicroseconds: options.transport.delayMicroseconds, clock: ordered?.clock,
+            isStored: format.medium.isStored)
     }
 }

@@ -64,7 +64,11 @@ final class OutputContainer {
         if code == Int32(CFFMPEG_AGAIN) { return true }
         if code >= 0 {
             fragmentStart?.note(sample.packet)
-            code = ffmpeg.calls.av_interleaved_write_frame(context, sample.packet)
+            // An OrderedWriter has interleaved a transport stream.
+            code =
+                container.isTransportStream
+                ? ffmpeg.calls.av_write_frame(context, sample.packet)
+                : ffmpeg.calls.av_interleaved_write_frame(context, sample.packet)
         }
         if code >= 0 { code = beginFragments(atEnd: false) }
         // FFmpeg also takes a damaged header for one of a kind that it does not support.
@@ -81,8 +85,8 @@ final class OutputContainer {
         return fragmentStart?.write() ?? 0
     }
 
-    /// Writes the frames so far as a fragment, where the muxer leaves that to its caller.
-    func endFragment() throws(StageError) {
+    /// Writes what the muxer itself holds: the frames of an MP4's fragment, or the audio of a PES packet.
+    func writeHeldFrames() throws(StageError) {
         let code = ffmpeg.calls.av_write_frame(context, nil)
         flush()
         if code < 0 { throw failure(code, "cannot write") }

@@ -51,6 +51,9 @@ final class OutputStream {
         try chooseAACFraming(container)
     }
 
+    /// Its number in the container.
+    var index: Int { Int(stream.pointee.index) }
+
     /// A transport stream has no field for the aspect ratio, so one that only the source's container states is written
     /// into the video's own headers.
     private func chooseVideoFilter() throws(StageError) {

@@ -14,7 +14,7 @@ public final class SampleMuxer {
         /// Which streams of a line of samples, by FFmpeg's stream specifiers joined by ","; "" for all.
         public var streams = ""
         /// Bits per second of a constant-rate transport stream, null packets included, `Int32.max` at most; 0 for as many
-        /// as the media take. Gaps of more than ten seconds in the source's times are closed then, not filled.
+        /// as the media take. Gaps of more than 20 seconds in the source's times are closed then, not filled.
         public var muxRate = 0
         /// The programme's name; "" keeps the medium's own.
         public var programName = ""
@@ -27,6 +27,9 @@ public final class SampleMuxer {
         /// The defaults.
         public init() {}
     }
+
+    /// The longest gap that is filled with null packets, in microseconds.
+    private static let longestPaddedGap: Int64 = 20_000_000
 
     /// Things worth telling a person, until they are taken.
     public var notices: [String] = []
@@ -49,19 +52,21 @@ public final class SampleMuxer {
     init(_ options: Options, sink: MuxedBytes?) throws(StageError) {
         self.options = options
         selection = SampleSelection(options.streams)
-        timeline = Timeline(closesGaps: options.muxRate > 0)
         // FFmpeg counts them in 32 bits.
         guard options.muxRate <= Int(Int32.max) else {
             throw .usage("mux-rate must be \(Int32.max) bits per second at most, not \(options.muxRate)")
         }
         // At a constant rate the longest gap that stays one is filled at once.
-        let gapByteCount = options.muxRate / 8 * Int(TimestampLine.jumpLimit / 1_000_000)
+        let gapByteCount = options.muxRate / 8 * Int(SampleMuxer.longestPaddedGap / 1_000_000)
         buffer = MuxedBuffer(limit: (64 << 20) + gapByteCount)
         self.sink = sink ?? buffer
         var container = try MediaContainer(named: options.formatName)
         // What goes down a line cannot be gone back to.
         if container.name == "mp4" || container.name == "mov" { container = .fragmentedMP4 }
         self.container = container
+        let longestGap =
+            options.muxRate > 0 ? SampleMuxer.longestPaddedGap : ClockFiller.longestGapMicroseconds
+        timeline = Timeline(longestGap: container.isTransportStream ? longestGap : .max)
     }
 
     /// The bytes not yet taken away; valid until the next call.
@@ -100,12 +105,18 @@ public final class SampleMuxer {
                 "\(format.map(next.changes(since:)) ?? ""); the \(container.name) output starts again")
         case .frame(let sample):
             guard let format else { throw .failure("frames came before their format") }
+            let movesClock = format.tracks[sample.track].movesClock
+            let hadClosedGap = timeline.hasClosedGap
             let placement = timeline.place(sample)
+            if timeline.hasClosedGap, !hadClosedGap {
+                notices.append(
+                    "the input has pauses of over \(timeline.longestGap / 1_000_000) s, which are left out")
+            }
             if muxer == nil { try open(format, zero: format.medium.startMicroseconds + placement.shift) }
             guard let muxer else { return }
             try muxer.write(sample)
             collectNotices(of: muxer)
-            checkRate(at: MediaTime(ticks: placement.decode * 27))
+            if movesClock { checkRate(at: MediaTime(ticks: placement.decode * 27)) }
         }
     }
 

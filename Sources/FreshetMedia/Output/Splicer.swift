@@ -2,9 +2,9 @@ import FreshetCore
 import FreshetWire
 
 /// Joins the transport streams of one muxer after the other into one: continuity counters go on, the PCR never goes
-/// back, and a constant rate stays exact. Before the first splice every byte passes as it is.
+/// back, and a constant rate stays exact.
 final class Splicer: MuxedBytes {
-    /// A PCR that differs by more than this from what is expected is a gap in the source, not an effect of the splice.
+    /// At a constant rate, a PCR that is further than this from what is expected is a gap in the source.
     private static let toleranceTicks = 10 * MediaTime.ticksPerSecond
 
     private let muxRate: Int
@@ -28,43 +28,43 @@ final class Splicer: MuxedBytes {
         self.output = output
     }
 
-    /// What follows is from a new muxer.
-    func splice() {
-        isSpliced = true
-        filler?.beginProgram()
+    /// What follows is from a new muxer, which has video and audio on `playedPIDs`.
+    func begin(playedPIDs: [UInt16]) {
+        isSpliced = reference != nil
+        filler?.beginProgram(playedPIDs: playedPIDs)
     }
 
     override func write(_ bytes: UnsafeRawBufferPointer) -> Int32 {
         partial.append(contentsOf: bytes)
         let count = partial.count / TSPacket.byteCount * TSPacket.byteCount
-        defer { partial.removeFirst(count) }
-        // One packet at a time where there is a filler: the references that it adds bound the muxer's next one.
-        for offset in stride(from: 0, to: count, by: TSPacket.byteCount) {
-            guard let packet = TSPacket(parsing: partial.span.bytes, at: offset) else { continue }
-            append(packet, at: offset)
-            if filler != nil || offset + TSPacket.byteCount == count {
-                let code = joined.withUnsafeBytes { filler?.pass($0, to: output) ?? output.write($0) }
-                joined.removeAll(keepingCapacity: true)
-                if code < 0 { return code }
-            }
-        }
-        return 0
+        partial.withUnsafeBytes { append(packets: $0, fills: filler != nil) }
+        partial.removeFirst(count)
+        defer { joined.removeAll(keepingCapacity: true) }
+        return joined.isEmpty ? 0 : joined.withUnsafeBytes(output.write)
     }
 
-    private func append(_ packet: TSPacket, at offset: Int) {
+    private func append(packets: UnsafeRawBufferPointer, fills: Bool) {
+        for offset in stride(from: 0, through: packets.count - TSPacket.byteCount, by: TSPacket.byteCount) {
+            let bytes = UnsafeRawBufferPointer(rebasing: packets[offset..<offset + TSPacket.byteCount])
+            guard let packet = TSPacket(parsing: bytes.bytes) else { continue }
+            if fills, let added = filler?.packets(before: packet, bytes: bytes.bytes), !added.isEmpty {
+                added.withUnsafeBytes { append(packets: $0, fills: false) }
+            }
+            append(packet, bytes: bytes)
+        }
+    }
+
+    private func append(_ packet: TSPacket, bytes: UnsafeRawBufferPointer) {
         if packet.pid == TSPacket.nullPID, surplus > 0 {
             surplus -= 1
             return
         }
         let ticks = packet.flags.contains(.hasClockReference) ? place(packet.clockReference) : nil
         let start = joined.count
-        joined.append(contentsOf: partial[offset..<offset + TSPacket.byteCount])
+        joined.append(contentsOf: bytes)
         packetCount += 1
         let pid = Int(packet.pid)
-        guard isSpliced, packet.pid != TSPacket.nullPID else {
-            counters[pid] = packet.continuityCounter
-            return
-        }
+        if packet.pid == TSPacket.nullPID { return }
         // A packet without payload repeats the counter (ISO/IEC 13818-1 §2.4.3.3).
         if packet.flags.contains(.hasPayload) { counters[pid] = (counters[pid] + 1) & 15 }
         joined[start + 3] = joined[start + 3] & 0xF0 | counters[pid]
@@ -77,21 +77,15 @@ final class Splicer: MuxedBytes {
 
     /// The PCR to write for the muxer's `ticks`. At a constant rate, adds the null packets that are missing before it.
     private func place(_ ticks: Int64) -> Int64 {
-        guard isSpliced, let last = filler?.last ?? reference else {
-            if muxRate == 0 || reference == nil { (reference, packetCount) = (ticks, 0) }
-            return ticks
-        }
-        let lead = ClockReference.step(from: ticks, to: muxRate > 0 ? constantRateClock(from: last) : last)
-        if abs(lead) > Splicer.toleranceTicks || (muxRate == 0 && lead < 0) {
-            (reference, packetCount, surplus) = (ticks, 0, 0)
-            return ticks
-        }
+        guard let last = reference else { return restart(at: ticks) }
         if muxRate == 0 {
-            // One tick of 90 kHz later.
-            let next = (last + 300) % ClockReference.modulus
-            reference = next
-            return next
+            // The PCR of a late frame is one tick of 90 kHz after the last.
+            let rises = ClockReference.step(from: last, to: ticks) > 0
+            return restart(at: rises ? ticks : (last + 300) % ClockReference.modulus)
         }
+        guard isSpliced else { return ticks }
+        let lead = ClockReference.step(from: ticks, to: constantRateClock(from: last))
+        if abs(lead) > Splicer.toleranceTicks { return restart(at: ticks) }
         surplus = Int(Int128(lead) * Int128(muxRate) / Int128(Splicer.packetTicks))
         while surplus < 0 {
             joined +=
@@ -100,6 +94,13 @@ final class Splicer: MuxedBytes {
             surplus += 1
         }
         return constantRateClock(from: last)
+    }
+
+    private func restart(at ticks: Int64) -> Int64 {
+        reference = ticks
+        packetCount = 0
+        surplus = 0
+        return ticks
     }
 
     /// Ticks that a packet takes at one bit per second.

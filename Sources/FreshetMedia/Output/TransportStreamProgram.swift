@@ -27,7 +27,7 @@ final class TransportStreamProgram {
     private let options: Options
     private let splicer: Splicer
     private var versionCount = 0
-    private var lastPID: Int32 = 0xFF
+    private var trackPIDs = TrackPIDs()
     /// The service's number stays that of the first medium.
     private var serviceID: Int?
 
@@ -41,25 +41,22 @@ final class TransportStreamProgram {
         splicer = Splicer(muxRate: options.muxRate, filler: filler, into: bytes)
     }
 
-    /// The PID for a new `track`: its fixed one, or one that none of `streams` has and that has not been used for long.
-    func pid(for track: MediaTrack, beside streams: [OutputStream]) -> Int32 {
-        if options.hasFixedPIDs { return track.isVideo ? 0x100 : 0x101 }
-        // The PMT is on 0x1000.
-        repeat {
-            lastPID = lastPID == 0xFFF ? 0x100 : lastPID + 1
-        } while streams.contains { $0.pid == lastPID }
-        return lastPID
+    /// The PIDs of the program's `tracks`, of which some may have stopped.
+    func pids(of tracks: [MediaTrack]) -> [Int32] {
+        options.hasFixedPIDs ? tracks.map { $0.isVideo ? 0x100 : 0x101 } : trackPIDs.assign(tracks)
     }
 
-    /// Sets up `context` as the muxer of the next PMT version, and gives its options and metadata.
+    /// Sets up `output` as the muxer of the next PMT version, and gives its options and metadata.
     func beginVersion(
-        of medium: MediaFormat.Medium, in context: UnsafeMutablePointer<AVFormatContext>
+        of medium: MediaFormat.Medium, in output: OutputContainer
     ) -> (settings: NamedValues, metadata: NamedValues, notice: String?) {
+        let context = output.context
         context.pointee.max_delay = Int32(clamping: options.delayMicroseconds)
         context.pointee.flags |= AVFMT_FLAG_FLUSH_PACKETS
         // A shift of its own would be another for each muxer.
         context.pointee.avoid_negative_ts = Int32(AVFMT_AVOID_NEG_TS_DISABLED)
-        if versionCount > 0 { splicer.splice() }
+        splicer.begin(
+            playedPIDs: output.streams.filter(\.track.isPlayed).map { UInt16(truncatingIfNeeded: $0.pid) })
         let id = serviceID ?? max(1, medium.serviceID ?? 1)
         serviceID = id
         var settings = [

@@ -45,6 +45,8 @@ final class FrameRecording: FrameWriter {
     /// The recording's first decoding time, and the latest one of each track.
     private var first: Int64?
     private var latest: [Int64] = []
+    /// Subtitles and data that have come before the first picture or sound.
+    private var earlySubtitles: ArraySlice<(sample: Sample, time: Int64)> = []
     private var isComplete = false
     private var lastFlush: Int64 = 0
 
@@ -86,6 +88,7 @@ final class FrameRecording: FrameWriter {
         awaitsKeyframe = Set(
             predecessors.indices.filter { predecessors[$0].map(awaitsKeyframe.contains) == true })
         timeline.begin(next)
+        earlySubtitles = []
         previous?.muxer.bind(next)
         if let current {
             outdated = try current.muxer.follow(next) ? nil : outdated ?? format
@@ -98,6 +101,9 @@ final class FrameRecording: FrameWriter {
         let track = sample.track
         let placement = timeline.place(sample)
         let decode = placement.decode
+        guard format.tracks[track].movesClock || !format.tracks.contains(where: \.movesClock) else {
+            return try write(subtitle: sample, at: decode)
+        }
         latest[track] = decode
         let excess = decode - (first ?? decode) - options.durationMicroseconds
         if options.durationMicroseconds > 0, excess >= 0 {
@@ -127,6 +133,7 @@ final class FrameRecording: FrameWriter {
             part.muxer.notices.removeAll()
         }
         current = part
+        while let early = earlySubtitles.popFirst() { try write(subtitle: early.sample, at: early.time) }
         // What is so much older than both files belongs to one that is complete: the last frames of a track that fell
         // silent come when the stream ends.
         let oldest = (previous ?? part).start
@@ -139,6 +146,20 @@ final class FrameRecording: FrameWriter {
             try put(sample, until: decode + placement.span, in: &current)
         }
         if previous != nil, awaitsKeyframe.isEmpty, isPast(part.start) { try complete(&previous) }
+    }
+
+    /// Subtitles and data neither begin nor end a file.
+    private func write(subtitle sample: Sample, at time: Int64) throws(StageError) {
+        guard let start = current?.start, outdated == nil else {
+            earlySubtitles = earlySubtitles.suffix(255) + [(sample, time)]
+            return
+        }
+        if options.durationMicroseconds > 0, time - (first ?? time) >= options.durationMicroseconds { return }
+        if time < start, previous?.muxer.takes(track: sample.track) == true {
+            try put(sample, until: .min, in: &previous)
+        } else {
+            try put(sample, until: .min, in: &current)
+        }
     }
 
     private func put(_ sample: Sample, until end: Int64, in part: inout Part?) throws(StageError) {
@@ -158,7 +179,8 @@ final class FrameRecording: FrameWriter {
     /// True when every track, or the leading one by two seconds, is past `cut`.
     private func isPast(_ cut: Int64) -> Bool {
         guard let furthest = latest.max() else { return true }
-        return furthest - cut > FrameRecording.longestLag || latest.allSatisfy { $0 >= cut }
+        return furthest - cut > FrameRecording.longestLag
+            || zip(format.tracks, latest).allSatisfy { !$0.movesClock || $1 >= cut }
     }
 
     /// Opens the first file, or the one for a format that the current file cannot carry.

@@ -9,10 +9,11 @@ final class RemuxWorker {
 
     /// Starts a worker for `writer`. `name` is what messages call the input; `isTransportStream` saves guessing. Up to
     /// `pipeByteCount` bytes wait for the worker: by default half a second of a slow disk at 60 Mbit/s. With `board`,
-    /// an input that ends before it can be opened is reported there, and is no failure.
+    /// an input that ends before it can be opened is reported there, and is no failure. Unless it
+    /// `interleaves`, a transport stream's frames are passed on as they come.
     init(
         _ ffmpeg: FFmpeg, name: String, isTransportStream: Bool, streams: String, writer: FrameWriter,
-        pipeByteCount: Int = 4 << 20, board: NoticeBoard? = nil
+        pipeByteCount: Int = 4 << 20, interleaves: Bool = true, board: NoticeBoard? = nil
     ) throws(StageError) {
         let pipe = BytePipe(capacity: pipeByteCount)
         self.pipe = pipe
@@ -28,7 +29,7 @@ final class RemuxWorker {
             do throws(StageError) {
                 reader =
                     isTransportStream
-                    ? try TransportStreamDemuxer(ffmpeg, options, bytes: pipe)
+                    ? try TransportStreamDemuxer.open(ffmpeg, options, bytes: pipe, interleaves: interleaves)
                     : try Demuxer(ffmpeg, options, bytes: pipe)
             } catch {
                 guard let board, pipe.hasNoWriter else { throw error }

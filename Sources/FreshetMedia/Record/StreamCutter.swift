@@ -5,7 +5,7 @@ import FreshetWire
 /// begins a keyframe of the first programme's video (of its first stream with frames where it has no video).
 public struct StreamCutter {
     /// Microseconds of stream that went by, from the beginning to the last frame that has begun; `nil` before one has.
-    var playedMicroseconds: Int64? { latest == nil ? nil : playedTicks * 100 / 9 }
+    package var playedMicroseconds: Int64? { latest == nil ? nil : playedTicks * 100 / 9 }
     /// The last PAT and PMT: what a new file begins with.
     public var tables: [UInt8] { finder.reader.tables }
     /// The last packet was of the track that has the keyframes. Those that only continue it need not be shown.

@@ -65,18 +65,10 @@ struct RenditionMuxer {
 
     private mutating func skip(_ count: Int) {
         for slot in slots.prefix(count) {
-            if let clock = slot.clock { write(copied: RenditionMuxer.packet(clock: clock, pid: pid)) }
+            if let clock = slot.clock { write(copied: ClockReference.packet(pid: pid, ticks: clock)) }
             write(copied: slot.following)
         }
         slots.removeFirst(count)
-    }
-
-    /// A packet with nothing but a PCR.
-    static func packet(clock: Int64, pid: UInt16, isDiscontinuity: Bool = false) -> [UInt8] {
-        bytes(TSPacket.byteCount) {
-            ClockReference.writePacket(
-                pid: pid, continuityCounter: 0, ticks: clock, isDiscontinuity: isDiscontinuity, into: &$0)
-        }
     }
 
     private static func bytes(_ count: Int, _ fill: (inout MutableRawSpan) -> Void) -> [UInt8] {

@@ -6,9 +6,6 @@ import FreshetWire
 ///
 /// A rendition begins at the first keyframe at which the source is known to have its size and more than its bit rate.
 final class RenditionScaler {
-    /// A larger PES packet is no frame.
-    private static let frameByteLimit = 32 << 20
-
     /// What to tell the user, until it is taken.
     var notices: [String] = []
     /// Frames that were left out because of ``lag``.
@@ -28,8 +25,9 @@ final class RenditionScaler {
     private var stream = (pid: TSPacket.nullPID, type: UInt8(0))
     /// `nil` until the next keyframe.
     private var decoder: SourceDecoder?
-    private var frame: (bytes: [UInt8], slot: RenditionMuxer.Slot?, missing: Int?)?
-    private var ends = PESEndMarker()
+    private var assembler = PESAssembler(isImmediate: true)
+    /// The slot of the frame that is being assembled.
+    private var openSlot: RenditionMuxer.Slot?
     private var told: Set<String> = []
 
     init(_ plans: [RenditionPlan], _ ffmpeg: FFmpeg) { (waiting, self.ffmpeg) = (plans, ffmpeg) }
@@ -53,32 +51,25 @@ final class RenditionScaler {
         guard finder.isVideo, packet.pid == finder.pid else {
             return encoders.isEmpty ? () : copy(bytes.withUnsafeBytes { Array($0) })
         }
-        let isLast = ends.isLast(packet, bytes: bytes)
-        var (start, hasSlot) = (packet.payloadOffset, false)
+        var hasSlot = false
         if let header {
-            try decodeFrame()
+            if let last = assembler.finish(isWhole: true) { try decode(last) }
             let isKeyframe = finder.isKeyframe(packet, bytes: bytes, header: header)
-            let slot = video.slot(of: packet, header: header, isKeyframe: isKeyframe)
-            if let slot { try begin(slot) }
-            let missing = header.packetLength > 0 ? header.packetLength + 6 - header.headerByteCount : nil
-            (frame, hasSlot) = (decoder == nil ? nil : ([], slot, missing), slot != nil && decoder != nil)
-            start = min(start + header.headerByteCount, TSPacket.byteCount)
+            openSlot = video.slot(of: packet, header: header, isKeyframe: isKeyframe)
+            if let openSlot { try begin(openSlot) }
+            hasSlot = openSlot != nil && decoder != nil
         }
         if packet.flags.contains(.hasClockReference), !hasSlot {
             let isJump = packet.flags.contains(.isDiscontinuity)
             copy(
-                RenditionMuxer.packet(clock: packet.clockReference, pid: packet.pid, isDiscontinuity: isJump))
+                ClockReference.packet(pid: packet.pid, ticks: packet.clockReference, isDiscontinuity: isJump))
         }
-        video.count(TSPacket.byteCount - start)
-        bytes.withUnsafeBytes { frame?.bytes += $0[start...] }
-        guard let count = frame?.bytes.count else { return }
-        if count > RenditionScaler.frameByteLimit { frame = nil }
-        if isLast || count >= frame?.missing ?? .max { try decodeFrame() }
+        for complete in assembler.append(packet, bytes: bytes) { try decode(complete) }
     }
 
     /// Writes all that is still held.
     func finish() throws(StageError) {
-        try decodeFrame()
+        if let last = assembler.finish(isWhole: true) { try decode(last) }
         try endDecoder()
         for encoder in encoders {
             try encoder.drain()
@@ -114,8 +105,10 @@ final class RenditionScaler {
             for encoder in encoders { encoder.muxer.skipAll() }
         }
         if slot.isKeyframe {
+            let hadEncoders = !encoders.isEmpty
             admit()
-            if decoder == nil, lag < .milliseconds(300) {
+            // A decoder that was given only keyframes would take the pictures of an open GOP in a wrong order.
+            if decoder == nil ? lag < .milliseconds(300) : !hadEncoders && !encoders.isEmpty {
                 decoder = try SourceDecoder(ffmpeg, streamType: stream.type)
             }
             decoder?.measuredRate = video.rates?.frames
@@ -144,12 +137,12 @@ final class RenditionScaler {
         }
     }
 
-    private func decodeFrame() throws(StageError) {
-        guard let frame = frame.take() else { return }
+    private func decode(_ packet: PESPacket) throws(StageError) {
+        let slot = openSlot.take()
+        video.count(packet.payload.count)
         // While no rendition has begun, keyframes tell enough.
-        guard !encoders.isEmpty || decoder?.track == nil || frame.slot?.isKeyframe == true else { return }
-        try decoder?.decode(
-            frame.bytes, times: frame.slot.map { ($0.presentationTime, $0.decodeTime) }, encode)
+        guard !encoders.isEmpty || decoder?.track == nil || slot?.isKeyframe == true else { return }
+        try decoder?.decode(packet.payload, times: slot.map { ($0.presentationTime, $0.decodeTime) }, encode)
     }
 
     private func endDecoder() throws(StageError) { try decoder.take()?.decode(nil, times: nil, encode) }

@@ -59,7 +59,7 @@ package final class ScaleThread {
 
     private static func run(_ scaler: RenditionScaler, _ exchange: Exchange, wakeup: Int32) throws(StageError)
     {
-        var rest: [UInt8] = []
+        var aligner = PacketAligner()
         while true {
             let next: [UInt8]? = exchange.condition.withLock {
                 exchange.condition.wait { !exchange.input.isEmpty || exchange.isClosed }
@@ -70,16 +70,7 @@ package final class ScaleThread {
                 return bytes
             }
             guard let next else { return try scaler.finish() }
-            rest += next
-            var offset = 0
-            while offset + TSPacket.byteCount <= rest.count {
-                let isPacket = rest[offset] == TSPacket.syncByte
-                if isPacket {
-                    try scaler.take(rest.span.bytes.extracting(offset..<offset + TSPacket.byteCount))
-                }
-                offset += isPacket ? TSPacket.byteCount : 1
-            }
-            rest.removeFirst(offset)
+            try aligner.append(next.span.bytes, scaler.take)
             publish(scaler, to: exchange, wakeup: wakeup)
         }
     }

@@ -26,25 +26,25 @@ final class SourceDecoder {
         let coded = try MediaTrack(ffmpeg, nil, .init(timeBase: SourceDecoder.timeBase))
         (coded.parameters.pointee.codec_type, coded.parameters.pointee.codec_id) = (AVMEDIA_TYPE_VIDEO, codec)
         self.ffmpeg = ffmpeg
-        parser = try FrameParser(ffmpeg, coded.parameters, timeBase: SourceDecoder.timeBase)
+        parser = try FrameParser(
+            ffmpeg, coded.parameters, timeBase: SourceDecoder.timeBase, isImmediate: true)
         // Each further thread delays the pictures by one frame.
         decoder = try Decoder(ffmpeg, coded, threadCount: codec == AV_CODEC_ID_HEVC ? 4 : 1)
     }
 
     /// Decodes the payload of a PES packet with `times`, or with `nil` what is still held.
     func decode(
-        _ payload: [UInt8]?, times: (presentation: Int64, decode: Int64)?,
+        _ payload: ArraySlice<UInt8>?, times: (presentation: Int64, decode: Int64)?,
         _ body: (UnsafeMutablePointer<AVFrame>, MediaTrack) throws(StageError) -> Void
     ) throws(StageError) {
         var samples: [Sample?]
         if let payload {
-            let sample = try Sample(ffmpeg)
-            try sample.setBytes(payload, ffmpeg)
+            let sample = try Sample(ffmpeg, bytes: payload)
             (sample.packet.pointee.pts, sample.packet.pointee.dts) =
                 times ?? (unknownTimestamp, unknownTimestamp)
             samples = try parser.frames(of: sample)
         } else {
-            samples = try parser.finish(track: 0) + [nil]
+            samples = try parser.flush() + [nil]
         }
         for sample in samples {
             _ = try decoder.decode(sample) { frame throws(StageError) in

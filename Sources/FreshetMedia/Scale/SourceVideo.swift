@@ -4,6 +4,8 @@ import FreshetWire
 /// Puts the times of a source's video frames on a line without jumps, and measures its rates from keyframe to keyframe.
 struct SourceVideo {
     private static let second: Int64 = 90_000
+    /// A picture may stand still for so long. With B-frames, the next one is then decoded as long before it is shown.
+    private static let longestPause = 60 * second
 
     /// Bits and PES packets a second, over the last GOPs that made about a second; `nil` before.
     private(set) var rates: (bits: Int, frames: Int)?
@@ -16,12 +18,12 @@ struct SourceVideo {
         guard let shown = header.presentationTime else { return nil }
         let decode = clock.unwrap(UInt64(header.decodingTime ?? shown))
         var shift = last?.shift ?? 0
-        if let last, !(0...10 * SourceVideo.second).contains(decode + shift - last.decodeTime) {
+        if let last, !(0...SourceVideo.longestPause).contains(decode + shift - last.decodeTime) {
             (shift, measure) = (last.decodeTime + SourceVideo.second - decode, nil)
         }
         // Encoders keep their times rising, so a damaged one would move all later frames.
         let delay = clock.peek(UInt64(shown)) - decode
-        let presentation = decode + shift + ((0...2 * SourceVideo.second).contains(delay) ? delay : 0)
+        let presentation = decode + shift + ((0...SourceVideo.longestPause).contains(delay) ? delay : 0)
         let slot = RenditionMuxer.Slot(
             decodeTime: decode + shift, presentationTime: presentation, shift: shift,
             isKeyframe: isKeyframe,

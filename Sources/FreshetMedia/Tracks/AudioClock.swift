@@ -1,6 +1,6 @@
 import CFFmpeg
 
-/// Corrects the times of AAC frames after the sample rate has changed. libavformat goes on with the rate that it has
+/// Corrects the times of audio frames after the sample rate has changed. libavformat goes on with the rate that it has
 /// probed wherever it computes a time: for every frame of a raw stream, and within a PES packet.
 struct AudioClock {
     /// The time that libavformat would compute for the next frame.

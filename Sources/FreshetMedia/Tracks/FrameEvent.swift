@@ -31,12 +31,18 @@ class FrameReader {
     var isEndless: Bool { false }
     /// FFmpeg's name for the container of one input.
     var formatName: String { "" }
+    /// Says how the input's data arrives, before the first event is read. That decides how frames are interleaved.
+    func setDelivery(_ delivery: Delivery) {}
 }
 
 /// Takes coded frames, a format first.
 class FrameWriter {
     /// Takes one event; false when no more are wanted.
     func take(_ event: FrameEvent) throws(StageError) -> Bool { true }
+    /// The PCR of a live stream has reached `microseconds` of the frames' clock.
+    func advance(to microseconds: Int64) throws(StageError) {}
+    /// A live stream has stalled. More events may follow.
+    func flush() throws(StageError) {}
     /// There are no more events.
     func finish() throws(StageError) {}
 
@@ -52,10 +58,33 @@ class FrameWriter {
     }
 }
 
+/// Passes each event to a closure.
+final class ClosureWriter: FrameWriter {
+    private let body: (FrameEvent) throws(StageError) -> Void
+    private let end: () throws(StageError) -> Void
+
+    init(
+        finish: @escaping () throws(StageError) -> Void = {},
+        _ body: @escaping (FrameEvent) throws(StageError) -> Void
+    ) {
+        self.body = body
+        end = finish
+    }
+
+    override func finish() throws(StageError) { try end() }
+
+    override func take(_ event: FrameEvent) throws(StageError) -> Bool {
+        try body(event)
+        return true
+    }
+}
+
 /// Puts events into the packets of a pipeline.
 struct FramePacker {
     private let ffmpeg: FFmpeg
     private var format: MediaFormat?
+    /// The time of the last video or audio frame, which subtitles and data are given too.
+    private var clock: MediaTime?
 
     init(_ ffmpeg: FFmpeg) { self.ffmpeg = ffmpeg }
 
@@ -72,9 +101,11 @@ struct FramePacker {
         if case .format(let format) = event {
             self.format = format
             format.attach(to: &packet)
-        } else if case .frame(let sample) = event, let base = format?.tracks[sample.track].timeBase {
-            let ticks = ffmpeg.calls.av_rescale_q(sample.packet.pointee.dts, base, .ticks27M)
-            packet.info.mediaTime = MediaTime(ticks: ticks)
+        } else if case .frame(let sample) = event, let track = format?.tracks[sample.track] {
+            let own = MediaTime(
+                ticks: ffmpeg.calls.av_rescale_q(sample.packet.pointee.dts, track.timeBase, .ticks27M))
+            if track.movesClock { clock = own }
+            packet.info.mediaTime = clock ?? own
             packet.info.flags.insert(.hasMediaTime)
             if sample.isKeyframe { packet.info.flags.insert(.isKeyframe) }
             context.counters.add(.packetsOut)

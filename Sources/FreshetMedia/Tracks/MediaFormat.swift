@@ -22,6 +22,10 @@ final class MediaFormat: Sendable {
         var serviceID: Int?
         /// True when the container's clock may jump (transport streams).
         var mayJump = false
+        /// True when all of it is there already, so that reading ahead causes no delay.
+        var isStored = false
+        /// True for a live stream that has or had AAC audio, so that its players may decode no other.
+        var hasAAC = false
         /// When playback starts, in microseconds of the medium's clock: at the first frame that is not priming.
         var startMicroseconds: Int64 = 0
     }
@@ -56,28 +60,21 @@ final class MediaFormat: Sendable {
         self.init(entries, medium)
     }
 
-    /// The container's numbers of the video and audio streams: in a transport stream, their PIDs.
-    var playedIdentifiers: [UInt16] {
-        tracks.filter(\.isPlayed).map { UInt16(truncatingIfNeeded: $0.attributes.identifier) }
+    /// The numbers of the tracks, with the main audio in front of the other audio.
+    var mainAudioFirst: [Int] {
+        var numbers = Array(tracks.indices)
+        let main = TrackIdentity.main(among: tracks.filter(\.isAudio))
+        if let first = tracks.firstIndex(where: \.isAudio),
+            let own = tracks.firstIndex(where: { $0 === main })
+        {
+            numbers.insert(numbers.remove(at: own), at: first)
+        }
+        return numbers
     }
 
-    /// True when the coding of a video or audio track is known.
-    var hasKnownPlayed: Bool { tracks.contains { $0.isPlayed && $0.isKnown } }
-
-    /// True when a video track is announced and has not begun.
-    var lacksPicture: Bool { tracks.contains { $0.isVideo && !$0.isKnown } }
-
-    /// For each track, the one of `earlier` that it continues: the same one, else the next one of its kind.
+    /// For each track, the one of `earlier` that it continues.
     func predecessors(in earlier: [MediaTrack]) -> [Int?] {
-        var found = tracks.map { track in earlier.firstIndex { $0 === track } }
-        var free = earlier.indices.filter { !found.contains($0) }
-        for index in tracks.indices where found[index] == nil {
-            guard let place = free.firstIndex(where: { earlier[$0].kind == tracks[index].kind }) else {
-                continue
-            }
-            found[index] = free.remove(at: place)
-        }
-        return found
+        TrackIdentity.predecessors(of: tracks, in: earlier)
     }
 
     /// What is different from `earlier`, in words; "" when nothing is.

@@ -22,6 +22,10 @@ final class MediaTrack: @unchecked Sendable {
         var sideData: [(type: AVPacketSideDataType, bytes: [UInt8])] = []
         /// The container's pixel aspect ratio, where the frames state another one or none.
         var containerAspect: PixelAspect?
+        /// True for a track that an encoder of this process makes.
+        var isTranscoded = false
+        /// How much video an edit list hides between the first keyframe and the first picture that is shown.
+        var hiddenMicroseconds: Int64 = 0
     }
 
     /// FFmpeg's codec parameters; owned by this object.
@@ -91,6 +95,18 @@ final class MediaTrack: @unchecked Sendable {
     var pixelAspect: PixelAspect { PixelAspect(parameters.pointee.sample_aspect_ratio) }
     /// True for cover art: a still picture that belongs to the file.
     var isAttachedPicture: Bool { attributes.disposition & AV_DISPOSITION_ATTACHED_PIC != 0 }
+
+    /// False for subtitles, data and cover art, whose times say nothing about the medium's clock.
+    var movesClock: Bool { isPlayed && !isAttachedPicture }
+    /// True for video that states a believable frame rate.
+    var hasFrameRate: Bool {
+        attributes.frameRate.den > 0
+            && (1...240).contains(attributes.frameRate.num / attributes.frameRate.den)
+    }
+    var identity: TrackIdentity { TrackIdentity(self) }
+
+    /// `ticks` of the track's time base, in microseconds.
+    func microseconds(_ ticks: Int64) -> Int64 { ffmpeg.calls.av_rescale_q(ticks, timeBase, .microseconds) }
 
     /// The codec configuration that the container holds.
     var extradata: [UInt8] {

@@ -5,13 +5,15 @@ struct InputProgram {
     var id: Int
     var streams: [Int]
     var metadata: NamedValues
+    var clockPID: UInt16
 
     /// The programs of `context`.
     static func all(of context: UnsafeMutablePointer<AVFormatContext>, _ ffmpeg: FFmpeg) -> [InputProgram] {
         (0..<Int(context.pointee.nb_programs)).compactMap { context.pointee.programs[$0]?.pointee }.map {
             let streams = UnsafeBufferPointer(start: $0.stream_index, count: Int($0.nb_stream_indexes))
             return InputProgram(
-                id: Int($0.id), streams: streams.map { Int($0) }, metadata: ffmpeg.entries($0.metadata))
+                id: Int($0.id), streams: streams.map { Int($0) }, metadata: ffmpeg.entries($0.metadata),
+                clockPID: UInt16(truncatingIfNeeded: $0.pcr_pid))
         }
     }
 }

@@ -3,6 +3,9 @@ import FreshetCore
 
 /// A coded frame: one AVPacket, freed with this object. One thread has it at a time.
 final class Sample {
+    /// A bit of the packet's flags that FFmpeg does not use, and copies with the others.
+    private static let pauseFlag: Int32 = 1 << 30
+
     /// FFmpeg's packet.
     let packet: UnsafeMutablePointer<AVPacket>
     private var isOwner = true
@@ -14,6 +17,17 @@ final class Sample {
     convenience init(_ ffmpeg: FFmpeg) throws(StageError) {
         guard let packet = ffmpeg.calls.av_packet_alloc() else { throw .failure("out of memory for a frame") }
         self.init(owning: packet)
+    }
+
+    /// A frame with a copy of `bytes`, and no times.
+    convenience init(_ ffmpeg: FFmpeg, bytes: ArraySlice<UInt8>) throws(StageError) {
+        try self.init(ffmpeg)
+        guard ffmpeg.calls.av_new_packet(packet, Int32(bytes.count)) >= 0 else {
+            throw .failure("out of memory for a frame")
+        }
+        bytes.withUnsafeBytes {
+            UnsafeMutableRawBufferPointer(start: packet.pointee.data, count: $0.count).copyMemory(from: $0)
+        }
     }
 
     /// A second reference to what `packet` holds; `nil` when there is no memory for it.
@@ -35,6 +49,22 @@ final class Sample {
     }
     /// True when decoding can start here.
     var isKeyframe: Bool { packet.pointee.flags & AV_PKT_FLAG_KEY != 0 }
+    /// True for a frame that is decoded and not shown.
+    var isHidden: Bool { packet.pointee.flags & AV_PKT_FLAG_DISCARD != 0 }
+    /// True for the first frame after a gap through which the PCR has run, so that the gap is no jump of the clock.
+    var followsPause: Bool {
+        get { packet.pointee.flags & Sample.pauseFlag != 0 }
+        set {
+            packet.pointee.flags =
+                packet.pointee.flags & ~Sample.pauseFlag | (newValue ? Sample.pauseFlag : 0)
+        }
+    }
+
+    /// A second reference to the coded data, with times and flags of its own.
+    func copy(_ ffmpeg: FFmpeg) throws(StageError) -> Sample {
+        guard let copy = Sample(ffmpeg, copying: packet) else { throw .failure("out of memory for a frame") }
+        return copy
+    }
 
     /// Replaces the coded data; times and flags stay.
     func setBytes(_ bytes: [UInt8], _ ffmpeg: FFmpeg) throws(StageError) {

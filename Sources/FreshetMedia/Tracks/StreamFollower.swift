@@ -8,9 +8,9 @@ struct TrackFrame {
     var track: MediaTrack
 
     /// Its decoding time, in microseconds.
-    var time: Int64 {
-        track.ffmpeg.calls.av_rescale_q(sample.packet.pointee.dts, track.timeBase, .microseconds)
-    }
+    var time: Int64 { track.microseconds(sample.packet.pointee.dts) }
+    /// How long it lasts, in microseconds.
+    var span: Int64 { track.microseconds(max(0, sample.packet.pointee.duration)) }
 }
 
 /// Follows the coding of one stream of an input, and labels each frame with the track that describes it.
@@ -27,12 +27,14 @@ final class StreamFollower {
     private(set) var hasDamage = false
     /// True while frames are awaited to describe the track.
     private(set) var isDescribing: Bool
+    /// The stream's parser, where libavformat has not probed it.
+    var parser: FrameParser?
     private let ffmpeg: FFmpeg
     private let stream: Int
     private var isSuspended = false
     private var video: VideoHeaders?
     private var aac: AACFraming?
-    /// Runs once the sample rate of AAC is not the one that libavformat has probed.
+    /// Runs once the sample rate is not the one that libavformat has probed.
     private var clock: AudioClock?
     /// The in-band header of ``track``.
     private var signature: [UInt8]?
@@ -163,9 +165,19 @@ final class StreamFollower {
         // The LATM decoder would prefer the configuration that libavformat has probed to the one in the frames.
         let next = try candidate(extradata: aac == nil ? nextExtradata : [])
         next.inBandConfiguration = nextConfiguration
+        if AudioHeaders.reads(next.codec), !track.isKnown,
+            let codec = witnesses.last.flatMap({ AudioHeaders.codec(of: $0.bytes) }),
+            next.codec != AV_CODEC_ID_EAC3
+        {
+            next.parameters.pointee.codec_id = codec
+        }
+        // TrueHD's decoder needs the channel layout from its parser.
+        if next.codec == AV_CODEC_ID_TRUEHD { parser?.describe(next) }
         _ = describe(next, by: witnesses)
         if next.isKnown {
-            if aac != nil, next.parameters.pointee.sample_rate != track.parameters.pointee.sample_rate {
+            if isFramed(next.codec),
+                next.parameters.pointee.sample_rate != track.parameters.pointee.sample_rate
+            {
                 clock = clock ?? AudioClock()
             }
             adopt(next)
@@ -205,6 +217,14 @@ final class StreamFollower {
         for sample in samples + [nil] {
             _ = try? decoder.decode(sample) { frame in
                 sampleCount = max(sampleCount, frame.pointee.nb_samples)
+                // The length of a PCM frame is known only by decoding it.
+                if next.isAudio, !isFramed(next.codec), frame.pointee.sample_rate > 0,
+                    sample?.packet.pointee.duration == 0
+                {
+                    let unit = AVRational(num: 1, den: frame.pointee.sample_rate)
+                    sample?.packet.pointee.duration = ffmpeg.calls.av_rescale_q(
+                        Int64(frame.pointee.nb_samples), unit, next.timeBase)
+                }
                 isInterlaced = cffmpeg_is_interlaced(frame) != 0
             }
         }
@@ -212,15 +232,7 @@ final class StreamFollower {
         guard next.isVideo ? known.width > 0 : sampleCount > 0 else { return false }
         parameters.pointee.profile = known.profile
         parameters.pointee.level = known.level
-        if next.isAudio {
-            parameters.pointee.format = known.sample_fmt.rawValue
-            parameters.pointee.sample_rate = known.sample_rate
-            if isFramed(next.codec) {
-                parameters.pointee.frame_size = sampleCount
-            }
-            var layout = known.ch_layout
-            return ffmpeg.calls.av_channel_layout_copy(&parameters.pointee.ch_layout, &layout) >= 0
-        }
+        if next.isAudio { return describeAudio(next, as: known, sampleCount: sampleCount) }
         parameters.pointee.format = known.pix_fmt.rawValue
         (parameters.pointee.width, parameters.pointee.height) = (known.width, known.height)
         // The container's ratio is for the size that it has stated.
@@ -231,7 +243,8 @@ final class StreamFollower {
             next.attributes.containerAspect?.ratio ?? known.sample_aspect_ratio
         parameters.pointee.video_delay = max(before.video_delay, known.has_b_frames)
         if before.width == 0 {
-            // libavformat has not probed it.
+            // libavformat has not probed it. The decoder tells MPEG-1 from MPEG-2.
+            parameters.pointee.codec_id = known.codec_id
             if isInterlaced, before.field_order == AV_FIELD_UNKNOWN {
                 parameters.pointee.field_order = AV_FIELD_TT
             }
@@ -242,6 +255,25 @@ final class StreamFollower {
         parameters.pointee.color_primaries = known.color_primaries
         parameters.pointee.color_trc = known.color_trc
         return true
+    }
+
+    private func describeAudio(_ next: MediaTrack, as known: AVCodecContext, sampleCount: Int32) -> Bool {
+        let parameters = next.parameters
+        parameters.pointee.format = known.sample_fmt.rawValue
+        if parameters.pointee.sample_rate == 0 {
+            parameters.pointee.bit_rate = known.bit_rate
+            parameters.pointee.bits_per_raw_sample = known.bits_per_raw_sample
+            if [AV_CODEC_ID_S302M, AV_CODEC_ID_PCM_BLURAY].contains(next.codec) {
+                parameters.pointee.bits_per_coded_sample = max(
+                    known.bits_per_coded_sample, known.bits_per_raw_sample)
+            }
+        }
+        parameters.pointee.sample_rate = known.sample_rate
+        if isFramed(next.codec) {
+            parameters.pointee.frame_size = sampleCount
+        }
+        var layout = known.ch_layout
+        return ffmpeg.calls.av_channel_layout_copy(&parameters.pointee.ch_layout, &layout) >= 0
     }
 
     /// True for codecs whose frames all have the same number of samples.

@@ -14,14 +14,19 @@ struct TrackSet {
         /// Where the track is on ``clock``, and where that was at its last frame.
         var position: Int64 = 0
         var lastSeen: Int64 = 0
-        var silenceLimit = TrackSet.silenceLimit
+        /// How often it has resumed. Its silence limit doubles each time.
+        var resumptionCount = 0
+        /// True once the container no longer lists its stream.
+        var isRemoved = false
     }
 
     /// How long frames are held at a change, in microseconds, and how many.
     private static let holdLimit: Int64 = 1_000_000
     private static let holdCountLimit = 2048
-    /// Microseconds without a frame after which a track has stopped. It doubles each time that the track resumes.
-    private static let silenceLimit: Int64 = 5_000_000
+    /// Microseconds without a frame after which audio has stopped.
+    private static let audioSilenceLimit: Int64 = 5_000_000
+    /// The same for video. A screen recording may stand still for long.
+    private static let videoSilenceLimit: Int64 = 60_000_000
 
     /// What is ready, in order.
     var events: [FrameEvent] = []
@@ -29,8 +34,13 @@ struct TrackSet {
     var substitutes: Set<Int> = []
     /// Streams that were replaced, and substitutes that replaced none; until they are taken.
     var dropped: [Int] = []
-    /// True where the silence limit of audio must not grow: a browser's picture waits for it.
-    var hasFixedAudioLimit = false
+    /// True for live outputs, whose players wait for a silent track. Video then has audio's limit, and
+    /// the limit of audio does not grow.
+    var isLive = false
+    /// Streams that the container has added, and that the next change waits for.
+    private var expected: Set<Int> = []
+    /// True where ``update(added:removed:)`` tells of every change, so that only a removed stream is replaced.
+    var listsStreams = false
     private let mayStop: Bool
     private var members: [Member]
     private var medium: MediaFormat.Medium
@@ -61,6 +71,20 @@ struct TrackSet {
         if isSettled { settle() }
     }
 
+    /// The container's list of streams has changed. A removed stream stops at once.
+    mutating func update(added: [Int], removed: [Int]) {
+        finish()
+        expected = Set(added)
+        members.removeAll {
+            removed.contains($0.stream) && !($0.entry.track.isPlayed && $0.entry.track.isKnown)
+        }
+        for index in members.indices where removed.contains(members[index].stream) {
+            members[index].isRemoved = true
+            members[index].entry.isStopped = true
+        }
+        if !removed.isEmpty { announce() }
+    }
+
     /// The input has ended.
     mutating func finish() { if !held.isEmpty { settle() } }
 
@@ -78,6 +102,7 @@ struct TrackSet {
         {
             return true
         }
+        guard expected.allSatisfy({ beginnings[$0] != nil }) else { return false }
         return members.allSatisfy { member in
             let track = member.entry.track
             guard track.isPlayed, track.isKnown, !member.entry.isStopped else { return true }
@@ -105,8 +130,10 @@ struct TrackSet {
         for frame in before { give(frame) }
         var hasChanged = false
         for first in firsts where admit(first, live: live) { hasChanged = true }
+        if firsts.contains(where: \.track.isPlayed) { expected = [] }
         if hasChanged {
-            medium.startMicroseconds = after.map(\.time).min() ?? 0
+            medium.startMicroseconds =
+                after.filter(\.track.movesClock).map(\.time).min() ?? medium.startMicroseconds
             announce()
         }
         for frame in after { give(frame) }
@@ -117,12 +144,13 @@ struct TrackSet {
         let member = Member(
             entry: .init(track: frame.track), stream: frame.stream, position: clock, lastSeen: clock)
         let own = members.firstIndex { $0.stream == frame.stream }
-        let silent = members.firstIndex {
-            let track = $0.entry.track
+        let silent = members.indices.filter {
+            let track = members[$0].entry.track
             return track.isPlayed && track.isKnown && track.kind == frame.track.kind
-                && !live.contains($0.stream)
+                && (listsStreams ? members[$0].isRemoved : !live.contains(members[$0].stream))
         }
-        if let index = own ?? silent {
+        if let index = own ?? silent.first(where: { members[$0].entry.track.identity == frame.track.identity }
+        ) ?? silent.first {
             if own == nil { dropped.append(members[index].stream) }
             members[index] = member
         } else if substitutes.contains(frame.stream) {
@@ -155,12 +183,16 @@ struct TrackSet {
         clock = max(clock, members[index].position)
         members[index].lastSeen = clock
         var hasChanged = members[index].entry.isStopped
-        if hasChanged, !(hasFixedAudioLimit && frame.track.isAudio) {
-            members[index].silenceLimit = min(2 * members[index].silenceLimit, 1 << 40)
+        if hasChanged, !(isLive && frame.track.isAudio) {
+            members[index].resumptionCount = min(members[index].resumptionCount + 1, 16)
         }
         for other in members.indices
         where members[other].entry.track.isPlayed && members[other].entry.track.isKnown {
-            let isStopped = clock - members[other].lastSeen > members[other].silenceLimit
+            let member = members[other]
+            let limit =
+                member.entry.track.isVideo && !isLive
+                ? TrackSet.videoSilenceLimit : TrackSet.audioSilenceLimit
+            let isStopped = clock - member.lastSeen > limit << member.resumptionCount || member.isRemoved
             if isStopped, !members[other].entry.isStopped { hasChanged = true }
             members[other].entry.isStopped = isStopped
         }

@@ -33,6 +33,8 @@ final class Encoder {
         attributes.timeBase = encoding.timeBase
         attributes.sideData = []
         attributes.containerAspect = nil
+        attributes.hiddenMicroseconds = 0
+        attributes.isTranscoded = true
         attributes.metadata = attributes.metadata.filter {
             ["language", "title"].contains($0.name.lowercased())
         }

@@ -78,7 +78,7 @@ struct Encoding: Equatable {
         }
         if let size { (width, height) = size.fitting((width, height)) }
         let given = track.attributes.frameRate
-        if given.den > 0, (1...240).contains(given.num / given.den) { frameRate = [given.num, given.den] }
+        if track.hasFrameRate { frameRate = [given.num, given.den] }
         if hasFixedFrameRate {
             func distance(_ rate: [Int32]) -> Double {
                 abs(Double(rate[0]) / Double(rate[1]) - framesPerSecond)
@@ -148,6 +148,8 @@ struct Encoding: Equatable {
     /// the interval in frames is the longest that MPEG-2's encoder takes.
     var settings: NamedValues {
         var settings: NamedValues = hasTargetRate ? [("b", String(bitRate))] : []
+        // FFmpeg's manual calls this coder worse only below that rate. It takes a fraction of the time.
+        if encoder == "aac", bitRate >= 64_000 * Int(channelCount) { settings.append(("aac_coder", "fast")) }
         guard isVideo else { return settings }
         settings += [
             ("g", isRendition ? "100000" : "600"), ("bf", "0"), ("maxrate", String(bitRate)),

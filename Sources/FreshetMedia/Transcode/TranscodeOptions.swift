@@ -19,11 +19,19 @@ package struct TranscodeOptions: Sendable {
     package var size: PictureSize?
     /// True when only audio is re-encoded.
     var keepsVideo = false
+    private var prefersAAC = false
 
     /// The bit rates that video can have.
     static let videoRates = 16_000...500_000_000
     /// Re-encodes only what must be.
     package static let auto = TranscodeOptions(unchecked: .auto)
+    /// Re-encodes only audio: what the container cannot carry, and all but AAC in a stream that has AAC too.
+    static var audioIfNeeded: TranscodeOptions {
+        var options = auto
+        options.keepsVideo = true
+        options.prefersAAC = true
+        return options
+    }
     /// Re-encodes nothing.
     package static let off = TranscodeOptions(unchecked: .off)
 
@@ -60,16 +68,23 @@ package struct TranscodeOptions: Sendable {
             return isWanted && track.isKnown
         }
         if container.isElementary {
-            // It holds one track: the first that can be copied, else the first.
-            wanted =
-                (wanted.first { container.carries(format.tracks[$0]) } ?? wanted.first).map { [$0] } ?? []
+            // It holds one track: the main one, or another of its identity that can be copied.
+            let main = TrackIdentity.main(among: wanted.map { format.tracks[$0] })
+            let alike = format.mainAudioFirst.filter {
+                wanted.contains($0) && format.tracks[$0].identity == main?.identity
+            }
+            wanted = (alike.first { container.carries(format.tracks[$0]) } ?? alike.first).map { [$0] } ?? []
         }
         return wanted.filter {
             let track = format.tracks[$0]
-            return (mode == .all || !container.carries(track))
+            let needsAAC = prefersAAC && format.medium.hasAAC && track.aacFraming == nil
+            return (mode == .all || needsAAC || !container.carries(track) || TranscodeOptions.isCut(track))
                 && Decoder.exists(for: track.codec, track.ffmpeg)
         }
     }
+
+    /// True for video of which a copy would show more than half a second that an edit list hides.
+    static func isCut(_ track: MediaTrack) -> Bool { track.attributes.hiddenMicroseconds > 500_000 }
 
     /// What to tell when a rate was given and `encoded` has no track of its kind; `nil` when there is nothing.
     func unusedRates(encoded: [MediaTrack]) -> String? {

@@ -11,6 +11,7 @@ final class Transcoder: FrameWriter {
         var source: MediaTrack
         var decoder: Decoder
         var encoder: Encoder
+        var pause = AudioPause()
     }
 
     private let options: TranscodeOptions
@@ -43,7 +44,10 @@ final class Transcoder: FrameWriter {
         case .frame(let sample):
             // A recording goes on after it was finished at an outage.
             if jobs.isEmpty { try begin(format) }
-            timeline.place(sample)
+            let placement = timeline.place(sample)
+            if format.tracks[sample.track].movesClock {
+                try drainPausedAudio(before: placement, of: sample.track)
+            }
             if let job = jobs[sample.track] {
                 try run(job, sample, track: sample.track)
             } else {
@@ -86,7 +90,9 @@ final class Transcoder: FrameWriter {
                 encoder = try Encoder(encoding, of: source)
             }
             next[index] = Job(
-                source: source, decoder: try Decoder(source.ffmpeg, source, threadCount: 0), encoder: encoder)
+                source: source,
+                decoder: try Decoder(source.ffmpeg, source, threadCount: source.isVideo ? 0 : 1),
+                encoder: encoder)
         }
         for (index, job) in jobs.enumerated() {
             guard let job, !next.contains(where: { $0?.decoder === job.decoder }) else { continue }
@@ -98,20 +104,41 @@ final class Transcoder: FrameWriter {
             let changes = running.map {
                 "\($0.source.name) to \($0.source.ffmpeg.codecName($0.encoder.track.codec))"
             }
-            let reason =
-                options.mode == .auto
-                ? ": \(container.name) cannot carry \(running.count == 1 ? "it" : "them")" : ""
+            var reason = ": \(container.name) cannot carry \(running.count == 1 ? "it" : "them")"
+            if running.contains(where: { TranscodeOptions.isCut($0.source) }) {
+                reason =
+                    ": the input is cut between keyframes, and a copy would show the part that is cut off"
+            } else if running.allSatisfy({ container.carries($0.source) }) {
+                reason = ": not every player decodes it"
+            }
+            if options.mode != .auto { reason = "" }
             try tell("transcoding \(changes.joined(separator: " and "))\(reason)")
         }
         if let notice = options.unusedRates(encoded: running.map(\.source)) { try tell(notice) }
         try giveFormat()
     }
 
+    /// An encoder would keep the last audio before a pause until the pause is over. It is drained, and a new one follows.
+    private func drainPausedAudio(before placement: Timeline.Placement, of track: Int) throws(StageError) {
+        for index in jobs.indices where jobs[index]?.source.isAudio == true {
+            guard jobs[index]?.pause.begins(at: placement.decode, isOwn: index == track) == true,
+                let job = jobs[index]
+            else { continue }
+            var ready: [Sample] = []
+            try job.encoder.finish(ready: &ready)
+            try give(&ready, track: index)
+            jobs[index]?.encoder = try Encoder(job.encoder.encoding, of: job.source)
+        }
+    }
+
     private func giveFormat() throws(StageError) {
         let entries = zip(format.entries, jobs).map { entry, job in
             job.map { MediaFormat.Entry(track: $0.encoder.track, isStopped: entry.isStopped) } ?? entry
         }
-        try give(.format(MediaFormat(entries, format.medium)))
+        var medium = format.medium
+        // The timeline has removed the jumps, so every step that is left is a gap.
+        medium.mayJump = false
+        try give(.format(MediaFormat(entries, medium)))
     }
 
     /// Decodes and encodes `sample`; `nil` drains the decoder, and with `endsEncoder` the encoder too.

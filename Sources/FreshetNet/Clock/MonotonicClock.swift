@@ -1,5 +1,6 @@
 import CLinux
 public import FreshetCore
+import Glibc
 
 /// This host's clocks. The only reader of a clock in the whole program: everything else is told the time.
 public enum MonotonicClock {
@@ -36,6 +37,16 @@ public struct WallTime: Comparable, Hashable, Sendable {
 
     /// Orders times.
     public static func < (a: WallTime, b: WallTime) -> Bool { a.nanoseconds < b.nanoseconds }
+
+    /// RFC 3339 in UTC, with milliseconds.
+    package var text: String {
+        var (seconds, parts) = (time_t(nanoseconds / 1_000_000_000), tm())
+        gmtime_r(&seconds, &parts)
+        var buffer = [UInt8](repeating: 0, count: 32)
+        let count = strftime(&buffer, buffer.count, "%Y-%m-%dT%H:%M:%S", &parts)
+        let milliseconds = String(1000 + nanoseconds / 1_000_000 % 1000).dropFirst()
+        return String(decoding: buffer[..<count], as: UTF8.self) + ".\(milliseconds)Z"
+    }
 
     /// As the 64-bit fixed-point NTP timestamp of RTCP sender reports: seconds since 1900 and 2⁻³² fractions
     /// (RFC 3550 §4).

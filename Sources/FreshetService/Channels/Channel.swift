@@ -225,7 +225,7 @@ final class Channel {
                 of: definition, event: "segment",
                 ["FILE": file.path, "BYTES": "\(file.byteCount)", "DURATION": duration])
         }
-        if let notice = status.routes.board.takeNotice() { log(.warning, notice) }
+        while let notice = status.routes.board.takeNotice() { log(.warning, notice) }
     }
 
     private func end(at now: Instant) {

@@ -26,6 +26,9 @@ final class ChannelResources {
     var channelCount = 0
     let admission = ChannelAdmission()
     let transcodes = TranscodeLimit(1)
+    /// HTTP buffers grow into half of the memory that admission leaves free.
+    private let buffers = BufferPolicy(
+        history: ByteBudget(16 << 20), growth: ByteBudget(ProcessUsage.current.memory.limit / 16))
     private let clientLimit: ClientLimit
     private let threadLimit: Int
     private var loops: [SharedLoop] = []
@@ -59,7 +62,7 @@ final class ChannelResources {
         StreamRoutes(
             StreamBoard(
                 ringByteCount: definition.ringByteCount,
-                historyByteCount: definition.historyByteCount(among: channelCount), waker: waker),
+                policy: definition.bufferPolicy(among: channelCount, shared: buffers), waker: waker),
             limits: (definition.clientLimit.map { [ClientLimit($0)] } ?? []) + [clientLimit],
             startTimeout: ChannelResources.startTimeout, transcodes: transcodes, after: earlier)
     }

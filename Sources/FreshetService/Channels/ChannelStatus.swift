@@ -117,7 +117,7 @@ struct ChannelStatus: Sendable {
             writer.member("protocol", peer.protocolName)
             if hasToken { writer.member("address", peer.address) }
             writer.member(
-                "since", ServiceLog.text(of: WallTime(nanoseconds: Int64(startTime) * 1_000_000_000)))
+                "since", WallTime(nanoseconds: Int64(startTime) * 1_000_000_000).text)
         }
         writer.member("admitted", status.admittedCount)
         writer.member("refused", status.refusedCount)

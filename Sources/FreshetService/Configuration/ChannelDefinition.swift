@@ -48,7 +48,8 @@ struct ChannelDefinition: Sendable {
     let hook: String?
     /// The most HTTP clients; `nil`: as many as the service has room for.
     let clientLimit: Int?
-    let ringByteCount: Int
+    /// `http-buffer`, where it is given.
+    private let bufferByteCount: Int?
     /// The stream key of a channel that encoders publish to.
     let publishKey: String?
     /// What its callers on the service's SRT port must know; `nil`: the service's.
@@ -78,9 +79,7 @@ struct ChannelDefinition: Sendable {
         let hook = try settings.text("hook")
         self.hook = hook?.text
         clientLimit = try settings.integer("clients", in: 1...50_000)
-        ringByteCount =
-            try settings.value("http-buffer", ChannelDefinition.ringSize)
-            ?? ChannelDefinition.defaultRingByteCount
+        bufferByteCount = try settings.value("http-buffer", ChannelDefinition.ringSize)
         let pipeline = try settings.text("pipeline")
         let key = try settings.text("publish-key")
         srtPassphrase = try SRTOptions.passphrase(&settings)
@@ -173,10 +172,16 @@ struct ChannelDefinition: Sendable {
     /// In a larger service the history would be most of the memory, so only channels with a raised `http-buffer` keep it.
     private static let historyChannelLimit = 50
 
-    /// What it keeps for its first HLS player, in a service of `channelCount` channels.
-    func historyByteCount(among channelCount: Int) -> Int {
-        channelCount <= Self.historyChannelLimit || ringByteCount > Self.defaultRingByteCount
-            ? ringByteCount / 4 : 0
+    /// The size that its HTTP buffer starts with.
+    var ringByteCount: Int { bufferByteCount ?? Self.defaultRingByteCount }
+
+    /// What its HTTP buffer keeps, in a service of `channelCount` channels. By default it uses the `shared` budgets.
+    func bufferPolicy(among channelCount: Int, shared: BufferPolicy) -> BufferPolicy {
+        var policy = bufferByteCount.map { BufferPolicy(history: ByteBudget($0)) } ?? shared
+        if channelCount > Self.historyChannelLimit, ringByteCount <= Self.defaultRingByteCount {
+            policy.history = nil
+        }
+        return policy
     }
 
     /// True when a run of `other` is also a run of this.
@@ -186,7 +191,7 @@ struct ChannelDefinition: Sendable {
 
     /// True when the HTTP clients of `other` can stay.
     func servesLike(_ other: ChannelDefinition) -> Bool {
-        clientLimit == other.clientLimit && ringByteCount == other.ringByteCount
+        clientLimit == other.clientLimit && bufferByteCount == other.bufferByteCount
             && plan.servesHTTP == other.plan.servesHTTP
     }
 }

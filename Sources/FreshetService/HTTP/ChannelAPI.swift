@@ -171,7 +171,7 @@ struct ChannelAPI {
                             writer.member("id", viewer.id)
                             writer.member("kind", viewer.kind.rawValue)
                             writer.member("address", viewer.address.host)
-                            writer.member("since", ServiceLog.text(of: viewer.start))
+                            writer.member("since", viewer.start.text)
                             writer.member("bytes", viewer.sentByteCount)
                         }
                     }

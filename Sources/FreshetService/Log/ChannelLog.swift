@@ -36,7 +36,7 @@ final class ChannelLog: Sendable {
         writer.array("lines") { writer in
             for line in lines.withLock({ $0 }) {
                 writer.object { writer in
-                    writer.member("time", ServiceLog.text(of: line.time))
+                    writer.member("time", line.time.text)
                     writer.member("level", line.level.rawValue)
                     writer.member("message", hasToken ? line.message : line.redacted)
                 }

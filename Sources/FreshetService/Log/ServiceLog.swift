@@ -43,7 +43,7 @@ final class ServiceLog {
 
     /// One line, with its end.
     func line(_ level: Level, _ message: String, channel: String?, at time: WallTime) -> String {
-        let (time, message) = (ServiceLog.text(of: time), SafeText.line(message))
+        let (time, message) = (time.text, SafeText.line(message))
         guard format == .json else {
             return "\(time) \(level.rawValue) \(channel.map { "[\($0)] " } ?? "")\(message)\n"
         }
@@ -55,15 +55,5 @@ final class ServiceLog {
             writer.member("message", message)
         }
         return String(decoding: writer.bytes, as: UTF8.self) + "\n"
-    }
-
-    /// RFC 3339 in UTC, with milliseconds.
-    static func text(of time: WallTime) -> String {
-        var (seconds, parts) = (time_t(time.nanoseconds / 1_000_000_000), tm())
-        gmtime_r(&seconds, &parts)
-        var buffer = [UInt8](repeating: 0, count: 32)
-        let count = strftime(&buffer, buffer.count, "%Y-%m-%dT%H:%M:%S", &parts)
-        let milliseconds = String(1000 + time.nanoseconds / 1_000_000 % 1000).dropFirst()
-        return String(decoding: buffer[..<count], as: UTF8.self) + ".\(milliseconds)Z"
     }
 }

@@ -8,6 +8,16 @@ public enum ClockReference {
     /// How many bits a wrapped PTS or DTS has.
     public static let timestampBitCount = 33
 
+    /// A packet with nothing but a PCR, and the continuity counter 0.
+    package static func packet(pid: UInt16, ticks: Int64, isDiscontinuity: Bool = false) -> [UInt8] {
+        var packet = [UInt8](repeating: 0, count: TSPacket.byteCount)
+        var span = packet.mutableSpan
+        var bytes = unsafe span.mutableBytes
+        writePacket(
+            pid: pid, continuityCounter: 0, ticks: ticks, isDiscontinuity: isDiscontinuity, into: &bytes)
+        return packet
+    }
+
     /// The PCR in the six bytes at `offset`, in ticks of 27 MHz; traps outside `bytes`. The 9-bit part may be as much as
     /// 511 on a damaged wire; it is taken as it is.
     @inlinable public static func read(_ bytes: RawSpan, at offset: Int) -> Int64 {

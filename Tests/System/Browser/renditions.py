@@ -290,7 +290,8 @@ def hls(company):
     first, last = max(map(min, keyframes)), min(map(max, keyframes))
     common = [sorted(time for time in times if first <= time <= last) for times in keyframes]
     assert len(common[0]) >= 2 and common[0] == common[1] == common[2], keyframes
-    sequences = {re.search(r"DISCONTINUITY-SEQUENCE:\d+", company.get(f"/show/{uri}"))[0] for *_, uri in variants}
+    sequences = {int(re.search(r"DISCONTINUITY-SEQUENCE:(\d+)", text)[1]) + text.count("#EXT-X-DISCONTINUITY\n")
+                 for text in (company.get(f"/show/{uri}") for *_, uri in variants)}
     assert len(sequences) == 1, sequences
     company.write({"channels": {"show": settings | {"renditions": "90p:150k"}}})
     service.send_signal(signal.SIGHUP)
@@ -300,9 +301,30 @@ def hls(company):
     assert "has no rendition 120p" in answer
 
 
+def master(company):
+    """Chromium's own HLS player opens the master playlist, as the first viewer and as a later one, and changes variants."""
+    company.serve({"channels": {"show": {"source": clip(company), "renditions": RENDITIONS.split(",")}}})
+    for site in (1, 2):
+        limit(f"up{site}", "600kbit")
+        player = company.window(f"a{site}")
+        player.select().open(f"{GATEWAY}/healthz")
+        company.wait("the page", lambda player=player: player.evaluate("!!document.body?.innerText"))
+        player.evaluate("""window.video = document.body.appendChild(document.createElement('video'));
+            video.muted = true; video.src = '/show/master.m3u8'; void video.play()""")
+        wait_for_video(company, player, "video.currentTime > 1 && video.videoHeight < 180")
+        limit(f"up{site}", None)
+        wait_for_video(company, player, "video.videoHeight == 180")
+        wait_for_video(company, player, f"video.currentTime > {player.evaluate('video.currentTime')} + 2")
+
+
+def wait_for_video(company, player, condition):
+    company.wait(condition, lambda: player.evaluate(f"!!video.error || {condition}"))
+    assert not player.evaluate("video.error?.message"), player.evaluate("video.error.message")
+
+
 if __name__ == "__main__":
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    case = {each.__name__: each for each in (members, fallback, cluster, page, hls)}[sys.argv[2]]
+    case = {each.__name__: each for each in (members, fallback, cluster, page, hls, master)}[sys.argv[2]]
     with Company(sys.argv[1], 2) as opened:
         try:
             case(opened)

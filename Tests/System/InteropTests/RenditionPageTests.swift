@@ -4,7 +4,7 @@ import Testing
 /// Renditions on links that change their speed. `Tests/System/Browser/renditions.py` describes each case.
 @Suite(.timeLimit(.minutes(15)), .rerunAfterStall)
 struct RenditionPageTests {
-    @Test(arguments: [["members", "cluster"], ["page", "fallback", "hls"]])
+    @Test(arguments: [["members", "cluster", "master"], ["page", "fallback", "hls"]])
     func `viewers take the best rendition that their links carry, and harm nobody`(names: [String])
         async throws
     {

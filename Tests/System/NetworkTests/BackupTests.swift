@@ -161,8 +161,8 @@ struct BackupTests {
         try await wait(for: "the notice: \(relay.errors)", within: 90) {
             relay.errors.contains("cannot play the source")
         }
-        _ = try await sender.stop()
         try await waitForWidths([128], in: ["a.ts"], relay)
+        _ = try await sender.stop()
         #expect(try await relay.stop(within: 30).status == 0)
         _ = try await recorder.stop()
     }

@@ -6,7 +6,7 @@ import Testing
 @testable import FreshetMedia
 
 /// Gives a stream one packet at a time, and keeps the runs that are made of it.
-private final class Chunked: LiveRemuxerEnds {
+private final class Chunked {
     struct Run {
         var header: ChunkHeader
         var chunks: [MediaChunk] = []
@@ -16,28 +16,23 @@ private final class Chunked: LiveRemuxerEnds {
     }
 
     private(set) var runs: [Run] = []
-    private var rest: ArraySlice<UInt8>
     private var begunCount = 0
 
     init(_ stream: [UInt8], transcoding: ChunkRemuxer.Transcoding = .off) throws {
-        rest = stream[...]
-        super.init()
-        try ChunkRemuxer.run(self, transcoding: transcoding) { [unowned self] output in
+        let bench = try LiveBench()
+        let chunks = try ChunkRemuxer.makeOutput(of: bench.ring, transcoding: transcoding) {
+            [unowned self] output in
             switch output {
             case .header(let header): runs.append(Run(header: header))
+            case .notice: break
             case .chunk(let chunk):
                 runs[runs.count - 1].chunks.append(chunk)
                 if !chunk.video.isEmpty { runs[runs.count - 1].begunCounts.append(begunCount) }
             }
         }
-    }
-
-    override func read(into buffer: UnsafeMutableRawBufferPointer) -> Int {
-        let packet = rest.prefix(188)
-        if packet.starts(with: [0x47, 0x41, 0x00]) { begunCount += 1 }
-        buffer.copyBytes(from: packet)
-        rest = rest.dropFirst(188)
-        return packet.count
+        bench.outputs = [chunks]
+        try bench.play(stream) { if $0.starts(with: [0x47, 0x41, 0x00]) { begunCount += 1 } }
+        try bench.finish()
     }
 }
 
@@ -141,12 +136,12 @@ private final class Chunked: LiveRemuxerEnds {
         #expect(try Probe.lines(video(runs[1]), "stream=width") == ["320"])
     }
 
-    @Test func `the picture goes on at once when the PMT drops the audio`() throws {
+    @Test func `the picture goes on with silence when the PMT drops the audio`() throws {
         let silent = try Clips.read(try clips.show("silent.ts", "-an"))
         let loud = try Clips.read(try clips.show("loud.ts", size: "320x240", "-tables_version 1"))
         let runs = try Chunked(silent + loud + silent).runs
-        #expect(runs.map(\.names) == [["H.264"], ["H.264", "AAC"], ["H.264"]])
-        #expect(runs.last?.chunks.count == 50)
+        #expect(runs.map(\.names) == [["H.264"], ["H.264", "AAC"], ["H.264", "AAC"]])
+        #expect(runs.last?.chunks.count { !$0.video.isEmpty } == 50)
     }
 
     @Test func `loss leaves no gap in the audio, and shortens neither track`() throws {

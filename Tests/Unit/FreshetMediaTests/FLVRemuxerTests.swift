@@ -10,12 +10,22 @@ import Testing
     init() throws { clips = try Clips() }
 
     /// The FLV file of the transport streams at `paths` in turn, and the failures on the way.
-    private func remux(_ paths: String...) throws -> (path: String, failures: [String]) {
-        let ends = StoredEnds(try paths.flatMap(Clips.read))
+    private func remux(_ paths: String..., transcodes: Bool = false) throws -> (
+        path: String, failures: [String]
+    ) {
+        var output: [UInt8] = []
         var failures: [String] = []
-        try FLVRemuxer.run(ends) { if case .failure(let reason) = $0 { failures.append(reason) } }
-        #expect(ends.isAtEnd)
-        return (try clips.write("out.flv", ends.output), failures)
+        let reader = try FLVRemuxer.makeReader(transcodes: transcodes) {
+            output += $0
+            return true
+        } report: {
+            if case .failure(let reason) = $0 { failures.append(reason) }
+        }
+        for packet in try TransportEdits.packets(paths.flatMap(Clips.read)) {
+            try packet.withUnsafeBytes { try reader.append($0) }
+        }
+        try reader.finish()
+        return (try clips.write("out.flv", output), failures)
     }
 
     /// Each track starts near zero, never goes back, and ends near `seconds`.
@@ -65,8 +75,14 @@ import Testing
         try expectContinuous(output, seconds: 16)
     }
 
+    @Test func `tracks that FLV cannot carry are transcoded`() throws {
+        let (output, failures) = try remux(clips.show("a.ts", "-c:v mpeg2video -c:a ac3"), transcodes: true)
+        #expect(try failures.isEmpty && Probe.lines(output, "stream=codec_name") == ["h264", "aac"])
+        try expectContinuous(output, seconds: 2)
+    }
+
     @Test(arguments: [("-c:a mp2", "mp2 audio"), ("-c:v mpeg4", "mpeg4 video")])
-    func `a track that FLV cannot carry is one failure, and the stream resumes after it`(
+    func `without transcoding, such a track is one failure, and the stream resumes after it`(
         coding: String, name: String
     ) throws {
         let (good, bad) = (try clips.show("a.ts"), try clips.show("b.ts", coding))

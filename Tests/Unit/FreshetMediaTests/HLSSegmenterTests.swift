@@ -22,12 +22,15 @@ import Testing
     /// Segments `stream`, and checks what holds for all segments (RFC 8216 §3).
     private func segment(_ stream: [UInt8]) throws -> Result {
         var result = Result()
-        let segmenter = try HLSSegmenter {
-            result.segments.append($0)
-        } report: {
-            result.notices.append($0)
-        }
-        try segmenter.run(StoredEnds(stream))
+        let bench = try LiveBench()
+        bench.outputs = [
+            try .hls(
+                of: bench.ring, variants: { [] }, deliver: { result.segments.append($0) },
+                report: { result.notices.append($0) })
+        ]
+        try bench.play(stream)
+        try bench.finish()
+        result.notices += bench.notices
         for segment in result.segments {
             #expect((1..<2500).contains(segment.milliseconds))
             #expect(segment.startsWithKeyframe || !segment.isDiscontinuous)
@@ -47,30 +50,6 @@ import Testing
     private func expectNoTimeGap(_ path: String) throws {
         let times = try Contents.times(path, 0).compactMap(\.decoding)
         #expect(zip(times, times.dropFirst()).allSatisfy { (0.001..<0.3).contains($1 - $0) })
-    }
-
-    /// `stream` with a further stream in its PMT, which has one PES packet after every tenth PMT.
-    private func adding(type: UInt8, descriptors: [UInt8], to stream: [UInt8]) -> [UInt8] {
-        var (output, count): ([UInt8], Int) = ([], 0)
-        func append(_ packet: [UInt8]) { output += packet + repeatElement(0xFF, count: 188 - packet.count) }
-        for offset in stride(from: 0, to: stream.count, by: 188) {
-            let packet = Array(stream[offset..<offset + 188])
-            guard packet[1...2] == [0x50, 0] else {
-                append(packet)
-                continue
-            }
-            var section = Array(packet[5..<4 + Int(packet[7])])
-            section += [type, 0xE1, 0x50, 0xF0, UInt8(descriptors.count)] + descriptors
-            section[2] = UInt8(section.count + 1)
-            let checksum = SectionChecksum.of(section.span.bytes)
-            append(Array(packet[..<5]) + section + withUnsafeBytes(of: checksum.bigEndian) { Array($0) })
-            if count % 10 == 0 {
-                let header: [UInt8] = [0x47, 0x41, 0x50, 0x10 | UInt8(count / 10 % 16)]
-                append(header + [0, 0, 1, 0xBD, 0, 178, 0x80, 0x80, 5, 0x27, 0, 1, 0, 1])
-            }
-            count += 1
-        }
-        return output
     }
 
     @Test(arguments: [
@@ -111,7 +90,8 @@ import Testing
         type: UInt8, descriptors: [UInt8]
     ) throws {
         let clip = try clips.show("a.ts", seconds: 3)
-        let result = try segment(adding(type: type, descriptors: descriptors, to: Clips.read(clip)))
+        let result = try segment(
+            TransportEdits.adding(type: type, descriptors: descriptors, to: Clips.read(clip)))
         #expect(try codecs(result.path) == ["h264", "aac"])
         #expect(result.segments.map(\.milliseconds) == [2000, 1000])
     }
@@ -126,7 +106,7 @@ import Testing
         #expect(try Probe.frameCount("v", [result.path]) == 75)
         #expect(
             result.notices == [
-                "HLS has only the h264 video and aac audio; stream.ts has the other tracks too"
+                "only the h264 video and main aac audio are played; the other tracks are left out"
             ])
     }
 
@@ -138,13 +118,21 @@ import Testing
     func `a restart of the encoder is a discontinuity, and time goes on`(change: String) throws {
         let (first, second) = (try clips.show("a.ts", seconds: 4), try clips.show("b.ts", seconds: 4, change))
         let result = try segment(first, second)
-        // A PMT without the audio is read before the frames in front of it.
-        #expect(result.discontinuityCount == 2 || change == "-an" && result.discontinuityCount == 3)
+        #expect(result.discontinuityCount == 2)
         let last = try clips.write("last.ts", #require(result.segments.last).bytes)
         let entries = "stream=codec_name,width,sample_rate"
-        #expect(try Probe.lines(last, entries) == Probe.lines(second, entries))
+        // Audio that ends goes on as silence, and another codec as AAC.
+        #expect(
+            try Probe.lines(last, entries)
+                == Probe.lines(["-an", "-c:a mp2"].contains(change) ? first : second, entries))
         #expect(try Probe.frameCount("v", [result.path]) >= 199)
         try expectNoTimeGap(result.path)
+    }
+
+    @Test func `main audio in another codec becomes AAC where the stream has AAC too`() throws {
+        let result = try segment(
+            clips.show("a.ts", "-map 0 -map 1 -map 1 -c:a:0 ac3 -ac:a:1 1 -metadata:s:a:1 language=deu"))
+        #expect(try Probe.lines(result.path, "stream=codec_name,channels", streams: "a") == ["aac", "2"])
     }
 
     @Test func `a frame that the source has not completed is left out, at a restart and at the end`() throws {
@@ -153,17 +141,14 @@ import Testing
             TSPacket(parsing: stream.span.bytes, at: $0)?.flags.contains(.isRandomAccess) == true
         }
         let part = Array(stream[..<(keyframes[3] + 3 * 188)])
-        #expect(try Contents.times(segment(part + part).path, 0).count == 150)
+        // The frame before it goes too at a restart, since continuity counters may hide the damage.
+        #expect(try Contents.times(segment(part + part).path, 0).count == 74 + 75)
     }
 
     @Test func `a program without video and audio is a failure, and no stream at all is none`() throws {
-        var stream = try Clips.read(clips.show("a.ts", seconds: 1, "-an"))
-        for map in stride(from: 5, to: stream.count, by: 188) where stream[map - 4] == 0x50 {
-            stream[map + 12] = 0xC3
-            let checksum = SectionChecksum.of(stream.span.bytes.extracting(map..<map + 17))
-            stream.replaceSubrange(
-                map + 17..<map + 21, with: withUnsafeBytes(of: checksum.bigEndian) { Array($0) })
-        }
+        let clip = try Clips.read(clips.show("a.ts", seconds: 1, "-an"))
+        // Teletext.
+        let stream = TransportEdits.changingMap(of: clip) { $0[12...] = [0x06, 0xE1, 0, 0xF0, 2, 0x56, 0] }
         let failure = #expect(throws: StageError.self) { try segment(stream) }
         #expect(failure?.message == "the stream's first program has no video and no audio")
         #expect(try segment([]).segments.isEmpty)

@@ -173,4 +173,12 @@ import Testing
         }
         #expect(!clock.corrections.isEmpty)
     }
+
+    @Test(arguments: [0, 1], [-3600.0, -20, 20, 3600])
+    func `a track on another clock is in step within seconds, at its own speed`(wrong: Int, offset: Double) {
+        var camera = Camera()
+        camera.stamp = { track, time in track == wrong ? time + offset : time }
+        let result = Result(camera, seconds: 30, settling: 8)
+        #expect(result.worstSkew < 0.1 && abs(result.speed - 1) < 0.01 && result.isRising)
+    }
 }

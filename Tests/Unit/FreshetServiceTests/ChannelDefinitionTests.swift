@@ -1,3 +1,4 @@
+import FreshetEngine
 import Testing
 
 @testable import FreshetService
@@ -8,7 +9,10 @@ struct ChannelDefinitionTests {
         let channels = try configuration(
             "{ channels: { a: '\(group)', b: { source: '\(group)', 'http-buffer': '4MiB' } } }"
         ).channels
-        #expect(channels.map { $0.historyByteCount(among: 50) } == [256 << 10, 1 << 20])
-        #expect(channels.map { $0.historyByteCount(among: 51) } == [0, 1 << 20])
+        let shared = BufferPolicy(history: ByteBudget(1), growth: ByteBudget(1))
+        #expect(channels.map { $0.bufferPolicy(among: 50, shared: shared).history != nil } == [true, true])
+        let policies = channels.map { $0.bufferPolicy(among: 51, shared: shared) }
+        #expect(policies.map { $0.history != nil } == [false, true])
+        #expect(policies.map { $0.growth != nil } == [true, false])
     }
 }

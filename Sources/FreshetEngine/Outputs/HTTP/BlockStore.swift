@@ -1,19 +1,22 @@
+internal import Glibc
+
 /// The newest bytes of a stream in equal blocks, each addressed by its position in the stream.
 ///
 /// The block that was freed last is used first, so only as much of the storage becomes resident as was ever needed at
-/// once. Nothing is allocated after `init`.
+/// once. Only `init` and ``grow(to:)`` allocate.
 struct BlockStore: ~Copyable {
     private static let largestBlock = 16 << 10
+    private static let pageSize = sysconf(Int32(_SC_PAGESIZE))
 
     /// The most bytes that it keeps.
-    let capacity: Int
+    private(set) var capacity: Int
     /// The position behind the newest byte.
     private(set) var end: Int64 = 0
     private let blockSize: Int64
-    private let storage: UnsafeMutableRawPointer
-    /// Where each block stands in `storage`, by its number modulo the count.
-    private var places: [Int32]
-    private var freePlaces: [Int32]
+    private var allocations: [UnsafeMutableRawPointer]
+    /// Where each block is, by its number modulo the count.
+    private var places: [UnsafeMutableRawPointer]
+    private var freePlaces: [UnsafeMutableRawPointer]
     /// The numbers of the blocks that have a place.
     private var held: Range<Int64> = 0..<0
 
@@ -23,12 +26,36 @@ struct BlockStore: ~Copyable {
         blockSize = Int64(min(capacity, BlockStore.largestBlock))
         // The first and the last block may be in use only in part.
         let count = capacity / Int(blockSize) + 2
-        storage = .allocate(byteCount: count * Int(blockSize), alignment: 4096)
-        places = Array(repeating: 0, count: count)
-        freePlaces = (0..<Int32(count)).reversed()
+        let size = Int(blockSize)
+        guard let storage = aligned_alloc(BlockStore.pageSize, count * size) else {
+            fatalError("out of memory")
+        }
+        allocations = [storage]
+        places = Array(repeating: storage, count: count)
+        freePlaces = (0..<count).reversed().map { storage + $0 * size }
     }
 
-    deinit { storage.deallocate() }
+    deinit { for storage in allocations { free(storage) } }
+
+    /// Raises the capacity to about `wanted`, if the system has the memory.
+    mutating func grow(to wanted: Int) {
+        let size = Int(blockSize)
+        let count = (wanted - capacity + size - 1) / size
+        guard count > 0, let storage = aligned_alloc(BlockStore.pageSize, count * size) else { return }
+        var moved = Array(repeating: storage, count: places.count + count)
+        for block in held { moved[Int(block % Int64(moved.count))] = places[index(of: block)] }
+        allocations.append(storage)
+        places = moved
+        freePlaces = (0..<count).reversed().map { storage + $0 * size } + freePlaces
+        freePlaces.reserveCapacity(places.count)
+        capacity += count * size
+    }
+
+    /// Gives the memory of the free blocks back to the system.
+    func releaseFreeBlocks() {
+        guard Int(blockSize) % BlockStore.pageSize == 0 else { return }
+        for place in freePlaces { madvise(place, Int(blockSize), MADV_DONTNEED) }
+    }
 
     /// The oldest byte's position.
     var start: Int64 { max(end - Int64(capacity), held.lowerBound * blockSize) }
@@ -75,7 +102,7 @@ struct BlockStore: ~Copyable {
     private func run(at position: Int64, limit: Int) -> UnsafeMutableRawBufferPointer {
         let (block, offset) = position.quotientAndRemainder(dividingBy: blockSize)
         return UnsafeMutableRawBufferPointer(
-            start: storage + Int(Int64(places[index(of: block)]) * blockSize + offset),
+            start: places[index(of: block)] + Int(offset),
             count: min(limit, Int(blockSize - offset)))
     }
 }

@@ -1,4 +1,6 @@
 internal import FreshetCore
+internal import FreshetMedia
+internal import FreshetNet
 internal import FreshetThreads
 
 /// The newest bytes of a stream, once for all its readers, each of whom has a place of its own in it.
@@ -6,14 +8,14 @@ internal import FreshetThreads
 /// One thread appends, any may read. The writer never waits for a reader: what does not fit any more goes, and
 /// a reader who
 /// had not come that far goes on at the newest start, or ends where the stream cannot be entered in the middle.
-/// Beyond its newest `history` bytes it keeps only what a reader has still to read, and what a new one starts with. Memory
+/// With a ``BufferPolicy`` it keeps only what a reader has still to read, and what a new one starts with. Memory
 /// becomes resident as that needs it.
 final class BroadcastRing: @unchecked Sendable {
     // Safe to share: every access to the state below is made with the condition locked.
 
     /// A reader's place. A new one is put at the newest start by its first read.
     struct Cursor {
-        fileprivate var position: Int64 = -1
+        fileprivate(set) var position: Int64 = -1
         fileprivate var pin: Pin?
         /// What the reader has of the head; `nil` when it needs none of it.
         fileprivate var headOffset: Int?
@@ -21,11 +23,14 @@ final class BroadcastRing: @unchecked Sendable {
         fileprivate(set) var skippedByteCount: Int64 = 0
         /// It waits for the next start when the newest has left the ring.
         fileprivate var needsStart = false
+        fileprivate var wantsHistory = false
         /// It enters at the oldest start since this time, if there is one.
         var earliestStart = Instant.distantFuture
 
         /// A reader that cannot begin between keyframes, such as a remuxer.
         static var atKeyframe: Cursor { Cursor(needsStart: true) }
+        /// A reader that begins far enough in the past for the first playlist of HLS.
+        static var atHistory: Cursor { Cursor(wantsHistory: true) }
         /// A reader of the stream from its first byte.
         static var atFirstByte: Cursor { Cursor(position: 0) }
     }
@@ -64,7 +69,11 @@ final class BroadcastRing: @unchecked Sendable {
 
     private let condition = Condition()
     private var store: BlockStore
-    private let history: Int
+    private let policy: BufferPolicy?
+    private let initialCapacity: Int
+    private let growthShare: ByteBudget.Share?
+    /// `nil` while no history is kept.
+    private var historyShare: ByteBudget.Share?
     private var pins: [Pin] = []
     private let joints: Joints
     private var marks = FixedRing<Mark>(capacity: 1024)
@@ -72,9 +81,13 @@ final class BroadcastRing: @unchecked Sendable {
     private var isClosed = false
     private var waiterCount = 0
 
-    /// An empty ring for the newest `capacity` bytes at most. Without a `history` it keeps them all.
-    init(capacity: Int, history: Int? = nil, joints: Joints) {
-        (self.joints, self.history) = (joints, history ?? capacity)
+    /// An empty ring for the newest `capacity` bytes. Without a `policy` it keeps them all, and never more.
+    init(capacity: Int, policy: BufferPolicy? = nil, joints: Joints) {
+        self.joints = joints
+        self.policy = policy
+        initialCapacity = capacity
+        growthShare = policy?.growth.map(ByteBudget.Share.init)
+        historyShare = policy?.history.map(ByteBudget.Share.init)
         store = BlockStore(capacity: capacity)
     }
 
@@ -102,7 +115,7 @@ final class BroadcastRing: @unchecked Sendable {
     func append(_ bytes: UnsafeRawBufferPointer) {
         guard bytes.count > 0 else { return }
         condition.lock()
-        if history < store.capacity, store.needsBlock(for: bytes.count) { discardUnneeded() }
+        if policy != nil, store.needsBlock(for: bytes.count) { discardUnneeded() }
         store.append(bytes)
         if waiterCount > 0 { condition.broadcast() }
         condition.unlock()
@@ -110,11 +123,41 @@ final class BroadcastRing: @unchecked Sendable {
 
     private func discardUnneeded() {
         removeUnusedPins()
-        var needed = min(end - Int64(history), newestStart()?.position ?? end)
+        var needed = end
+        if let newest = newestStart() {
+            let first = historyShare.flatMap { share in
+                historyStart { share.raise(to: Int(newest.position - $0.position)) }
+            }
+            needed = (first ?? newest).position
+            grow(for: Int(end - needed), since: newest.time)
+        }
         // A reader that has lost its place goes on at the newest start.
         for pin in pins where pin.position >= start { needed = min(needed, pin.position) }
         store.discard(before: needed)
     }
+
+    /// Makes room for `byteCount` bytes, and for a reader who starts with them. Video without keyframes gets none.
+    private func grow(for byteCount: Int, since keyframe: Instant) {
+        guard byteCount > store.capacity / 3 * 2, MonotonicClock.now - keyframe < FrameRing.longestHistory
+        else { return }
+        let wanted = min(store.capacity / 2 * 3, BufferPolicy.growthLimit)
+        if growthShare?.raise(to: wanted - initialCapacity) == true { store.grow(to: wanted) }
+    }
+
+    /// False for a ring that keeps no more than the newest GOP for new readers.
+    var hasHistory: Bool { policy == nil || policy?.history != nil }
+
+    /// Frees the history, which a ``FrameRing`` keeps from now on.
+    func suspendHistory() {
+        condition.withLock {
+            guard historyShare.take() != nil else { return }
+            discardUnneeded()
+            store.releaseFreeBlocks()
+        }
+    }
+
+    /// Keeps the history again.
+    func resumeHistory() { condition.withLock { historyShare = policy?.history.map(ByteBudget.Share.init) } }
 
     private func removeUnusedPins() {
         for index in pins.indices.reversed() where isKnownUniquelyReferenced(&pins[index]) {
@@ -132,6 +175,9 @@ final class BroadcastRing: @unchecked Sendable {
     }
 
     // MARK: Readers
+
+    /// True when nothing more is appended.
+    var isAtEnd: Bool { condition.withLock { isClosed } }
 
     /// The bytes that were ever appended.
     var byteCount: Int { condition.withLock { Int(end) } }
@@ -164,14 +210,15 @@ final class BroadcastRing: @unchecked Sendable {
     }
 
     private func pin(_ cursor: inout Cursor) {
-        guard history < store.capacity, cursor.position >= 0 else { return }
+        guard policy != nil else { return }
         if cursor.pin == nil {
             if pins.count == pins.capacity { removeUnusedPins() }
             let pin = Pin()
             pins.append(pin)
             cursor.pin = pin
         }
-        cursor.pin?.position = cursor.position
+        // A reader that waits for a start holds what comes from now on.
+        cursor.pin?.position = cursor.position < 0 ? end : cursor.position
     }
 
     private func next(_ cursor: inout Cursor, _ buffer: UnsafeMutableRawBufferPointer) -> Outcome {
@@ -196,7 +243,8 @@ final class BroadcastRing: @unchecked Sendable {
 
     /// Puts a new reader at the newest start or, where the stream can be entered anywhere, at its end.
     private func enter(_ cursor: inout Cursor) -> Bool {
-        if let mark = oldestStart(since: cursor.earliestStart) ?? newestStart() {
+        let past = cursor.wantsHistory ? historyStart { _ in true } : oldestStart(since: cursor.earliestStart)
+        if let mark = past ?? newestStart() {
             cursor.position = mark.position
             cursor.headOffset = mark.needsHead ? 0 : nil
             return true
@@ -227,9 +275,24 @@ final class BroadcastRing: @unchecked Sendable {
         return nil
     }
 
-    /// Starts in the oldest quarter of the ring do not count: they would be overwritten before they are read.
+    /// Starts in the oldest quarter of the ring are no history: they would be overwritten before they are read.
+    private var safeStart: Int64 { max(start, end - Int64(store.capacity / 4 * 3)) }
+
+    /// The newest start that is as old as the history, or else the oldest one that `isAffordable`.
+    private func historyStart(isAffordable: (Mark) -> Bool) -> Mark? {
+        let now = MonotonicClock.now
+        var found: Mark?
+        for offset in (firstMark(atOrAfter: safeStart)..<marks.count).reversed() where marks[offset].isStart {
+            let mark = marks[offset]
+            guard now - mark.time <= FrameRing.longestHistory, isAffordable(mark) else { break }
+            found = mark
+            if now - mark.time >= FrameRing.history { break }
+        }
+        return found
+    }
+
     private func oldestStart(since time: Instant) -> Mark? {
-        let offsets = firstMark(atOrAfter: max(start, end - Int64(store.capacity / 4 * 3)))..<marks.count
+        let offsets = firstMark(atOrAfter: safeStart)..<marks.count
         return offsets.first { marks[$0].isStart && marks[$0].time >= time }.map { marks[$0] }
     }
 

@@ -27,7 +27,9 @@ struct ChannelServeStage: Stage, ~Copyable {
             throw .usage("channel-serve works only in a channel of freshet serve; use http-serve here")
         }
         let name = arguments.text("rendition")
-        board = name.isEmpty ? host.board : host.board.makeBoard(of: try RenditionPlan(name).rendition)
+        let plan = name.isEmpty ? nil : try RenditionPlan(name)
+        board = plan.map { host.board.makeBoard(of: $0.rendition) } ?? host.board
+        if let plan { board.peakVideoRate.store(plan.bitRate, ordering: .relaxed) }
     }
 
     /// Takes everything that comes, whatever clients do.
@@ -36,7 +38,7 @@ struct ChannelServeStage: Stage, ~Copyable {
     ) throws(StageError) {
         if input.isEmpty { return }
         while let packet = input.popFirst() {
-            if feed == nil { feed = board.feed(first: packet, history: board.historyByteCount) }
+            if feed == nil { feed = board.feed(first: packet) }
             feed?.take(packet)
             context.counters.add(.packetsIn)
             context.counters.add(.bytesIn, packet.byteCount)
@@ -51,6 +53,7 @@ struct ChannelServeStage: Stage, ~Copyable {
     private mutating func measure(_ total: Int, now: Instant) {
         guard let (start, former) = second else { return second = (now, total) }
         guard now - start >= .seconds(1) else { return }
+        board.peakVideoRate.max(feed?.peakRate.bitsPerSecond ?? 0, ordering: .relaxed)
         let sample = (total - former) * 8_000 / Int((now - start).count / 1_000)
         (second, kilobits) = ((now, total), kilobits == 0 ? sample : kilobits + (sample - kilobits) / 4)
         // Each change is a message to every page.

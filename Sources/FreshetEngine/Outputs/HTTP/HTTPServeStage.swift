@@ -133,7 +133,8 @@ public struct HTTPServeStage: Stage, ~Copyable {
         context.counters[.continuityErrors] = missing
         context.counters[.bytesOut] = board.sentByteCount.load(ordering: .relaxed)
         context.counters[.queueDrops] = board.skippedByteCount.load(ordering: .relaxed) / 188
-        if let notice = board.takeNotice() { context.report(.notice(notice)) }
+        board.peakVideoRate.store(feed?.peakRate.bitsPerSecond ?? 0, ordering: .relaxed)
+        while let notice = board.takeNotice() { context.report(.notice(notice)) }
     }
 
     /// Ends the stream; false while clients still take the rest of it.

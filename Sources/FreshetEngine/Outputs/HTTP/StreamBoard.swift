@@ -5,13 +5,16 @@ package import Synchronization
 
 /// A stream on its way to HTTP clients: what the pipeline's thread and the server's tell each other.
 package final class StreamBoard: Sendable {
+    /// Only its own thread keeps a reader.
+    private struct Reader { weak var thread: ReaderThread? }
+
     /// Without packets for so long, the source is away.
     private static let silenceLimit = Nanoseconds.milliseconds(2500)
 
-    /// The size of the stream's ring, and of the ring of its MP4.
+    /// The size of the stream's ring.
     let ringByteCount: Int
-    /// How much of a channel's ring is kept without a reader, so that its first HLS player can begin in the past.
-    let historyByteCount: Int
+    /// What a channel's ring keeps; `nil` for a ring that keeps all that fits.
+    private let policy: BufferPolicy?
     let waker: ServerWaker
     /// The stream's ring, from its first packet on.
     let source = Mutex<(ring: BroadcastRing, kind: StreamFeed.Kind)?>(nil)
@@ -37,8 +40,10 @@ package final class StreamBoard: Sendable {
     private let scaled = Mutex<[Rendition: StreamBoard]>([:])
     /// Until when HLS players may request what their playlists list, in nanoseconds of the monotonic clock.
     let hlsDeadline = Atomic<Int64>(0)
-    /// What a person should be told, until it is taken; at most one.
-    let notice = Mutex<String?>(nil)
+    /// The highest bit rate that its video has had, or that its encoder allows.
+    let peakVideoRate = Atomic<Int>(0)
+    let notices = StreamNotices()
+    private let reader = Mutex(Reader())
     /// Why clients cannot have the stream.
     package let refusal = Mutex<String?>(nil)
 
@@ -53,8 +58,8 @@ package final class StreamBoard: Sendable {
     }
 
     /// A board for a stream that has not begun.
-    package init(ringByteCount: Int, historyByteCount: Int = 0, waker: ServerWaker) {
-        self.historyByteCount = historyByteCount
+    package init(ringByteCount: Int, policy: BufferPolicy? = nil, waker: ServerWaker) {
+        self.policy = policy
         self.ringByteCount = ringByteCount / 188 * 188
         self.waker = waker
     }
@@ -76,6 +81,23 @@ package final class StreamBoard: Sendable {
         ([self] + scaledBoards).flatMap(\.viewerList.connected).sorted { $0.id < $1.id }
     }
 
+    /// The most that an output keeps of the stream: a GOP fits, whatever the stream's own ring holds.
+    var outputByteLimit: Int { max(ringByteCount, BufferPolicy.growthLimit) }
+
+    /// Runs `job` on the thread that reads the stream's frames, which is started if need be.
+    func start(_ job: RemuxJob) {
+        reader.withLock { reader in
+            if let thread = reader.thread, thread.source === job.source, thread.add(job) { return }
+            let thread = ReaderThread(for: job, frameByteLimit: outputByteLimit) { [notices] in
+                notices.post("the page, HLS and stream.mp4: \($0)")
+            }
+            reader.thread = thread
+        }
+    }
+
+    /// The boards of the scaled renditions.
+    var renditionBoards: [Rendition: StreamBoard] { scaled.withLock { $0 } }
+
     private var scaledBoards: [StreamBoard] { scaled.withLock { Array($0.values) } }
 
     /// The board of `rendition`, which is this one for the source; `nil` if no stage has made it.
@@ -88,7 +110,7 @@ package final class StreamBoard: Sendable {
         scaled.withLock { boards in
             let board =
                 boards[rendition]
-                ?? StreamBoard(ringByteCount: ringByteCount, historyByteCount: historyByteCount, waker: waker)
+                ?? StreamBoard(ringByteCount: ringByteCount, policy: policy, waker: waker)
             boards[rendition] = board
             return board
         }
@@ -120,9 +142,9 @@ package final class StreamBoard: Sendable {
     }
 
     /// A feed for a stream that begins with `first`. Clients of the run before go on with it.
-    func feed(first: borrowing Packet, history: Int? = nil) -> StreamFeed {
+    func feed(first: borrowing Packet) -> StreamFeed {
         let feed = StreamFeed(
-            first: first, capacity: ringByteCount, history: history, continuing: source.withLock { $0 })
+            first: first, capacity: ringByteCount, policy: policy, continuing: source.withLock { $0 })
         let next = (ring: feed.ring, kind: feed.kind)
         source.withLock { source in
             if source?.ring !== next.ring { source?.ring.close() }
@@ -147,9 +169,10 @@ package final class StreamBoard: Sendable {
 
     /// Ends the stream for its clients, and frees the ring once they have gone. Another stream may follow.
     package func endStream() {
+        // HLS waits only for the renditions that have ended before their source.
+        for board in scaledBoards { board.endStream() }
         source.withLock { $0.take() }?.ring.close()
         liveUntil.store(0, ordering: .relaxed)
-        for board in scaledBoards { board.endStream() }
         waker.wake()
     }
 
@@ -158,6 +181,6 @@ package final class StreamBoard: Sendable {
         for board in [self] + scaledBoards { board.isOpen.store(isOpen, ordering: .releasing) }
     }
 
-    /// The line that a person should be told, once.
-    package func takeNotice() -> String? { notice.withLock { $0.take() } }
+    /// The next line that a person should be told, once.
+    package func takeNotice() -> String? { notices.pop() }
 }

@@ -72,6 +72,8 @@ package final class StreamClient: HTTPStream {
         self.ring = ring
         self.movie = movie
         slot = ClientSlot(kind, at: address, board, limits)
+        // The first client gets the first fragment, however many are made at once.
+        if movie != nil { cursor.earliestStart = MonotonicClock.now }
         count(1)
     }
 
@@ -115,7 +117,7 @@ package final class StreamClient: HTTPStream {
         case .nothing: return .later
         case .ended:
             if let error = movie?.error {
-                board.notice.withLock { $0 = "cannot remux the stream to MP4: \(error.message)" }
+                board.notices.post("cannot remux the stream to MP4: \(error.message)")
             }
             return .end
         }

@@ -24,6 +24,9 @@ struct StreamFeed: ~Copyable {
     private(set) var missingCount = 0
     /// Bytes outside packets; dropped.
     private(set) var strayByteCount = 0
+    /// The highest rate of the track that has the keyframes, and its bytes so far.
+    private(set) var peakRate = PeakRate()
+    private var leadingByteCount = 0
     private var cutter = StreamCutter(lengthMicroseconds: 0)
     private var continuity = ContinuityChecker()
     /// The source whose counters those are.
@@ -34,10 +37,10 @@ struct StreamFeed: ~Copyable {
     private var tableRunByteCount: Int?
     private var hasStart = false
 
-    /// A feed for a line whose first packet is `first`, into a new ring with `capacity` and `history`, or into the ring
+    /// A feed for a line whose first packet is `first`, into a new ring with `capacity` and `policy`, or into the ring
     /// of the stream before it, if that was of the same kind.
     init(
-        first: borrowing Packet, capacity: Int, history: Int? = nil,
+        first: borrowing Packet, capacity: Int, policy: BufferPolicy? = nil,
         continuing earlier: (ring: BroadcastRing, kind: Kind)? = nil
     ) {
         let bytes = first.bytes
@@ -49,7 +52,7 @@ struct StreamFeed: ~Copyable {
         ring =
             (earlier?.kind == kind ? earlier?.ring : nil)
             ?? BroadcastRing(
-                capacity: capacity, history: history, joints: .every(isStream ? StreamFeed.size : 1))
+                capacity: capacity, policy: policy, joints: .every(isStream ? StreamFeed.size : 1))
         epoch = first.info.epoch
         carry = .allocate(byteCount: StreamFeed.size, alignment: 16)
     }
@@ -72,6 +75,7 @@ struct StreamFeed: ~Copyable {
             let run = takeRun(bytes)
             bytes = UnsafeRawBufferPointer(rebasing: bytes[run...])
         }
+        peakRate.update(byteCount: leadingByteCount, at: cutter.playedMicroseconds ?? 0)
         // What is carried over begins with a sync byte.
         let start = bytes.firstIndex(of: TSPacket.syncByte) ?? bytes.count
         strayByteCount += start
@@ -113,7 +117,9 @@ struct StreamFeed: ~Copyable {
             }
             look(at: packet)
             if tableRunByteCount == nil, cutter.isInFrame {
-                place += continuity.skipContinuations(after: place, in: bytes.bytes) * StreamFeed.size
+                let skipped = continuity.skipContinuations(after: place, in: bytes.bytes) * StreamFeed.size
+                leadingByteCount += StreamFeed.size + skipped
+                place += skipped
             }
             place += StreamFeed.size
         }

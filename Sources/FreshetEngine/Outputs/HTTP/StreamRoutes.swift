@@ -4,11 +4,8 @@ package import FreshetWire
 internal import Synchronization
 
 /// The files of one stream: `stream.ts`, `stream.mp4`, the WebSocket `live`, `master.m3u8`, and `index.m3u8` with its
-/// segments. A scaled rendition has routes of its own.
+/// segments. A scaled rendition has routes of its own, and shares the source's HLS output.
 package final class StreamRoutes: Sendable {
-    /// The ring of the MP4 holds two fragments at least, whatever the stream's own holds.
-    private static let movieRingByteCount = 8 << 20
-
     private struct Remuxers {
         var movie: LiveMP4?
     }
@@ -33,10 +30,8 @@ package final class StreamRoutes: Sendable {
         self.init(
             board, limits: limits, servesMP4: servesMP4, startTimeout: startTimeout, transcodes: transcodes,
             hls: earlier?.hls ?? HLSOutput(board))
-        for (rendition, routes) in earlier?.scaled.withLock({ $0 }) ?? [:] {
-            let next = self.routes(for: board.makeBoard(of: rendition), hls: routes.hls)
-            scaled.withLock { $0[rendition] = next }
-        }
+        for rendition in (earlier?.board.renditionBoards ?? [:]).keys { _ = board.makeBoard(of: rendition) }
+        hls.follow(board)
     }
 
     private init(
@@ -49,7 +44,6 @@ package final class StreamRoutes: Sendable {
         self.servesMP4 = servesMP4
         self.startTimeout = startTimeout
         self.hls = hls
-        hls.follow(board)
     }
 
     deinit {
@@ -71,18 +65,14 @@ package final class StreamRoutes: Sendable {
         file == HLSOutput.playlistName || file == MasterPlaylist.name || file.hasPrefix("segment-")
     }
 
-    private func routes(for board: StreamBoard, hls: HLSOutput) -> StreamRoutes {
-        StreamRoutes(
-            board, limits: limits, servesMP4: servesMP4, startTimeout: startTimeout,
-            transcodes: TranscodeLimit(0), hls: hls)
-    }
-
     private func routes(of rendition: Rendition) -> StreamRoutes? {
         guard rendition != .source else { return self }
         guard let board = board.board(of: rendition) else { return nil }
         return scaled.withLock { all in
             if all[rendition]?.board !== board {
-                all[rendition] = routes(for: board, hls: HLSOutput(board, source: hls))
+                all[rendition] = StreamRoutes(
+                    board, limits: limits, servesMP4: servesMP4, startTimeout: startTimeout,
+                    transcodes: TranscodeLimit(0), hls: hls)
             }
             return all[rendition]
         }
@@ -97,13 +87,15 @@ package final class StreamRoutes: Sendable {
         if let refusal = board.refusal.withLock({ $0 }), rendition != .source {
             return .sentence(503, refusal)
         }
-        if file == HLSOutput.playlistName {
-            for routes in [self] + scaled.withLock({ Array($0.values) }) { routes.hls.keepRunning() }
-        }
         let start = MonotonicClock.now
         let attempt = { [self] () -> HTTPAnswer? in
             if let routes = routes(of: rendition) {
-                return routes.answerOwn(file, from: client, segmentQuery: segmentQuery)
+                guard StreamRoutes.isHLS(file) else { return routes.answerOwn(file, from: client) }
+                return hls.answer(
+                    file,
+                    .init(
+                        rendition: rendition, client: client, query: segmentQuery, startTimeout: startTimeout)
+                )
             }
             // A channel that starts on demand has made no stage yet.
             let isStarting = board.source.withLock { $0 == nil } && MonotonicClock.now - start < startTimeout
@@ -113,37 +105,7 @@ package final class StreamRoutes: Sendable {
         return attempt() ?? .later(attempt)
     }
 
-    /// The master playlist waits until the source and each rendition have a media playlist.
-    private func master(for client: SocketAddress, query: String) -> HTTPAnswer {
-        let start = MonotonicClock.now
-        let attempt = { [self] () -> HTTPAnswer? in
-            let renditions = [.source] + board.offers.dropFirst().map(\.rendition)
-            let variants = renditions.compactMap { each in routes(of: each)?.hls.variant.map { (each, $0) } }
-            let (waited, hasSource) = (MonotonicClock.now - start, variants.first?.0 == .source)
-            if hasSource, variants.count == renditions.count || waited >= HLSOutput.playlistTimeout / 2 {
-                let text = MasterPlaylist.text(variants, query: query)
-                return .content(type: "application/vnd.apple.mpegurl", body: Array(text.utf8))
-            }
-            if let refusal = board.refusal.withLock({ $0 }) ?? hls.error?.message {
-                return .sentence(503, refusal)
-            }
-            guard board.isOpen.load(ordering: .acquiring) || hasSource else {
-                return .sentence(503, "the stream has ended")
-            }
-            let limit =
-                board.source.withLock { $0?.kind } == .transportStream
-                ? HLSOutput.playlistTimeout : startTimeout
-            return waited < limit ? nil : .sentence(503, "the stream has no HLS segments yet; try again")
-        }
-        return attempt() ?? .later(attempt)
-    }
-
-    private func answerOwn(_ file: String, from client: SocketAddress, segmentQuery: String) -> HTTPAnswer {
-        if file == MasterPlaylist.name { return master(for: client, query: segmentQuery) }
-        if file == HLSOutput.playlistName {
-            return hls.playlist(for: client, query: segmentQuery, startTimeout: startTimeout)
-        }
-        if StreamRoutes.isHLS(file) { return hls.segment(file) }
+    private func answerOwn(_ file: String, from client: SocketAddress) -> HTTPAnswer {
         if file == "stream.mp4", !servesMP4 {
             return .sentence(404, "MP4 is disabled (mp4=off); use stream.ts")
         }
@@ -201,9 +163,9 @@ package final class StreamRoutes: Sendable {
         }
         let movie = remuxers.withLock { remuxers in
             if let movie = remuxers.movie, !movie.hasEnded, movie.source === ring { return movie }
-            remuxers.movie?.stopInBackground()
-            let capacity = max(board.ringByteCount, StreamRoutes.movieRingByteCount)
-            let movie = LiveMP4(of: ring, capacity: capacity, waker: board.waker)
+            remuxers.movie?.stop()
+            let movie = LiveMP4(of: ring, on: board)
+            board.start(movie)
             remuxers.movie = movie
             return movie
         }

@@ -41,6 +41,7 @@
     F(av_display_rotation_get) \
     F(av_frame_alloc) \
     F(av_frame_free) \
+    F(av_frame_get_buffer) \
     F(av_frame_ref) \
     F(av_frame_unref) \
     F(av_free) \
@@ -50,6 +51,7 @@
     F(av_opt_get) \
     F(av_opt_set) \
     F(av_rescale_q) \
+    F(av_samples_set_silence) \
     F(av_strerror)
 
 #define CFFMPEG_AVCODEC(F) \
@@ -67,6 +69,7 @@
     F(av_packet_free_side_data) \
     F(av_packet_get_side_data) \
     F(av_packet_move_ref) \
+    F(av_packet_new_side_data) \
     F(av_packet_ref) \
     F(av_packet_rescale_ts) \
     F(av_packet_unref) \
@@ -78,6 +81,7 @@
     F(avcodec_find_encoder_by_name) \
     F(avcodec_free_context) \
     F(avcodec_get_name) \
+    F(avcodec_get_type) \
     F(avcodec_open2) \
     F(avcodec_parameters_alloc) \
     F(avcodec_parameters_copy) \
@@ -93,6 +97,7 @@
     F(av_find_input_format) \
     F(av_guess_format) \
     F(av_interleaved_write_frame) \
+    F(av_probe_input_format3) \
     F(av_read_frame) \
     F(av_seek_frame) \
     F(av_write_frame) \

@@ -9,7 +9,8 @@ import Testing
 
 struct PushConnectionTests {
     private func connect(_ url: String) throws -> PushConnection {
-        try PushConnection(url: url, trust: MediaInput.Options(location: url).trust, random: PRNG(seed: 1))
+        try PushConnection(
+            url: url, trust: MediaInput.Options(location: url).trust, transcodes: true, random: PRNG(seed: 1))
     }
 
     @Test func `a listener has failed without its port, and is healthy before and after a caller`()

@@ -4,18 +4,15 @@ internal import FreshetNet
 internal import FreshetWire
 internal import Synchronization
 
-/// The chunks of one stream for browsers: a ``ChunkThread`` for each rendition and transcoding that somebody asks for.
+/// The chunks of one stream for browsers: a ``ChunkJob`` for each rendition and transcoding that somebody asks for.
 final class BrowserFeed: Sendable {
-    /// The chunks of a GOP fit, whatever the stream's own ring holds.
-    private static let leastCapacity = 8 << 20
-
     private struct Key: Hashable {
         let rendition: Rendition
         let transcoding: ChunkRemuxer.Transcoding
     }
 
     private struct State {
-        var threads: [Key: ChunkThread] = [:]
+        var jobs: [Key: ChunkJob] = [:]
         var lastProblem = ""
     }
 
@@ -30,28 +27,28 @@ final class BrowserFeed: Sendable {
         audience = Audience(board)
     }
 
-    deinit { state.withLock { for thread in $0.threads.values { thread.stopInBackground() } } }
+    deinit { state.withLock { for job in $0.jobs.values { job.stop() } } }
 
-    /// The thread for `transcoding` of `ring`, started if need be. Throws why there is none, which is logged once.
-    func thread(
+    /// The job for `transcoding` of `ring`, started if need be. Throws why there is none, which is logged once.
+    func job(
         _ transcoding: ChunkRemuxer.Transcoding, of ring: BroadcastRing, _ rendition: Rendition = .source
     ) throws(StageError)
-        -> ChunkThread
+        -> ChunkJob
     {
         let key = Key(rendition: rendition, transcoding: transcoding)
         return try state.withLock { state throws(StageError) in
             func refusal(_ problem: String) -> StageError {
                 if problem != state.lastProblem {
-                    board.notice.withLock { $0 = "cannot serve a browser: \(problem)" }
+                    board.notices.post("cannot serve a browser: \(problem)", mayRepeat: true)
                 }
                 state.lastProblem = problem
                 return .failure(problem)
             }
-            if let thread = state.threads[key], thread.source === ring {
-                if !thread.hasEnded { return thread }
-                if let error = thread.recentError { throw refusal(error.message) }
+            if let job = state.jobs[key], job.source === ring {
+                if !job.hasEnded { return job }
+                if let error = job.recentError { throw refusal(error.message) }
             }
-            state.threads.removeValue(forKey: key)?.stopInBackground()
+            state.jobs.removeValue(forKey: key)?.stop()
             let permit = transcoding == .all ? transcodes.take() : nil
             if transcoding == .all, permit == nil {
                 throw refusal(
@@ -60,21 +57,21 @@ final class BrowserFeed: Sendable {
                         : "the server transcodes as many channels as it may (browser-transcodes is \(transcodes.limit))"
                 )
             }
-            let thread = ChunkThread(
-                of: ring, transcoding: transcoding, permit: permit,
-                capacity: max(board.ringByteCount, BrowserFeed.leastCapacity), waker: board.waker,
-                signer: audience.signer)
-            state.threads[key] = thread
-            return thread
+            let owner = board.board(of: rendition) ?? board
+            let job = ChunkJob(
+                of: ring, on: owner, transcoding: transcoding, permit: permit, signer: audience.signer)
+            owner.start(job)
+            state.jobs[key] = job
+            return job
         }
     }
 
-    /// Frees the threads that have ended and that nobody asks for.
+    /// Frees the jobs that have ended and that nobody asks for.
     func releaseIdle() {
         state.withLock { state in
-            for (key, thread) in state.threads
-            where thread.hasEnded && thread.isIdle && thread.recentError == nil {
-                state.threads.removeValue(forKey: key)?.stopInBackground()
+            for (key, job) in state.jobs
+            where job.hasEnded && job.isIdle && job.recentError == nil {
+                state.jobs.removeValue(forKey: key)?.stop()
             }
         }
     }

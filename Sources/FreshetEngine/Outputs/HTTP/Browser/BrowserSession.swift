@@ -127,7 +127,7 @@ final class BrowserSession: WebSocketSession {
         return .message(message)
     }
 
-    /// The status now. Joins a thread if the client wants chunks and the stream is live.
+    /// The status now. Joins a job if the client wants chunks and the stream is live.
     private func update(_ programme: Programme, _ rendition: Rendition, now: Instant) -> BrowserStatus {
         func status(_ state: BrowserStatus.State, _ reason: String = "") -> BrowserStatus {
             BrowserStatus(title: programme.title, state: state, reason: SafeText.line(reason))

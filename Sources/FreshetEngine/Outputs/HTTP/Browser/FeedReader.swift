@@ -7,18 +7,18 @@ internal import Synchronization
 /// One browser's position in a ``BrowserFeed``. It changes to another rendition at a keyframe that the browser has not
 /// had the time of.
 final class FeedReader {
-    /// Counts as a reader of a thread while it lives.
+    /// Counts as a reader of a job while it lives.
     private final class Use {
-        let thread: ChunkThread
+        let job: ChunkJob
         let rendition: Rendition
         let start = MonotonicClock.now
 
-        init(_ thread: ChunkThread, _ rendition: Rendition) {
-            (self.thread, self.rendition) = (thread, rendition)
-            thread.readerCount.add(1, ordering: .relaxed)
+        init(_ job: ChunkJob, _ rendition: Rendition) {
+            (self.job, self.rendition) = (job, rendition)
+            job.readerCount.add(1, ordering: .relaxed)
         }
 
-        deinit { thread.readerCount.subtract(1, ordering: .relaxed) }
+        deinit { job.readerCount.subtract(1, ordering: .relaxed) }
     }
 
     /// How long a keyframe is held back while the next rendition has not made its own. An encoder may be a second behind.
@@ -46,37 +46,37 @@ final class FeedReader {
     /// The rendition that it reads; `nil` while it reads none.
     var rendition: Rendition? { current?.rendition }
     /// True while chunks can come.
-    var isReading: Bool { current?.thread.hasEnded == false }
+    var isReading: Bool { current?.job.hasEnded == false }
 
     func stop() { (current, coming) = (nil, nil) }
 
     /// Reads `rendition` with `transcoding`: at once if it reads nothing, or else from a keyframe on.
     func follow(_ rendition: Rendition, _ transcoding: ChunkRemuxer.Transcoding) throws(StageError) {
         if isReading, rendition == current?.rendition { return coming = nil }
-        if isReading, rendition == coming?.rendition, coming?.thread.hasEnded == false { return }
+        if isReading, rendition == coming?.rendition, coming?.job.hasEnded == false { return }
         guard let ring = feed.board.board(of: rendition)?.source.withLock({ $0?.ring }) else { return }
         // Every browser decodes the video of a scaled rendition.
         let transcoding = transcoding == .all && rendition != .source ? .audio : transcoding
-        let use = Use(try feed.thread(transcoding, of: ring, rendition), rendition)
+        let use = Use(try feed.job(transcoding, of: ring, rendition), rendition)
         if isReading { coming = use } else { (current, coming) = (use, nil) }
     }
 
     /// The next message; `nil` when there is none now.
     func next(now: Instant) -> WebSocketMessage? {
-        guard let thread = current?.thread else { return nil }
-        guard let coming else { return thread.next(&cursor, now: now) }
-        let position = thread.withRing { $0.position(of: cursor) }
-        let (continuation, hasChunks) = coming.thread.withRing {
+        guard let job = current?.job else { return nil }
+        guard let coming else { return job.next(&cursor, now: now) }
+        let position = job.withRing { $0.position(of: cursor) }
+        let (continuation, hasChunks) = coming.job.withRing {
             (position.flatMap($0.continuation), $0.hasChunks)
         }
         guard continuation != nil || now - coming.start > FeedReader.changeTimeout else {
             let isHeld = position?.keyframeArrival.map { now - $0 < FeedReader.keyframeTimeout } ?? false
-            return isHeld && hasChunks ? nil : thread.next(&cursor, now: now)
+            return isHeld && hasChunks ? nil : job.next(&cursor, now: now)
         }
         (current, self.coming, cursor) = (coming, nil, continuation?.cursor ?? ChunkRing.Cursor())
         feed.board.switchCount.add(1, ordering: .relaxed)
         guard let shift = continuation?.shiftMicroseconds else {
-            return coming.thread.next(&cursor, now: now)
+            return coming.job.next(&cursor, now: now)
         }
         return BrowserMessage.change(to: coming.rendition, shiftMicroseconds: shift)
     }

@@ -163,7 +163,7 @@ package final class Audience: Sendable {
                 let (reporter, accused) = (child.address.host, parent.address.host)
                 let notice =
                     "the page at \(reporter) reports an altered or replayed chunk from the page at \(accused)"
-                board.notice.withLock { $0 = notice }
+                board.notices.post(notice, mayRepeat: true)
             }
             state.director.noteFailure(failure, of: link, by: id, at: now)
         }

@@ -104,7 +104,7 @@ final class AudienceMember {
         guard next.isOn || !site.subnets.isEmpty || terms != nil else { return }
         var key: [UInt8]?
         do { key = next.isOn && site.allowsPeers ? try audience.signer.start() : nil } catch {
-            audience.board.notice.withLock { $0 = "pages cannot forward: \(error.message)" }
+            audience.board.notices.post("pages cannot forward: \(error.message)", mayRepeat: true)
         }
         let new = Terms(gateway: site.gateway, key: key, stun: next.stun)
         if new == terms { return }

@@ -34,8 +34,8 @@ import Testing
         #expect(Self.read(ring, &cursor)?.first == first)
     }
 
-    @Test func `beyond its history it keeps the newest start, and what a reader has not read`() {
-        let ring = BroadcastRing(capacity: 1 << 20, history: 20_000, joints: .every(1))
+    @Test func `with a policy it keeps the newest start, and what a reader has not read`() {
+        let ring = BroadcastRing(capacity: 1 << 20, policy: BufferPolicy(), joints: .every(1))
         func addGroup(_ number: UInt8) {
             ring.mark(isStart: true, needsHead: false)
             for _ in 0..<10 { Self.append(ring, [UInt8](repeating: number, count: 10_000)) }

@@ -85,7 +85,7 @@ import Testing
         #expect(try !playlist(of: routes) { $0.milliseconds >= 11_900 }.hasEnded)
     }
 
-    @Test func `a new player waits until it can start at a keyframe, and one that reloads does not`()
+    @Test func `a new player gets at once a playlist in which it starts at a keyframe`()
         async throws
     {
         let scratch = try Scratch()
@@ -102,14 +102,11 @@ import Testing
         scratch.bytes("a.ts").prefix(188 * 20).withUnsafeBytes { ring.append($0) }
         _ = try playlist(of: routes) { $0.items.last?.uri != joined.items.last?.uri }
         let other = try #require(SocketAddress("192.0.2.1", port: 9))
-        guard case .later(let poll) = routes.answer("index.m3u8", from: other).body else {
-            Issue.record("the answer did not wait")
+        guard case .bytes(let bytes) = routes.answer("index.m3u8", from: other).body else {
+            Issue.record("the answer waited")
             return
         }
-        board.setOpen(false)
-        board.endStream()
-        _ = try playlist(of: routes, until: \.hasEnded)
-        #expect(poll()?.status == 200)
+        #expect(try PlaylistFile(String(decoding: bytes, as: UTF8.self)).numbers == joined.numbers)
     }
 
     @Test func `a new player's reload waits for another segment`() throws {

@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetMedia
+import FreshetWire
 import Testing
 
 @testable import FreshetEngine
@@ -30,6 +31,7 @@ struct PlaylistFile {
             case "#EXT-X-MEDIA-SEQUENCE": sequence = digits
             case "#EXT-X-DISCONTINUITY-SEQUENCE": discontinuitySequence = digits
             case "#EXT-X-DISCONTINUITY": discontinuityCount += 1
+            case "#EXT-X-PROGRAM-DATE-TIME": break
             case "#EXTINF": duration = digits
             case "#EXT-X-ENDLIST": hasEnded = true
             default:
@@ -130,7 +132,7 @@ struct PlaylistFile {
             playlist.append(
                 HLSPlaylistTests.segment(milliseconds, isKey: isKey, isDiscontinuous: isDiscontinuous),
                 now: now,
-                unixSeconds: 1_800_000_000 + Int(now.nanoseconds / 1_000_000_000))
+                unixMilliseconds: 1_800_000_000_000 + Int(now.nanoseconds / 1_000_000))
             try observer.check(playlist, now: now)
             try #require(playlist.byteCount <= 80 * 188)
         }
@@ -139,24 +141,26 @@ struct PlaylistFile {
 
     @Test func `the file has the tags in order, and the query after each name`() {
         var playlist = HLSPlaylist()
-        playlist.append(HLSPlaylistTests.segment(2002), now: .zero, unixSeconds: 70)
-        playlist.append(HLSPlaylistTests.segment(40), now: .zero, unixSeconds: 80)
+        playlist.append(HLSPlaylistTests.segment(2002), now: .zero, unixMilliseconds: 70_000)
+        playlist.append(HLSPlaylistTests.segment(40), now: .zero, unixMilliseconds: 80_000)
         #expect(playlist.text() == nil)
         playlist.end()
         let expected = [
             "#EXTM3U", "#EXT-X-VERSION:3", "#EXT-X-TARGETDURATION:2", "#EXT-X-MEDIA-SEQUENCE:70",
-            "#EXT-X-DISCONTINUITY-SEQUENCE:70", "#EXT-X-DISCONTINUITY", "#EXTINF:2.002,",
+            "#EXT-X-DISCONTINUITY-SEQUENCE:70", "#EXT-X-DISCONTINUITY",
+            "#EXT-X-PROGRAM-DATE-TIME:1970-01-01T00:01:10.000Z", "#EXTINF:2.002,",
             "segment-70.ts?a=%20",
-            "#EXTINF:0.040,", "segment-71.ts?a=%20", "#EXT-X-ENDLIST", "",
+            "#EXT-X-PROGRAM-DATE-TIME:1970-01-01T00:01:12.002Z", "#EXTINF:0.040,", "segment-71.ts?a=%20",
+            "#EXT-X-ENDLIST", "",
         ]
         #expect(playlist.text(query: "a=%20") == expected.joined(separator: "\n"))
     }
 
     @Test func `numbers go on when the wall clock is set back`() throws {
         var playlist = HLSPlaylist()
-        playlist.append(HLSPlaylistTests.segment(), now: .zero, unixSeconds: 500)
+        playlist.append(HLSPlaylistTests.segment(), now: .zero, unixMilliseconds: 500_000)
         playlist.removeAll(now: .zero)
-        for _ in 0..<3 { playlist.append(HLSPlaylistTests.segment(), now: .zero, unixSeconds: 7) }
+        for _ in 0..<3 { playlist.append(HLSPlaylistTests.segment(), now: .zero, unixMilliseconds: 7_000) }
         #expect(try PlaylistFile(#require(playlist.text())).numbers == 501..<504)
     }
 
@@ -165,7 +169,7 @@ struct PlaylistFile {
     {
         var playlist = HLSPlaylist(byteLimit: 40 * 188)
         for _ in 0..<500 {
-            playlist.append(HLSPlaylistTests.segment(isKey: false), now: .zero, unixSeconds: 0)
+            playlist.append(HLSPlaylistTests.segment(isKey: false), now: .zero, unixMilliseconds: 0)
         }
         #expect(playlist.byteCount == 40 * 188)
         #expect(try PlaylistFile(#require(playlist.text())).numbers == 478..<500)
@@ -177,10 +181,34 @@ struct PlaylistFile {
     @Test func `a player can join when the third segment from the end starts with a keyframe`() {
         var playlist = HLSPlaylist()
         let joins = (0..<8).map { number in
-            playlist.append(HLSPlaylistTests.segment(isKey: number % 4 == 0), now: .zero, unixSeconds: 0)
+            playlist.append(HLSPlaylistTests.segment(isKey: number % 4 == 0), now: .zero, unixMilliseconds: 0)
             return playlist.canBeJoined
         }
         #expect(joins.dropFirst(2) == [true, false, false, false, true, false])
+    }
+
+    @Test func `a variant that begins later has the source's numbers and dates`() throws {
+        var playlists = PlaylistSet()
+        let rendition = try #require(Rendition(height: 360))
+        for index in 0..<20 {
+            var segment = HLSPlaylistTests.segment(isDiscontinuous: index % 8 == 0)
+            segment.cutIndex = index
+            playlists.append(segment, now: .zero, unixMilliseconds: 3000 * index)
+            if index >= 14 { playlists.append(segment, of: rendition, now: .zero) }
+        }
+        #expect(playlists[rendition].isLongEnough && playlists[rendition].text() == playlists[.source].text())
+    }
+
+    @Test func `the bandwidth is the highest that was seen or is possible`() {
+        var playlist = HLSPlaylist()
+        for byteCount in [500_000] + repeatElement(1000, count: 20) {
+            var segment = HLSPlaylistTests.segment()
+            segment.bytes = Array(repeating: 0, count: byteCount)
+            segment.format.height = 360
+            playlist.append(segment, now: .zero, unixMilliseconds: 0)
+        }
+        #expect(
+            [0, 3_000_000].map { playlist.variant(peakVideoRate: $0)?.peakRate } == [2_000_000, 3_004_000])
     }
 
     @Test func `a segment has one name`() {

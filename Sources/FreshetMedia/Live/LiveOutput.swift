@@ -1,0 +1,60 @@
+package import FreshetCore
+
+/// One output of a ``FrameRing``: its place there, and the muxer that it feeds. One thread uses it at a time.
+package final class LiveOutput {
+    /// True once it transcodes, which takes too long for a thread that outputs share.
+    package private(set) var needsThread = false
+    private let transcodes: (MediaFormat) -> Bool
+    private let ring: FrameRing
+    private let cursor: FrameRing.Cursor
+    private let writer: FrameWriter
+    private var format: MediaFormat?
+    private var hasToldOfSkip = false
+
+    /// An output into `writer`, from the newest keyframe of `ring` or from the start of its history.
+    /// `transcodes` says for which formats the writer does.
+    init(
+        of ring: FrameRing, inThePast: Bool = false, into writer: FrameWriter,
+        transcodes: @escaping (MediaFormat) -> Bool = { _ in false }
+    ) {
+        self.transcodes = transcodes
+        self.ring = ring
+        self.writer = writer
+        cursor = ring.makeCursor(inThePast: inThePast)
+    }
+
+    /// For how long the frames play that it has not yet written.
+    package var backlog: Nanoseconds { .microseconds(cursor.backlogMicroseconds) }
+
+    /// What a call of ``writeNext(waiting:)`` came to.
+    package enum Progress { case written, idle, ended }
+
+    /// Writes the ring's next frame, after waiting up to `timeout` for one.
+    package func writeNext(waiting timeout: Nanoseconds = .zero) throws(StageError) -> Progress {
+        switch ring.next(cursor, waiting: timeout) {
+        case nil: return .idle
+        case .clock(let microseconds): try writer.advance(to: microseconds)
+        case .stall: try writer.flush()
+        case .frame(let sample, let format):
+            if try write(sample, of: format) { break }
+            fallthrough
+        case .end:
+            try writer.finish()
+            return .ended
+        }
+        return .written
+    }
+
+    private func write(_ sample: Sample, of next: MediaFormat) throws(StageError) -> Bool {
+        if cursor.hasSkipped, !hasToldOfSkip {
+            hasToldOfSkip = true
+            _ = try writer.take(.notice("this machine is too slow for it, so frames are left out"))
+        }
+        if next !== format {
+            format = next
+            needsThread = needsThread || transcodes(next)
+            guard try writer.take(.format(next)) else { return false }
+        }
+        return try writer.take(.frame(sample.copy(next.tracks[sample.track].ffmpeg)))
+    }
+}

@@ -1,0 +1,93 @@
+import CFFmpeg
+import FreshetCore
+
+/// Fills the pauses of an audio track with silent frames while the video goes on. Times are in microseconds.
+///
+/// Audio may come in bursts. It counts as paused when the video has played without it for a second, or for longer than
+/// between recent bursts.
+struct SilenceFiller {
+    private static let leastTimeout: Int64 = 1_000_000
+    /// A shorter gap is loss, and no pause.
+    private static let shortestPause: Int64 = 250_000
+    /// The number of the audio track, which follows the video.
+    private static let trackNumber = 1
+
+    let track: MediaTrack
+    private lazy var silence = SilentFrame.make(like: track)
+    /// Where the last audio of the source ends, and how many silent frames have followed it.
+    private var audioEnd: Int64?
+    private var silentCount: Int64 = 0
+    private var lastVideo: Int64?
+    /// How much video has played since that audio, and at most between two frames of audio without a pause.
+    private var sinceAudio: Int64 = 0
+    private var burstInterval = RecentMaximum()
+
+    init(_ track: MediaTrack) { self.track = track }
+
+    /// False for a codec of which no silence can be made.
+    mutating func canFill() -> Bool { silence != nil }
+
+    /// The silence that is due before `frame`, and then that frame, unless silence has taken its place.
+    mutating func frames(upTo frame: TrackFrame) throws(StageError) -> [Sample] {
+        guard frame.track.isAudio else {
+            advanceVideo(to: frame.time)
+            let margin = burstInterval.value * 3 / 2
+            let isPaused = sinceAudio > max(margin, SilenceFiller.leastTimeout)
+            return try (isPaused ? fill(sinceAudio - margin - 100_000) : []) + [frame.sample]
+        }
+        if audioEnd == nil, let zeroed = SilentFrame.make(zeroing: frame) { silence = zeroed }
+        let gap = frame.time - (audioEnd ?? frame.time)
+        if abs(gap) < SilenceFiller.shortestPause { burstInterval.add(sinceAudio, at: frame.time) }
+        if silentCount > 0, case let overlap = duration(of: silentCount) - gap,
+            gap > -SilenceFiller.shortestPause,
+            overlap > frame.span / 2, overlap < TimestampLine.jumpLimit
+        {
+            // The audio lags by more than it has done. The silence now waits until it has caught up.
+            return []
+        }
+        let isPause =
+            gap >= SilenceFiller.shortestPause
+            && gap <= max(sinceAudio, duration(of: silentCount)) + SilenceFiller.leastTimeout
+        let silent = isPause ? try fill(gap) : []
+        audioEnd = frame.time + frame.span
+        silentCount = 0
+        sinceAudio = 0
+        return silent + [frame.sample]
+    }
+
+    private mutating func advanceVideo(to time: Int64) {
+        let last = lastVideo ?? time
+        lastVideo = time
+        // A step in both tracks is an outage. A slate may have few pictures.
+        if (0...(sinceAudio > SilenceFiller.leastTimeout / 2 ? 5 : 1) * SilenceFiller.leastTimeout).contains(
+            time - last)
+        {
+            sinceAudio += time - last
+        } else if let end = audioEnd, abs(end + sinceAudio - last) < abs(end + sinceAudio - time) {
+            audioEnd = end + time - last
+        }
+    }
+
+    private mutating func duration(of frameCount: Int64) -> Int64 {
+        guard frameCount > 0, let silence else { return 0 }
+        return track.ffmpeg.calls.av_rescale_q(frameCount, silence.duration, .microseconds)
+    }
+
+    /// The silent frames that are still missing in the `span` after the source's audio.
+    private mutating func fill(_ span: Int64) throws(StageError) -> [Sample] {
+        guard let audioEnd, let silence else { return [] }
+        let ffmpeg = track.ffmpeg
+        var frames: [Sample] = []
+        while duration(of: silentCount + 1) <= span + 1000 {
+            let frame = try silence.sample.copy(ffmpeg)
+            frame.track = SilenceFiller.trackNumber
+            frame.packet.pointee.dts = ffmpeg.calls.av_rescale_q(
+                audioEnd + duration(of: silentCount), .microseconds, track.timeBase)
+            frame.packet.pointee.pts = frame.packet.pointee.dts
+            frame.packet.pointee.duration = ffmpeg.calls.av_rescale_q(1, silence.duration, track.timeBase)
+            frames.append(frame)
+            silentCount += 1
+        }
+        return frames
+    }
+}

@@ -1,0 +1,54 @@
+import Foundation
+import FreshetCore
+import Testing
+
+@testable import FreshetMedia
+
+@Suite struct MP4RemuxerTests {
+    let clips: Clips
+
+    init() throws { clips = try Clips() }
+
+    /// The MP4 of `stream`, and its notices.
+    private func remux(_ stream: [UInt8]) throws -> (path: String, notices: [String]) {
+        let bench = try LiveBench()
+        var bytes: [UInt8] = []
+        var notices: [String] = []
+        let output = try LiveOutput.mp4(of: bench.ring) {
+            bytes += $0
+            return true
+        } report: {
+            notices.append($0)
+        }
+        bench.outputs = [output]
+        try bench.play(stream)
+        try bench.finish()
+        return (try clips.write("out.mp4", bytes), notices)
+    }
+
+    private func clip() throws -> String {
+        let sources = "-f lavfi -i testsrc2=s=160x120:r=25:d=3 -f lavfi -i sine=f=440:r=48000:d=3"
+        return try clips.make("first.ts", "\(sources) \(Clips.h264) -c:a aac")
+    }
+
+    @Test func `a source that comes back with other streams ends the work, what it had is whole`() throws {
+        let first = try clip()
+        let second = try clips.show("second.ts", size: "320x240", "-mpegts_start_pid 512")
+        let (output, notices) = try remux(Clips.read(first) + Clips.read(second))
+        #expect(notices.count == 1 && notices[0].hasSuffix("its clients must connect again"))
+        #expect(try Contents(output).pictures == Contents(first).pictures)
+    }
+
+    @Test func `a stream that is joined long before a keyframe gets its picture`() throws {
+        let stream = try Clips.read(try clips.show("long.ts", seconds: 10, "-g 200"))
+        #expect(try Probe.frameCount("v", [remux(Array(stream.dropFirst(188 * 50))).path]) == 50)
+    }
+
+    @Test(arguments: [256, 512])
+    func `a source that comes back with the same coding goes on`(pid: Int) throws {
+        let first = try clip()
+        let second = try clips.make("second.ts", "-i \(first) -c copy -mpegts_start_pid \(pid)")
+        let output = try remux(Clips.read(first) + Clips.read(second)).path
+        #expect(try Contents.times(output, 0).count == 150)
+    }
+}

@@ -1,0 +1,48 @@
+import FreshetCore
+import Testing
+
+@testable import FreshetMedia
+
+@Suite struct VariantSegmenterTests {
+    @Test(arguments: [
+        "", "-g 75", "-x264-params bframes=2:b-adapt=0:open-gop=1 -g 50", "-output_ts_offset 95441.5",
+    ])
+    func `a rendition that begins later has the source's cuts, times and audio`(options: String) throws {
+        let clips = try Clips()
+        let stream = try Clips.read(
+            clips.show("a.ts", seconds: 10, "-b:v 300k -metadata:s:a language=deu \(options)"))
+        let scaler = RenditionScaler(try RenditionPlan.list("60p:50k"), try FFmpeg.load())
+        for packet in TransportEdits.packets(stream) { try scaler.take(packet.span.bytes) }
+        try scaler.finish()
+
+        var scaled: [HLSSegment] = []
+        let variant = VariantSegmenter { scaled.append($0) }
+        let rendition = try LiveBench()
+        rendition.outputs = [variant.makeOutput(of: rendition.ring)]
+        try rendition.play(scaler.encoders[0].muxer.output)
+        try rendition.finish()
+        var segments: [HLSSegment] = []
+        let source = try LiveBench()
+        source.outputs = [
+            try .hls(
+                of: source.ring, variants: { [variant] }, deliver: { segments.append($0) }, report: { _ in })
+        ]
+        try source.play(stream)
+        try source.finish()
+        variant.endVideo()
+
+        try #require(scaled.count >= 3)
+        let common = segments.suffix(scaled.count)
+        #expect(
+            scaled.map(\.cutIndex) == common.map(\.cutIndex)
+                && scaled.map(\.milliseconds) == common.map(\.milliseconds))
+        #expect(scaled.map(\.startsWithKeyframe) == common.map(\.startsWithKeyframe))
+        let own = try clips.write("scaled.ts", scaled.flatMap(\.bytes))
+        let original = try clips.write("source.ts", common.flatMap(\.bytes))
+        #expect(
+            try Probe.lines(own, "frame=pts", streams: "v")
+                == Probe.lines(original, "frame=pts", streams: "v"))
+        #expect(try Contents(own).audio == Contents(original).audio)
+        #expect(try Probe.lines(own, "stream=codec_name", streams: "m:language:deu") == ["aac"])
+    }
+}
