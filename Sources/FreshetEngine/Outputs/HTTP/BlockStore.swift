@@ -27,7 +27,7 @@ struct BlockStore: ~Copyable {
         // The first and the last block may be in use only in part.
         let count = capacity / Int(blockSize) + 2
         let size = Int(blockSize)
-        guard let storage = aligned_alloc(BlockStore.pageSize, count * size) else {
+        guard let storage = BlockStore.allocate(count * size) else {
             fatalError("out of memory")
         }
         allocations = [storage]
@@ -37,11 +37,16 @@ struct BlockStore: ~Copyable {
 
     deinit { for storage in allocations { free(storage) } }
 
+    private static func allocate(_ byteCount: Int) -> UnsafeMutableRawPointer? {
+        var storage: UnsafeMutableRawPointer?
+        return posix_memalign(&storage, pageSize, byteCount) == 0 ? storage : nil
+    }
+
     /// Raises the capacity to about `wanted`, if the system has the memory.
     mutating func grow(to wanted: Int) {
         let size = Int(blockSize)
         let count = (wanted - capacity + size - 1) / size
-        guard count > 0, let storage = aligned_alloc(BlockStore.pageSize, count * size) else { return }
+        guard count > 0, let storage = BlockStore.allocate(count * size) else { return }
         var moved = Array(repeating: storage, count: places.count + count)
         for block in held { moved[Int(block % Int64(moved.count))] = places[index(of: block)] }
         allocations.append(storage)
