@@ -49,7 +49,8 @@ step-races() { Tests/System/Scripts/races; }
 step-allocations() { .build/release/allocation-check && .build/release/coding-bench; }
 step-package() { Tests/System/Scripts/package; }
 step-readme() { Tests/System/Scripts/readme.py .build/release/freshet; }
-step-media() { Tests/System/Media/sweep.py .build/release/freshet 1..60; }
+# The single seeds have rare timing: pauses within a fragment, lagging audio, and changes between two keyframes.
+step-media() { Tests/System/Media/sweep.py .build/release/freshet 1..50 251 267 282 444 695 967; }
 
 step-network() {
     local -x FRESHET_PROGRAM

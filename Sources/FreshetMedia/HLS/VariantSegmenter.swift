@@ -121,6 +121,8 @@ package final class VariantSegmenter: @unchecked Sendable {
         let end = video[start...].firstIndex { frame in
             let (decode, shown) = times(frame)
             defer { last = decode }
+            // At a variable frame rate, the last cut of a run may seem to last beyond the next run's keyframe.
+            if frame.sample.isKeyframe, shown >= cut.presentationEnd ?? .max { return true }
             return decode < last || (decode >= cut.times.upperBound && shown >= cut.presentationEnd ?? .min)
         }
         return start..<(end ?? video.count)

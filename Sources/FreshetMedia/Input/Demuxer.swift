@@ -192,6 +192,7 @@ final class Demuxer: FrameReader {
                 guard let follower = streams[index]?.follower else { return [] }
                 if streams[index]?.times.complete(sample.packet, follower.track) == true {
                     if streams[index]?.hasBegun == false { begin(follower.track, with: sample) }
+                    if isWithinMP4Segment(sample, of: follower.track) { sample.followsPause = true }
                     for kept in streams[index]?.hidden.append(sample, of: follower.track) ?? [] {
                         try follower.take(kept, ready: &ready)
                     }
@@ -204,6 +205,13 @@ final class Demuxer: FrameReader {
         isAtEnd = true
         for stream in streams { try? stream?.follower.finish(ready: &ready) }
         return ready
+    }
+
+    /// The clock of HLS jumps only between segments, and one of MP4 begins with a keyframe. The audio that would show a
+    /// gap within it to be a pause comes after all of its video.
+    private func isWithinMP4Segment(_ sample: Sample, of track: MediaTrack) -> Bool {
+        // ISO/IEC 14496-15: a configuration in MP4 begins with version 1.
+        track.isVideo && !sample.isKeyframe && formatName == "hls" && track.extradata.first == 1
     }
 
     /// Notes how much of a video an edit list hides, if `sample`, its first frame, has come before the format is made.

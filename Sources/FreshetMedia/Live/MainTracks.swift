@@ -8,6 +8,8 @@ import FreshetCore
 struct MainTracks {
     /// After so long, stopped video is given up, and stopped audio gives way to another track.
     private static let graceMicroseconds: Int64 = 20_000_000
+    /// Audio tracks that begin late do so one after the other. The main one is awaited for so long.
+    private static let beginningMicroseconds: Int64 = 1_000_000
 
     /// What is ready, in order, until it is taken.
     var events: [FrameEvent] = []
@@ -22,6 +24,9 @@ struct MainTracks {
     private var stoppedMicroseconds: Int64 = 0
     private var counted: (stream: Int, time: Int64)?
     private var hasToldOfOthers = false
+    /// The audio that is played if the main track does not begin too, and how long it has lasted.
+    private var substitute: MediaTrack?
+    private var substituteMicroseconds: Int64 = 0
 
     /// The main one of the `audio` tracks, or the same in AAC, which most players decode.
     static func bestAudio(among audio: [MediaTrack]) -> MediaTrack? {
@@ -40,6 +45,10 @@ struct MainTracks {
         case .frame(let sample):
             let frame = TrackFrame(sample: sample, stream: sample.track, track: format.tracks[sample.track])
             if chosen.contains(where: \.isStopped) { countStop(by: frame) }
+            if frame.track === substitute {
+                substituteMicroseconds += max(frame.span, 5_000)
+                if substituteMicroseconds >= MainTracks.beginningMicroseconds { choose() }
+            }
             guard let number = announced.firstIndex(where: { $0.track === frame.track }) else { return }
             sample.track = number
             events += (try filler?.frames(upTo: frame) ?? [sample]).map(FrameEvent.frame)
@@ -59,6 +68,14 @@ struct MainTracks {
         listing.pids.firstIndex(of: UInt16(truncatingIfNeeded: track.attributes.identifier))
     }
 
+    /// True while video plays alone, and the PMT lists a main audio track that may be about to begin.
+    private var awaitsMainAudio: Bool {
+        guard announced.map(\.track.isVideo) == [true],
+            substituteMicroseconds < MainTracks.beginningMicroseconds
+        else { return false }
+        return MainTracks.bestAudio(among: format.tracks.filter(\.isAudio))?.isKnown == false
+    }
+
     private mutating func choose() {
         let isInGrace = stoppedMicroseconds < MainTracks.graceMicroseconds
         let playing = format.entries.filter { $0.track.isKnown && !$0.isStopped }
@@ -74,7 +91,8 @@ struct MainTracks {
         }
         let best = MainTracks.bestAudio(
             among: candidates.sorted { place(of: $0) ?? .max < place(of: $1) ?? .max })
-        var audio = best.map { MediaFormat.Entry(track: $0) }
+        substitute = awaitsMainAudio ? best : nil
+        var audio = substitute == nil ? best.map { MediaFormat.Entry(track: $0) } : nil
         if let paused = stopped.first(where: \.track.isAudio), isInGrace || best == nil {
             audio = paused
         }

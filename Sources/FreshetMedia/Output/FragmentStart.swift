@@ -69,6 +69,8 @@ struct FragmentStart {
         }
         // The first of these calls writes the header, the second the fragment.
         for _ in 0..<2 where code >= 0 { code = ffmpeg.calls.av_write_frame(context, nil) }
+        // The muxer would move each track's next frame to where its last one was expected to end.
+        _ = ffmpeg.calls.av_opt_set(context.pointee.priv_data, "movflags", "+frag_discont", 0)
         return code
     }
 

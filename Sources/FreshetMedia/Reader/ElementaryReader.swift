@@ -143,6 +143,7 @@ final class ElementaryReader {
         }
         let decode = sample.packet.pointee.dts
         sample.followsPause = clock.confirmsGap(from: lastDecode ?? decode, to: decode)
+        sample.isLagging = clock.confirmsLag(at: decode)
         lastDecode = decode
     }
 }

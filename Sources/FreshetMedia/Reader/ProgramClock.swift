@@ -32,6 +32,12 @@ final class ProgramClock {
         return time
     }
 
+    /// True when the PCR has run through `time`, and on for over a second.
+    func confirmsLag(at time: Int64) -> Bool {
+        guard let run else { return false }
+        return run.contains(time) && run.upperBound - time > ProgramClock.second
+    }
+
     /// True when the PCR has run through a gap between the frames at `earlier` and `later`. It may be seconds behind them.
     func confirmsGap(from earlier: Int64, to later: Int64) -> Bool {
         guard let run, later - earlier > ProgramClock.second else { return false }

@@ -29,6 +29,8 @@ final class FrameRecording: FrameWriter {
     private static let longestLag: Int64 = 2_000_000
     /// How long the old file waits for a keyframe; video with intra refresh has none.
     private static let longestKeyframeWait: Int64 = 30_000_000
+    /// And through how many further changes of the format.
+    private static let interveningLimit = 8
 
     private let ffmpeg: FFmpeg
     private let options: Options
@@ -38,6 +40,8 @@ final class FrameRecording: FrameWriter {
     private var timeline = Timeline()
     private var current: Part?
     private var previous: Part?
+    /// Files between those two, which have ended while the previous one awaited a keyframe. They are listed after it.
+    private var intervening: [Part] = []
     /// The last format that the current file could carry, once there is one that it cannot.
     private var outdated: MediaFormat?
     /// Video tracks that are still written to the previous file.
@@ -191,13 +195,20 @@ final class FrameRecording: FrameWriter {
         let muxing = MediaMuxer.Options(
             container: options.container, zeroMicroseconds: isAtStart ? start : placement.decode,
             marksPriming: isAtStart)
-        try complete(&previous)
+        awaitsKeyframe = awaitsKeyframe.filter { previous?.muxer.takes(track: $0) == true }
+        if awaitsKeyframe.isEmpty || intervening.count >= FrameRecording.interveningLimit {
+            try complete(&previous)
+        }
         let part = try open(at: placement.decode, muxing)
         first = first ?? placement.decode
         guard let old = current, let outdated else { return part }
-        previous = old
-        awaitsKeyframe = Set(
-            format.tracks.indices.filter { format.tracks[$0].isVideo && old.muxer.takes(track: $0) })
+        if previous == nil {
+            previous = old
+            awaitsKeyframe = Set(
+                format.tracks.indices.filter { format.tracks[$0].isVideo && old.muxer.takes(track: $0) })
+        } else {
+            intervening.append(old)
+        }
         board.post(["\(format.changes(since: outdated)); the recording continues in \(part.file.path)"])
         self.outdated = nil
         return part
@@ -218,6 +229,10 @@ final class FrameRecording: FrameWriter {
     private func complete(_ part: inout Part?) throws(StageError) {
         guard let done = part else { return }
         part = nil
+        for each in [done] + exchange(&intervening, with: []) { try close(each) }
+    }
+
+    private func close(_ done: Part) throws(StageError) {
         do throws(StageError) { try done.muxer.finish() } catch { throw done.file.failure ?? error }
         if let failure = done.file.failure { throw failure }
         try files.add(

@@ -66,6 +66,12 @@ struct TimestampLine {
     /// What to add to the times of `frame`, the next one of its stream.
     mutating func shift(of frame: TrackFrame) -> Int64 {
         guard frame.track.movesClock else { return shift(ofSubtitleAt: frame.time) }
+        if frame.sample.isLagging, frame.stream < tracks.count, tracks[frame.stream].lastDecode == nil,
+            let furthest, (0...TimestampLine.jumpLimit).contains(furthest - frame.time - newestShift)
+        {
+            // Its first frame would otherwise be taken for a restart of the clock.
+            tracks[frame.stream].lastDecode = frame.time + newestShift
+        }
         return shift(
             track: frame.stream, decode: frame.time, span: frame.span, followsPause: frame.sample.followsPause
         )

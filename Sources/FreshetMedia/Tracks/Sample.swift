@@ -3,8 +3,9 @@ import FreshetCore
 
 /// A coded frame: one AVPacket, freed with this object. One thread has it at a time.
 final class Sample {
-    /// A bit of the packet's flags that FFmpeg does not use, and copies with the others.
+    /// Bits of the packet's flags that FFmpeg does not use, and copies with the others.
     private static let pauseFlag: Int32 = 1 << 30
+    private static let lagFlag: Int32 = 1 << 29
 
     /// FFmpeg's packet.
     let packet: UnsafeMutablePointer<AVPacket>
@@ -42,6 +43,13 @@ final class Sample {
     var track: Int {
         get { Int(packet.pointee.stream_index) }
         set { packet.pointee.stream_index = Int32(newValue) }
+    }
+    /// True when it is known to be on the clock of the frames before it, however far it lags behind them.
+    var isLagging: Bool {
+        get { packet.pointee.flags & Sample.lagFlag != 0 }
+        set {
+            packet.pointee.flags = packet.pointee.flags & ~Sample.lagFlag | (newValue ? Sample.lagFlag : 0)
+        }
     }
     /// The coded data.
     var bytes: UnsafeRawBufferPointer {

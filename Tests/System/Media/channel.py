@@ -4,9 +4,12 @@ The channel reads the stream from a socket here, so every client is there before
 follows as soon as the service and the clients have handled the one before."""
 
 import concurrent.futures
+import contextlib
 import json
 import re
+import select
 import socket
+import threading
 import urllib.error
 import urllib.request
 
@@ -15,6 +18,7 @@ from browser_feed import BrowserFeed
 from processes import TIMEOUT, wait_for_port, wait_until, wait_until_idle
 
 SITE = "http://127.0.0.1:8080/c/"
+AMF_OBJECT_END = b"\0\0\x09"
 RENDITION = "32p:80k"
 PIPELINE = (
     "demux input=tcp://127.0.0.1:9001 timeout=60s ! tee policy=wait [ channel-serve ] [ push to=rtmp://127.0.0.1:1940/a/b ]"
@@ -43,6 +47,26 @@ def store_hls(prefix, name, folder):
     (folder / f"{name}.ts").write_bytes(b"".join(segments))
 
 
+def relay_rtmp(listener, is_publishing):
+    """Passes the channel's connection on to FFmpeg, which does not tell when it has accepted the stream."""
+    with listener, listener.accept()[0] as client, socket.create_connection(("127.0.0.1", 1941)) as server:
+        answers = b""
+        with contextlib.suppress(ConnectionError):
+            while ready := select.select([client, server], [], [], TIMEOUT)[0]:
+                if not (data := ready[0].recv(1 << 16)):
+                    break
+                if ready[0] is client:
+                    server.sendall(data)
+                elif not is_publishing.is_set():
+                    client.sendall(data)
+                    answers += data
+                    if b"NetStream.Publish.Start" in answers and answers.endswith(AMF_OBJECT_END):
+                        is_publishing.set()
+            server.shutdown(socket.SHUT_WR)
+            while server.recv(1 << 16):
+                pass
+
+
 def play(program, stream, processes):
     """Leaves `hls.ts`, `variant.ts`, `stream.mp4`, `rtmp.flv` and `rendition.ts`. Returns the runs of the browser feed."""
     folder = processes.folder
@@ -50,9 +74,12 @@ def play(program, stream, processes):
     (folder / "service.json5").write_text(json.dumps({"channels": {"c": settings}}))
     # FFmpeg only copies the bytes, so that its own probing plays no part.
     server = processes.start(
-        "rtmp", "ffmpeg", "-nostdin -v error -f data -listen 1 -i rtmp://127.0.0.1:1940/a/b -map 0 -c copy -f data rtmp.flv"
+        "rtmp", "ffmpeg", "-nostdin -v error -f data -listen 1 -i rtmp://127.0.0.1:1941/a/b -map 0 -c copy -f data rtmp.flv"
     )
-    wait_for_port("tcp", 1940)
+    wait_for_port("tcp", 1941)
+    is_publishing = threading.Event()
+    rtmp_listener = socket.create_server(("127.0.0.1", 1940))
+    threading.Thread(target=relay_rtmp, args=(rtmp_listener, is_publishing), daemon=True).start()
     pool = concurrent.futures.ThreadPoolExecutor()
     with socket.create_server(("127.0.0.1", 9001)) as listener:
         listener.settimeout(TIMEOUT)
@@ -73,6 +100,7 @@ def play(program, stream, processes):
             each.synchronize()
 
     wait_until(lambda: source.sendall(transport.NULL_PACKET) or all(each.is_playing for each in feeds), "the clients")
+    wait_until(is_publishing.is_set, "the RTMP handshake")
     feed(transport.NULL_PACKET)
     step = (len(stream) // 188 // 25 + 1) * 188
     for start in range(0, len(stream), step):

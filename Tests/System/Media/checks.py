@@ -1,6 +1,5 @@
 """What each output must have. A difference is allowed only if the input has its cause and the program has reported it."""
 
-import itertools
 import json
 import math
 import re
@@ -57,7 +56,7 @@ class Checks:
             given = self.path.read_bytes()
             size = 192 if self.recipe.container == "m2ts" else 188
             if stream != b"".join(given[end - 188 : end] for end in range(size, len(given) + 1, size)):
-                yield "group", "MPEG-TS has not passed bit for bit"
+                yield "group", f"MPEG-TS has not passed bit for bit; the recorder says: {self.processes.log('ts')!r}"
             return
         yield from self.compare("group", [self.read("group.ts")], self.all_tracks, has_languages=True)
         steps_back, late = transport.timing_faults(stream)
@@ -109,9 +108,10 @@ class Checks:
             "serve", "the page: .*(begins|has stopped)"
         )
         # The feed has no gaps: a picture begins where the one before was expected to end.
-        longest_step = max(
-            (later - earlier for (_, earlier), (_, later) in itertools.pairwise(self.source.pictures)), default=0
-        )
+        # A run may end without the B-frames before its last picture.
+        times = [time for _, time in self.source.pictures]
+        reach = 1 + self.recipe.b_frames * restarts
+        longest_step = max((later - earlier for earlier, later in zip(times, times[reach:], strict=False)), default=0)
         yield from self.compare(
             "browser feed",
             parts,
