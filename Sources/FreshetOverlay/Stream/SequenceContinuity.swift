@@ -36,6 +36,8 @@ struct SequenceContinuity {
     /// The next packet comes from another address than the last.
     var hasNewSender = false
     private var first: Sample?
+    /// The newest packet that came as an original. Retransmissions and FEC may have taken the highest number past it.
+    private var number: Int64 = 0
     /// The latest timestamp and arrival; reordered frames take timestamps back a little.
     private var timestamp: UInt32 = 0
     private var arrival = Instant.zero
@@ -47,6 +49,7 @@ struct SequenceContinuity {
     mutating func follows(_ sample: Sample, highest: Int64?) -> Bool {
         guard first != nil, let highest else {
             first = sample
+            number = sample.number
             (timestamp, arrival, hasNewSender) = (sample.timestamp, sample.arrival, false)
             return true
         }
@@ -60,11 +63,16 @@ struct SequenceContinuity {
     /// says that a packet with this number came before.
     mutating func judge(_ sample: Sample, highest: Int64, announced: Int64?, hasCome: Bool) -> Verdict {
         let (step, gap) = (sample.number - highest, sample.arrival - arrival)
+        if !hasNewSender, step <= 0, (1...SequenceContinuity.stepLimit).contains(sample.number - number) {
+            advance(to: sample, step: sample.number - number)
+            return .continues
+        }
         if gap >= SequenceContinuity.outageSpan || hasNewSender,
             let count = countThroughOutage(sample, step: step, told: announced.map { $0 - highest })
         {
             (timestamp, arrival, hasNewSender) = (sample.timestamp, sample.arrival, false)
-            return .resumes(highest + count)
+            number = highest + count
+            return .resumes(number)
         }
         if hasNewSender { return .restarts }
         if step > 0 {
@@ -83,6 +91,7 @@ struct SequenceContinuity {
         if gap < .seconds(1), ticks < 10 * second {
             flow = (flow.packets &+ step, flow.ticks &+ max(0, ticks), flow.span + max(.zero, gap))
         }
+        number = sample.number
         arrival = max(arrival, sample.arrival)
         hasNewSender = false
     }

@@ -40,6 +40,18 @@ import Testing
         #expect(bench.delivered.count == 100 && bench.delivered.last?.epoch == (isRestart ? 1 : 0))
     }
 
+    @Test func `originals that their retransmissions have overtaken begin nothing`() throws {
+        let source = bench.add(ssrc: 2)
+        try bench.run(100)
+        source.ssrc = 3
+        try bench.run(20)
+        source.ssrc = 2
+        source.skip(-20)
+        try bench.run(40)
+        #expect(bench.sources == [2])
+        #expect(Set(bench.delivered.map(\.extendedSequence)).count == 140)
+    }
+
     @Test func `duplicates, late packets and one wrong number begin nothing`() throws {
         let source = bench.add(ssrc: 2)
         try bench.run(100)
