@@ -21,7 +21,7 @@ struct VideoHeaders {
     /// A reader for `codec` with `extradata`; `nil` for other codecs.
     init?(_ codec: AVCodecID, extradata: [UInt8]) {
         self.codec = codec
-        let hasRecord = extradata.first == 1
+        let hasRecord = VideoHeaders.isMP4Record(extradata)
         switch codec {
         case AV_CODEC_ID_H264:
             lengthByteCount = hasRecord && extradata.count > 6 ? Int(extradata[4] & 3) + 1 : 0
@@ -31,6 +31,9 @@ struct VideoHeaders {
         default: return nil
         }
     }
+
+    /// True for a decoder configuration record of ISO/IEC 14496-15, which begins with its version.
+    static func isMP4Record(_ extradata: [UInt8]) -> Bool { extradata.first == 1 }
 
     private enum Unit {
         case sequence

@@ -13,6 +13,9 @@ final class Demuxer: FrameReader {
         var order: PresentationOrder?
         var hidden = HiddenFrames()
         var hasBegun = false
+        /// The clock of HLS jumps only between segments, and one of MP4 begins with a keyframe, so a gap before any
+        /// other picture is a pause. The audio that would show this comes after all of the segment's video.
+        var isVideoInMP4Segments = false
     }
 
     /// The most packets read ahead at the start, and the pictures among them that show whether they have times.
@@ -192,7 +195,9 @@ final class Demuxer: FrameReader {
                 guard let follower = streams[index]?.follower else { return [] }
                 if streams[index]?.times.complete(sample.packet, follower.track) == true {
                     if streams[index]?.hasBegun == false { begin(follower.track, with: sample) }
-                    if isWithinMP4Segment(sample, of: follower.track) { sample.followsPause = true }
+                    if streams[index]?.isVideoInMP4Segments == true, !sample.isKeyframe {
+                        sample.followsPause = true
+                    }
                     for kept in streams[index]?.hidden.append(sample, of: follower.track) ?? [] {
                         try follower.take(kept, ready: &ready)
                     }
@@ -207,16 +212,13 @@ final class Demuxer: FrameReader {
         return ready
     }
 
-    /// The clock of HLS jumps only between segments, and one of MP4 begins with a keyframe. The audio that would show a
-    /// gap within it to be a pause comes after all of its video.
-    private func isWithinMP4Segment(_ sample: Sample, of track: MediaTrack) -> Bool {
-        // ISO/IEC 14496-15: a configuration in MP4 begins with version 1.
-        track.isVideo && !sample.isKeyframe && formatName == "hls" && track.extradata.first == 1
-    }
-
-    /// Notes how much of a video an edit list hides, if `sample`, its first frame, has come before the format is made.
+    /// Notes how `track` is stored, and how much of a video an edit list hides if `sample`, its first frame, has come
+    /// before the format is made.
     private func begin(_ track: MediaTrack, with sample: Sample) {
         streams[sample.track]?.hasBegun = true
+        if track.isVideo, formatName == "hls" {
+            streams[sample.track]?.isVideoInMP4Segments = VideoHeaders.isMP4Record(track.extradata)
+        }
         guard format.tracks.isEmpty, track.isVideo, sample.isHidden,
             let start = container.startMicroseconds(ofStream: sample.track)
         else { return }

@@ -39,6 +39,11 @@ final class Sample {
 
     deinit { if isOwner { cffmpeg_release_packet(packet) } }
 
+    private subscript(flag flag: Int32) -> Bool {
+        get { packet.pointee.flags & flag != 0 }
+        set { packet.pointee.flags = packet.pointee.flags & ~flag | (newValue ? flag : 0) }
+    }
+
     /// The number of its track.
     var track: Int {
         get { Int(packet.pointee.stream_index) }
@@ -46,10 +51,8 @@ final class Sample {
     }
     /// True when it is known to be on the clock of the frames before it, however far it lags behind them.
     var isLagging: Bool {
-        get { packet.pointee.flags & Sample.lagFlag != 0 }
-        set {
-            packet.pointee.flags = packet.pointee.flags & ~Sample.lagFlag | (newValue ? Sample.lagFlag : 0)
-        }
+        get { self[flag: Sample.lagFlag] }
+        set { self[flag: Sample.lagFlag] = newValue }
     }
     /// The coded data.
     var bytes: UnsafeRawBufferPointer {
@@ -61,11 +64,8 @@ final class Sample {
     var isHidden: Bool { packet.pointee.flags & AV_PKT_FLAG_DISCARD != 0 }
     /// True for the first frame after a gap through which the PCR has run, so that the gap is no jump of the clock.
     var followsPause: Bool {
-        get { packet.pointee.flags & Sample.pauseFlag != 0 }
-        set {
-            packet.pointee.flags =
-                packet.pointee.flags & ~Sample.pauseFlag | (newValue ? Sample.pauseFlag : 0)
-        }
+        get { self[flag: Sample.pauseFlag] }
+        set { self[flag: Sample.pauseFlag] = newValue }
     }
 
     /// A second reference to the coded data, with times and flags of its own.

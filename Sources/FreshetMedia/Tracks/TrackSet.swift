@@ -181,11 +181,11 @@ struct TrackSet {
         members[index].lastTime = time
         members[index].position = max(members[index].position + step, clock - 1_000_000)
         clock = max(clock, members[index].position)
-        // Tracks that have stopped together resume together, in one change of the format.
-        let stoppedAt = members[index].lastSeen
-        for other in members.indices
-        where members[index].entry.isStopped && members[other].entry.track.kind == frame.track.kind {
-            if abs(members[other].lastSeen - stoppedAt) < TrackSet.holdLimit {
+        if members[index].entry.isStopped {
+            // Tracks that have stopped together resume together, in one change of the format.
+            let stoppedAt = members[index].lastSeen
+            for other in members.indices where members[other].entry.track.kind == frame.track.kind {
+                guard abs(members[other].lastSeen - stoppedAt) < TrackSet.holdLimit else { continue }
                 members[other].lastSeen = clock
             }
         }
