@@ -50,7 +50,7 @@ step-allocations() { .build/release/allocation-check && .build/release/coding-be
 step-package() { Tests/System/Scripts/package; }
 step-readme() { Tests/System/Scripts/readme.py .build/release/freshet; }
 # The single seeds have rare timing: pauses within a fragment, lagging audio, and changes between two keyframes.
-step-media() { Tests/System/Media/sweep.py .build/release/freshet 1..50 251 267 282 444 695 967; }
+step-media() { Tests/System/Media/sweep.py .build/release/freshet 1..60 251 267 282 444 695 967; }
 
 step-network() {
     local -x FRESHET_PROGRAM

@@ -12,8 +12,6 @@ GROUP = "rtp://239.77.1.1:5004"
 CONTAINERS = ["ts", "mkv", "mp4"]
 # Without any pacing, the recorders' socket buffers would overflow.
 SPEED = 20
-# A recorder that transcodes PCM audio keeps up with so many bytes a second.
-BYTE_RATE = 1_500_000
 
 
 class Files(http.server.SimpleHTTPRequestHandler):
@@ -38,7 +36,7 @@ def send(program, recipe, path, processes):
         source = f"http://127.0.0.1:9000/{path.name}"
     elif recipe.way == "rtmp":
         source = "rtmp://127.0.0.1:1935/live/key?listen=1"
-    speed = 1 if recipe.way == "rtmp" else min(SPEED, BYTE_RATE * recipe.seconds // path.stat().st_size or 1)
+    speed = 1 if recipe.way == "rtmp" else SPEED
     sender = processes.start("send", program, f"send {source} --to {GROUP} --speed {speed} --stats send.json", stdin)
     if recipe.way == "rtmp":
         wait_for_port("tcp", 1935)
