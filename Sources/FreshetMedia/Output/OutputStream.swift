@@ -75,11 +75,12 @@ final class OutputStream {
     /// of HEVC by itself, that of H.264 only at IDR pictures, and that of MPEG-4 Part 2 never. These filters run before
     /// and after any that edits the configuration.
     private var headerRepeaters: (before: [String], after: [String]) {
-        guard let first = track.extradata.first else { return ([], []) }
+        let extradata = track.extradata
+        if extradata.isEmpty { return ([], []) }
         switch track.codec {
-        case AV_CODEC_ID_H264 where first == 1:
-            // ISO/IEC 14496-15: version 1 begins the configuration of a stream without start codes. The delimiter comes
-            // first in an access unit (ITU-T H.264, 7.4.1.2.3): it is removed, and the muxer puts one in front.
+        case AV_CODEC_ID_H264 where VideoHeaders.isMP4Record(extradata):
+            // Such a stream has no start codes. The delimiter comes first in an access unit (ITU-T H.264, 7.4.1.2.3):
+            // it is removed, and the muxer puts one in front.
             return (["h264_mp4toannexb", "filter_units=remove_types=9"], ["dump_extra"])
         case AV_CODEC_ID_MPEG4: return ([], ["dump_extra"])
         default: return ([], [])
