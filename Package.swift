@@ -58,6 +58,13 @@ let package = Package(
             dependencies: ["FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages"],
             swiftSettings: pure),
 
+        .target(
+            name: "FreshetCoordinator", dependencies: ["FreshetCore", "FreshetWire", "FreshetOverlay"],
+            swiftSettings: pure),
+        .target(
+            name: "FreshetGossip", dependencies: ["FreshetCore", "FreshetWire", "FreshetOverlay"],
+            swiftSettings: pure),
+
         // Keys, signatures, encryption and tokens.
         .target(
             name: "FreshetTrust", dependencies: ["FreshetCore", "FreshetWire", "CSodium"],
@@ -77,7 +84,10 @@ let package = Package(
         // The pure modules on virtual links in virtual time. A seed decides the whole run.
         .target(
             name: "FreshetSimulator",
-            dependencies: ["FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay"],
+            dependencies: [
+                "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetCoordinator",
+                "FreshetGossip",
+            ],
             swiftSettings: common, plugins: ["EmbedFiles"]),
 
         // The engine, which joins pure and I/O modules; the service, the built-in pipelines, and the command line.
@@ -86,14 +96,14 @@ let package = Package(
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay",
                 "FreshetNet", "FreshetMedia", "FreshetTrust", "FreshetWeb", "FreshetPipelines",
-                "FreshetThreads", "FreshetRTMP", "CLinux",
+                "FreshetThreads", "FreshetRTMP", "FreshetCoordinator", "FreshetGossip", "CLinux",
             ],
             swiftSettings: common),
         .target(
             name: "FreshetService",
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetNet", "FreshetMedia", "FreshetEngine",
-                "FreshetWeb", "CLinux",
+                "FreshetCoordinator", "FreshetWeb", "CLinux",
             ],
             swiftSettings: common, plugins: ["EmbedFiles"]),
         .target(
@@ -108,7 +118,7 @@ let package = Package(
             dependencies: [
                 "FreshetEngine", "FreshetService", "FreshetPipelines", "FreshetSimulator", "FreshetNet",
                 "FreshetOverlay", "FreshetWire", "FreshetTrust", "FreshetCore", "FreshetMedia",
-                "FreshetStages",
+                "FreshetStages", "FreshetCoordinator", "FreshetGossip",
             ],
             swiftSettings: common,
             // One file that runs where Swift is not installed, in 5 MB less memory.
@@ -168,7 +178,9 @@ package.targets += [
     unit(
         "FreshetOverlayTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay",
         "FreshetTrust",
-        "FreshetCoding", "RepairLoop", "TestPackets"),
+        "FreshetCoding", "FreshetCoordinator", "RepairLoop", "TestPackets"),
+    unit("FreshetCoordinatorTests", "FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetCoordinator"),
+    unit("FreshetGossipTests", "FreshetCore", "FreshetWire", "FreshetTrust", "FreshetGossip"),
     unit("FreshetSimulatorTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetSimulator"),
     unit("FreshetTrustTests", "FreshetCore", "FreshetWire", "FreshetTrust"),
     unit("FreshetThreadsTests", "FreshetCore", "FreshetThreads", "FreshetNet"),
@@ -218,7 +230,10 @@ package.targets += [
 // With `FRESHET_OPTIMIZE_PURE` 1, a debug build optimises the modules in which simulations spend their time. It keeps
 // their assertions. That pays when all tests run.
 if Context.environment["FRESHET_OPTIMIZE_PURE"] == "1" {
-    let names = ["FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay"]
+    let names = [
+        "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetCoordinator",
+        "FreshetGossip",
+    ]
     for target in package.targets where names.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-O", "-assert-config", "Debug"]))
     }

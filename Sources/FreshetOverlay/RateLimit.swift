@@ -5,7 +5,7 @@ package struct RateLimit: Sendable {
     private let interval: Nanoseconds
     private let burst: Int64
     /// When the next token is there.
-    private(set) var tokenDeadline = Instant(nanoseconds: .min)
+    package private(set) var tokenDeadline = Instant(nanoseconds: .min)
 
     /// A full bucket.
     package init(interval: Nanoseconds, burst: Int64) {

@@ -1,6 +1,6 @@
 package import FreshetCore
 package import FreshetNet
-package import FreshetOverlay
+package import FreshetGossip
 internal import FreshetTrust
 internal import FreshetWire
 

@@ -1,4 +1,4 @@
-package import FreshetOverlay
+package import FreshetCoordinator
 
 /// A coordinator's link to the others with which it shares streams. Safe to use from any thread.
 package protocol Cluster: AnyObject, Sendable {

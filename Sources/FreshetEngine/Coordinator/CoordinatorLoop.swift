@@ -1,5 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
+internal import FreshetCoordinator
 internal import FreshetOverlay
 internal import FreshetTrust
 internal import FreshetWire

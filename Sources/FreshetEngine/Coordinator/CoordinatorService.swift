@@ -1,11 +1,11 @@
 internal import FreshetCore
 public import FreshetNet
 internal import FreshetTrust
-internal import FreshetOverlay
+internal import FreshetCoordinator
 package import FreshetWire
 internal import Synchronization
 
-/// A coordinator at work: ``FreshetOverlay``'s ``Coordinator`` state machines, one per stream, behind a TLS port, on a
+/// A coordinator at work: ``Coordinator`` state machines, one per stream, behind a TLS port, on a
 /// thread of their own.
 ///
 /// In nobody's data path: media goes on while it is away. Safe to use from any thread; ends when it is let go.

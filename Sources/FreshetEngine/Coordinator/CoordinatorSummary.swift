@@ -1,5 +1,5 @@
 package import FreshetCore
-package import FreshetOverlay
+package import FreshetCoordinator
 internal import FreshetWire
 
 /// A coordinator's streams in a few numbers each, for monitoring.

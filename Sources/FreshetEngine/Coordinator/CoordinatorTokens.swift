@@ -1,6 +1,6 @@
 internal import FreshetCore
 package import FreshetNet
-internal import FreshetOverlay
+internal import FreshetCoordinator
 package import FreshetTrust
 internal import FreshetWire
 

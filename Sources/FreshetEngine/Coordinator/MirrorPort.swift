@@ -1,6 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
-internal import FreshetOverlay
+internal import FreshetCoordinator
 internal import FreshetWire
 
 /// A UDP port of the coordinator that tells members where they are when seen from outside. See ``PlaceMirror``.

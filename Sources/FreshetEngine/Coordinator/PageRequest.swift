@@ -1,6 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
-internal import FreshetOverlay
+internal import FreshetCoordinator
 internal import Synchronization
 
 /// An HTTP server's request for a ``StreamPage``, which only the coordinator's thread can make.

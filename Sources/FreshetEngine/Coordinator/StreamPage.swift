@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetCoordinator
 internal import FreshetOverlay
 internal import FreshetWire
 

@@ -1,6 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
-internal import FreshetOverlay
+internal import FreshetCoordinator
 internal import FreshetWire
 
 /// Of several coordinators, lets this one serve only the streams that it is in charge of, and sends all other clients on.

@@ -5,7 +5,7 @@ package import FreshetWire
 /// pause, and needs no UDP.
 package final class DirectoryClient {
     /// How often a client speaks at least to one of several coordinators, whose answers show that it has not frozen.
-    static let keepaliveInterval = Nanoseconds.seconds(2)
+    package static let keepaliveInterval = Nanoseconds.seconds(2)
 
     /// The coordinator has answered on the present connection.
     private(set) var isConnected = false

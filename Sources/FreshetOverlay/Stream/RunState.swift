@@ -1,5 +1,5 @@
 package import FreshetCore
-internal import FreshetWire
+package import FreshetWire
 
 /// Where a run of a source began, and when by this host's clock.
 package struct RunBeginning: Equatable, Sendable {
@@ -12,13 +12,13 @@ package struct RunBeginning: Equatable, Sendable {
     package init(first: Int64, at: Instant) { (self.first, self.at) = (first, at) }
 
     /// The beginning that a message with `origin` tells at `now`.
-    init?(_ origin: StreamOrigin?, now: Instant) {
+    package init?(_ origin: StreamOrigin?, now: Instant) {
         guard let origin else { return nil }
         self.init(first: origin.first, at: now - .milliseconds(origin.ageMilliseconds))
     }
 
     /// What a message at `now` tells of it.
-    func origin(now: Instant) -> StreamOrigin? {
+    package func origin(now: Instant) -> StreamOrigin? {
         StreamOrigin(first: first, ageMilliseconds: max(0, (now - at).count / 1_000_000))
     }
 }

@@ -8,6 +8,12 @@ package struct MemberCredential: Equatable, Sendable {
     /// The `key` of its `welcome`.
     package let key: SipKey
 
+    /// The credential of `member`.
+    package init(member: MemberID, key: SipKey) {
+        self.member = member
+        self.key = key
+    }
+
     /// Makes `join` that of this member.
     func prove(in join: inout JoinMessage) {
         (join.resuming, join.proof) = (member, JoinMessage.proof(of: member, under: key))

@@ -1,7 +1,7 @@
 internal import FreshetCore
 package import FreshetEngine
 package import FreshetNet
-package import FreshetOverlay
+package import FreshetCoordinator
 internal import Synchronization
 
 /// A coordinator's place among several that agree through etcd. An ``EtcdSession`` works for it on a thread of its own.

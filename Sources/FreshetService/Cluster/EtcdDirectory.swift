@@ -1,6 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
-internal import FreshetOverlay
+internal import FreshetCoordinator
 
 /// The stream directory as keys in etcd, and this coordinator's lease.
 ///

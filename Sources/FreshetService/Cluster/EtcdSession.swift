@@ -1,7 +1,8 @@
+internal import FreshetOverlay
 internal import FreshetCore
 internal import FreshetEngine
 internal import FreshetNet
-internal import FreshetOverlay
+internal import FreshetCoordinator
 internal import FreshetWire
 internal import Synchronization
 

@@ -1,3 +1,4 @@
+internal import FreshetCoordinator
 internal import FreshetCore
 package import FreshetEngine
 internal import FreshetNet

@@ -1,5 +1,5 @@
 import FreshetCore
-import FreshetOverlay
+import FreshetCoordinator
 
 /// Runs the real ``BrowserDirector`` for ``ModelPages``. The stream begins at time zero.
 struct BrowserSimulation: ~Copyable {

@@ -1,5 +1,5 @@
 import FreshetCore
-import FreshetOverlay
+import FreshetGossip
 import FreshetWire
 
 /// Spreads a message through real ``GossipNode``s without multicast. Each starts with the address of one other member.

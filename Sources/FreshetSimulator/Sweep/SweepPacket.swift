@@ -1,5 +1,6 @@
-import FreshetCore
 import FreshetOverlay
+import FreshetCore
+import FreshetCoordinator
 import FreshetWire
 
 /// A packet of the fault sweep: RTP around two TS packets, which name the run and the number that it was sent under.

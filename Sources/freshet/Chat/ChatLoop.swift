@@ -1,3 +1,4 @@
+import FreshetGossip
 import FreshetCore
 import FreshetEngine
 import FreshetNet

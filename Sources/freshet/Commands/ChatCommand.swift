@@ -1,7 +1,7 @@
 import FreshetCore
 import FreshetEngine
 import FreshetNet
-import FreshetOverlay
+import FreshetGossip
 import FreshetWire
 import Glibc
 

@@ -1,4 +1,5 @@
 import FreshetCore
+import FreshetCoordinator
 import FreshetOverlay
 import FreshetWire
 

@@ -1,5 +1,5 @@
 import FreshetCore
-import FreshetOverlay
+import FreshetCoordinator
 import FreshetWire
 
 /// NATs in front of a world's hosts, and the coordinator's mirrors. A NAT lets in what comes from an address and port that

@@ -10,27 +10,32 @@ enum RoomRules {
         "FreshetCoding": ["FreshetCore", "FreshetWire", "CISAL"],
         "FreshetStages": ["FreshetCore", "FreshetWire"],
         "FreshetOverlay": ["FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages"],
+        "FreshetCoordinator": ["FreshetCore", "FreshetWire", "FreshetOverlay"],
+        "FreshetGossip": ["FreshetCore", "FreshetWire", "FreshetOverlay"],
         "FreshetTrust": ["FreshetCore", "FreshetWire", "CSodium"],
         "FreshetThreads": ["FreshetCore", "CLinux"],
         "FreshetNet": ["FreshetCore", "FreshetThreads", "CLinux", "CWebSockets", "CHTTPServer", "CCurl"],
         "FreshetMedia": ["FreshetCore", "FreshetWire", "FreshetThreads", "CFFmpeg", "CLinux"],
         "FreshetSimulator": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
+            "FreshetCoordinator", "FreshetGossip",
         ],
         "FreshetPipelines": [],
         "FreshetWeb": [],
         "EmbedFiles": [],
         "FreshetEngine": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
+            "FreshetCoordinator", "FreshetGossip",
             "FreshetThreads", "FreshetNet", "FreshetMedia", "FreshetPipelines", "FreshetWeb", "CLinux",
             "FreshetRTMP",
         ],
         "FreshetService": [
             "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetNet", "FreshetMedia",
-            "FreshetEngine", "FreshetWeb", "CLinux",
+            "FreshetCoordinator", "FreshetEngine", "FreshetWeb", "CLinux",
         ],
         "freshet": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
+            "FreshetCoordinator", "FreshetGossip",
             "FreshetNet",
             "FreshetMedia", "FreshetEngine", "FreshetService", "FreshetPipelines", "FreshetSimulator",
             "CLinux",
@@ -40,6 +45,7 @@ enum RoomRules {
     /// Rooms that know bytes, packets and instants and nothing else.
     static let pure: Set<String> = [
         "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetRTMP",
+        "FreshetCoordinator", "FreshetGossip",
     ]
 
     /// Words that mean a clock, a thread, chance or speech. Pure rooms are given all of these as arguments.

@@ -1,14 +1,15 @@
-import FreshetCore
-import FreshetWire
+package import FreshetCore
+package import FreshetWire
 
 /// Makes and checks cookies without remembering anybody: a tag over the address, the child's nonce and a
 /// coarse time. Who gives one back hears what is sent to its address.
-struct CookieMaker {
+package struct CookieMaker {
     /// A cookie is good for one to two of these spans.
     static let span: Nanoseconds = .seconds(16)
     private let key: SipKey
 
-    init(key: SipKey) { self.key = key }
+    /// A maker whose cookies are tagged under `key`.
+    package init(key: SipKey) { self.key = key }
 
     private func tag(_ address: PeerAddress, _ nonce: UInt64, _ period: Int64) -> UInt64 {
         var hash = SipHash(key: key)
@@ -21,12 +22,12 @@ struct CookieMaker {
     }
 
     /// The cookie of `address` for `nonce` now.
-    func cookie(for address: PeerAddress, nonce: UInt64, now: Instant) -> UInt64 {
+    package func cookie(for address: PeerAddress, nonce: UInt64, now: Instant) -> UInt64 {
         tag(address, nonce, now.nanoseconds / CookieMaker.span.count)
     }
 
     /// True when `cookie` was made for `address` and `nonce` in this span or the last.
-    func accepts(_ cookie: UInt64, from address: PeerAddress, nonce: UInt64, now: Instant) -> Bool {
+    package func accepts(_ cookie: UInt64, from address: PeerAddress, nonce: UInt64, now: Instant) -> Bool {
         let period = now.nanoseconds / CookieMaker.span.count
         return cookie == tag(address, nonce, period) || cookie == tag(address, nonce, period &- 1)
     }

@@ -3,6 +3,7 @@ import FreshetNet
 import FreshetWire
 
 @testable import FreshetEngine
+@testable import FreshetCoordinator
 @testable import FreshetOverlay
 
 extension VirtualClock {

@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetWire
 
+@testable import FreshetCoordinator
 @testable import FreshetOverlay
 
 /// A source, its coordinator and members on LANs with multicast, in virtual time. A packet is sent every 20 ms, and every

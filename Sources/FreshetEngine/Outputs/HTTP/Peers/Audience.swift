@@ -1,6 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
-internal import FreshetOverlay
+internal import FreshetCoordinator
 internal import FreshetWire
 internal import Synchronization
 

@@ -1,6 +1,6 @@
 internal import FreshetCore
 internal import FreshetNet
-internal import FreshetOverlay
+internal import FreshetCoordinator
 internal import FreshetWire
 
 /// The gateway's messages about sites and peers. `docs/wire-protocol.md` describes them.

@@ -1,0 +1,58 @@
+import FreshetOverlay
+internal import FreshetCore
+
+/// What has gone wrong with one page, and what it may do because of that.
+struct PageConduct {
+    /// After so many links in a row that did not connect, a page stays on the gateway.
+    private static let attemptLimit = 3
+    /// The longest suspension. A fault is forgotten after twice this time.
+    private static let suspensionLimit = Nanoseconds.seconds(300)
+
+    /// Links in a row that did not connect.
+    var failedAttemptCount = 0
+    /// Links in a row to its children that did not connect.
+    var failedChildCount = 0
+    /// It has sent a child a chunk that the gateway had not signed, or one chunk twice.
+    var hasForged = false
+    private var faultCount = 0
+    private var lastFault = Instant.zero
+    private var leafDeadline: Instant?
+    private var absenceDeadline: Instant?
+    private var complaints = RateLimit(interval: .seconds(60), burst: 3)
+
+    /// True when it may be in a tree.
+    var mayJoin: Bool { absenceDeadline == nil && failedAttemptCount < PageConduct.attemptLimit }
+
+    /// True when it may have children.
+    var mayForward: Bool { leafDeadline == nil && !hasForged }
+
+    /// Counts a complaint of this page. False when it complains so often that the fault is more likely its own.
+    mutating func isBelieved(at now: Instant) -> Bool { complaints.take(at: now) }
+
+    /// It has failed a child, and has none for a while.
+    mutating func suspendForwarding(at now: Instant) {
+        leafDeadline = now + suspension(.seconds(30), at: now)
+    }
+
+    /// It is at fault as a child, or does not answer. It stays on the gateway for a while, and returns as a leaf.
+    mutating func suspend(at now: Instant) {
+        let span = suspension(.seconds(2), at: now)
+        absenceDeadline = now + span
+        leafDeadline = max(leafDeadline ?? now, now + span + .seconds(10))
+    }
+
+    /// Ends the suspensions that are over. Returns whether there were any.
+    mutating func expire(at now: Instant) -> Bool {
+        let before = (leafDeadline, absenceDeadline)
+        if leafDeadline ?? now <= now { leafDeadline = nil }
+        if absenceDeadline ?? now <= now { absenceDeadline = nil }
+        return before != (leafDeadline, absenceDeadline)
+    }
+
+    /// `first`, doubled for each recent fault.
+    private mutating func suspension(_ first: Nanoseconds, at now: Instant) -> Nanoseconds {
+        if now - lastFault > PageConduct.suspensionLimit * 2 { faultCount = 0 }
+        defer { (faultCount, lastFault) = (faultCount + 1, now) }
+        return min(first * (1 << Int64(min(faultCount, 8))), PageConduct.suspensionLimit)
+    }
+}

@@ -1,0 +1,142 @@
+import FreshetOverlay
+import FreshetCore
+import FreshetWire
+
+/// Failover: acts on what members say of their parents. A subtree stays whole, and only its root moves.
+struct Failover {
+    /// A disconnected parent that a child misses is removed after so long.
+    private static let removalDelay = Nanoseconds.milliseconds(500)
+    /// Bad reception moves a member at most so often.
+    private static let moveInterval = Nanoseconds.seconds(5)
+
+    var departures = Departures()
+    private var detector = FailureDetector()
+
+    func deadline(in tree: borrowing TreeModel) -> Instant? {
+        earliest(FailureDetector.deadline(in: tree), departures.deadline)
+    }
+
+    mutating func advance(in tree: inout TreeModel) {
+        // All failed members are suspended before the first orphan gets a parent.
+        for member in FailureDetector.takeFailed(in: &tree) {
+            departures.schedule(member, after: .zero, in: &tree)
+        }
+        departures.removeDue(in: &tree)
+    }
+
+    /// `member` gets nothing, and has no backup left.
+    mutating func note(_ message: StarvingMessage, from member: Int, in tree: inout TreeModel) {
+        for stripe in tree.stripes where message.stripes.has(stripe) {
+            detector.checkForSilence(of: stripe, in: &tree)
+            if tree.isBelowFailover(member, stripe) {
+                tree.tally.flaggedCount += 1
+                continue
+            }
+            tree.members[member].starvation.note(stripe, now: tree.now)
+            let parent = tree.members.index(of: message.parent) ?? tree.forest.parent(member, stripe)
+            if let parent { noteComplaint(about: parent, by: member, in: &tree) }
+            FailureDetector.probe(member, in: &tree)
+            Placement.reassign(member, stripe, awayFrom: parent, in: &tree)
+        }
+    }
+
+    /// `member` has changed its parent by itself. The model follows, and the member gets new backups.
+    mutating func note(_ message: MovedMessage, from member: Int, in tree: inout TreeModel) {
+        let former = tree.members.index(of: message.from)
+        // It is still activating a backup. The silence may end, so this is no complaint.
+        if message.to == .none, message.reason == .silence, let former { return suspect(former, in: &tree) }
+        guard let parent = tree.members.index(of: message.to), parent != member, member != tree.source else {
+            tree.tally.ignoredCount += 1
+            return
+        }
+        tree.tally.movedCount += 1
+        if let former {
+            tree.members[former].departure.noteLoss(of: tree.members[member].id, now: tree.now)
+            if message.reason == .silence { noteComplaint(about: former, by: member, in: &tree) }
+        }
+        let excluded = former.map { [$0] } ?? []
+        var stripes = StripeSet()
+        for stripe in tree.stripes where message.stripes.has(stripe) {
+            tree.acceptParent(member, stripe, parent)
+            if message.reason == .refused, tree.members[parent].slots.unusedCount < 0 {
+                // The member has stayed, but its slot was given away. Without another slot, the parent drops one child.
+                _ = ParentSearch.moving(member, stripe, excluding: [parent] + excluded, in: tree).attach(
+                    member, in: &tree)
+                Signalling.release(member, from: parent, in: &tree)
+            }
+            DepthLimiter.raiseAfterFailover(member, stripe, excluding: excluded, in: &tree)
+            WarmBackups.choose(for: member, stripe, in: &tree)
+            stripes.insert(StripeSet(stripe))
+        }
+        if let former { departures.noteHandover(from: former, in: tree) }
+        tree.members[member].moves.movedAt = tree.now
+        tree.members[member].starvation = MemberStarvation()
+        Signalling.assign(member, stripes, in: &tree)
+    }
+
+    /// `member` receives well. Its suspension ends early if others have no parent. It does not end at once: a relay with
+    /// a slow uplink receives well too, and must first lose its children.
+    func noteGoodReport(from member: Int, in tree: inout TreeModel) {
+        tree.members[member].reception.badReportCount = 0
+        guard !tree.orphans.isEmpty, tree.isSuspended(member),
+            let complaint = tree.members[member].reputation.lastComplaint,
+            tree.now - complaint.at >= tree.configuration.complaintInterval,
+            !departures.isScheduled(tree.members[member].id)
+        else { return }
+        tree.members[member].reputation.suspendedUntil = nil
+    }
+
+    /// `member` loses packets. After two such reports it gets other parents, unless the ``CongestionReview`` is in charge.
+    mutating func noteBadReport(_ report: ReportMessage, from member: Int, in tree: inout TreeModel) {
+        tree.members[member].reputation.noteBadReport()
+        tree.members[member].reception.badReportCount += 1
+        guard tree.members[member].reception.badReportCount >= 2, !tree.members[member].health.isCongested,
+            !tree.members[member].moves.hasMoved(within: Self.moveInterval, now: tree.now)
+        else { return }
+        tree.members[member].reception.badReportCount = 0
+        for stripe in Monitoring.lossyStripes(of: report, in: tree).map({ Int($0.stripe) }) {
+            guard let parent = tree.forest.parent(member, stripe) else { continue }
+            // If the parent loses packets too, the fault is further up.
+            if parent != tree.source, tree.members[parent].reception.badReportCount > 0 { continue }
+            noteComplaint(about: parent, by: member, in: &tree)
+            Placement.reassign(member, stripe, awayFrom: parent, in: &tree)
+        }
+    }
+
+    /// Moves the children that `parent` cannot keep up with. One that is slow everywhere is not moved again and again.
+    static func moveSlowChildren(_ children: [MemberID], of parent: Int, in tree: inout TreeModel) {
+        for id in children {
+            guard let child = tree.members.index(of: id), !tree.members[child].health.isCongested,
+                !tree.members[child].moves.hasMoved(
+                    within: tree.configuration.complaintInterval, now: tree.now)
+            else { continue }
+            for stripe in tree.stripes where tree.forest.parent(child, stripe) == parent {
+                Placement.reassign(child, stripe, awayFrom: parent, in: &tree)
+            }
+        }
+    }
+
+    /// One child's complaint gets a parent probed, and a second child's suspends it.
+    private mutating func noteComplaint(about parent: Int, by child: Int, in tree: inout TreeModel) {
+        let wasSuspended = tree.isSuspended(parent)
+        if parent != tree.source, tree.members[parent].disconnectedAt == nil,
+            !tree.members[child].health.isCongested,
+            tree.members[parent].reputation.noteComplaint(
+                by: tree.members[child].id, tree.configuration, now: tree.now)
+        {
+            if !wasSuspended { tree.tally.convictionCount += 1 }
+            tree.reindex(parent)
+        }
+        suspect(parent, in: &tree)
+    }
+
+    private mutating func suspect(_ parent: Int, in tree: inout TreeModel) {
+        guard parent != tree.source else { return }
+        detector.noteLinkFailure(in: &tree)
+        if tree.members[parent].disconnectedAt == nil {
+            FailureDetector.probe(parent, in: &tree)
+        } else {
+            departures.schedule(parent, after: Self.removalDelay, in: &tree)
+        }
+    }
+}

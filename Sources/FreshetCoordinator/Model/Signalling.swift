@@ -1,0 +1,135 @@
+import FreshetOverlay
+import FreshetCore
+import FreshetWire
+
+/// Writes the coordinator's messages from its model.
+enum Signalling {
+    static func send(_ message: ControlMessage, to member: Int, in tree: inout TreeModel) {
+        guard let connection = tree.members[member].connection else { return }
+        tree.tally.sentCount += 1
+        tree.outbox.send(message, on: connection)
+    }
+
+    /// Closes the control connection of `member`. It may join again.
+    static func disconnect(_ member: Int, because reason: String, in tree: inout TreeModel) {
+        guard let connection = tree.members.disconnect(member) else { return }
+        tree.outbox.close(connection, because: reason, isFinal: false)
+    }
+
+    static func refuse(_ connection: UInt32, because reason: String, in tree: inout TreeModel) {
+        tree.tally.refusedCount += 1
+        if tree.run.hasEnded {
+            tree.outbox.send(.streamState(tree.run.progress(era: tree.era, now: tree.now)), on: connection)
+        }
+        tree.outbox.close(connection, because: reason, isFinal: true)
+    }
+
+    /// Sends a ping, which replaces a pending one.
+    static func ping(_ member: Int, in tree: inout TreeModel) {
+        guard tree.members[member].connection != nil else { return tree.members[member].ping.forgetPending() }
+        let serial = tree.tickets.nextSerial()
+        tree.members[member].ping.noteSent(serial: serial, now: tree.now)
+        send(.probe(ProbeMessage(serial: serial)), to: member, in: &tree)
+    }
+
+    // MARK: The stream
+
+    static func welcome(_ member: Int, in tree: inout TreeModel) {
+        let (configuration, state) = (tree.configuration, state(for: member, in: tree))
+        var message = WelcomeMessage()
+        message.member = tree.members[member].id
+        message.ticketKey = tree.tickets.key(of: message.member)
+        message.features.insert(.hybrid)
+        (message.epoch, message.era, message.highestSequence) = (
+            state.epoch, state.era, state.highestSequence
+        )
+        (message.multicast, message.origin, message.renditions) = (
+            state.multicast, state.origin, state.renditions
+        )
+        (message.stripeCount, message.hasParity) = (configuration.stripeCount, configuration.hasParity)
+        message.slotLimit = UInt32(tree.members[member].slots.limit)
+        let affordable = Int64(tree.members.count) * 1_000 / Int64(configuration.reportsPerSecond)
+        message.reportMilliseconds = UInt32(max(configuration.reportInterval.count / 1_000_000, affordable))
+        message.mirrorPorts = configuration.mirrorPorts
+        message.mirrorNonce = tree.members[member].endpoint.reflectorNonce ?? 0
+        send(.welcome(message), to: member, in: &tree)
+    }
+
+    static func sendState(to member: Int, in tree: inout TreeModel) {
+        send(.streamState(state(for: member, in: tree)), to: member, in: &tree)
+    }
+
+    /// The source gets it too: it needs the key period to accept new tickets.
+    static func broadcastState(in tree: inout TreeModel) {
+        for member in tree.members.indices where !tree.members[member].isRemoved {
+            sendState(to: member, in: &tree)
+        }
+    }
+
+    private static func state(for member: Int, in tree: borrowing TreeModel) -> StreamStateMessage {
+        tree.run.state(isWaiting: tree.members[member].isWaiting, era: tree.era, now: tree.now)
+    }
+
+    // MARK: Parents
+
+    /// Tells `member` its parents and warm backups on `stripes`, and tells those of it.
+    static func assign(_ member: Int, _ stripes: StripeSet, isFirst: Bool = false, in tree: inout TreeModel) {
+        var message = AssignMessage()
+        message.stripes = stripes.subtracting(tree.members[member].moves.unannounced)
+        if message.stripes.isEmpty { return }
+        var parents: [Int] = []
+        for stripe in tree.stripes where message.stripes.has(stripe) {
+            let position = tree.forest[member, stripe]
+            for parent in [Int(position.parent), Int(position.backup0), Int(position.backup1)]
+            where parent >= 0 && !parents.contains(parent) {
+                parents.append(parent)
+            }
+        }
+        for parent in parents {
+            // Only the newest ticket for a parent is used, so it covers all stripes.
+            let link = forward(to: member, by: parent, in: tree)
+            message.offers.append(
+                offer(parent, to: member, stripes: link.stripes, backupStripes: link.backupStripes, in: &tree)
+            )
+            // A backup is told only for hole punching.
+            let hasNAT =
+                tree.members[parent].endpoint.reach == .mapped || tree.members[member].endpoint.reach != .open
+            if !link.stripes.isEmpty || hasNAT { send(.forward(link), to: parent, in: &tree) }
+        }
+        send(isFirst ? .assign(message) : .regraft(message), to: member, in: &tree)
+    }
+
+    /// Tells `parent` what it still owes `child`. It may give the child's other slots away.
+    static func release(_ child: Int, from parent: Int, in tree: inout TreeModel) {
+        send(.forward(forward(to: child, by: parent, in: tree)), to: parent, in: &tree)
+    }
+
+    /// The addresses of `parent`, with a new ticket for `member`.
+    static func offer(
+        _ parent: Int, to member: Int, stripes: StripeSet, backupStripes: StripeSet, in tree: inout TreeModel
+    ) -> ParentOffer {
+        let id = tree.members[parent].id
+        let ticket = Ticket(
+            epoch: tree.run.epoch, parent: id, child: tree.members[member].id, stripes: stripes,
+            backupStripes: backupStripes, era: tree.era, serial: tree.tickets.nextSerial(),
+            seenAt: tree.members[member].endpoint.ticketAddress(now: tree.now),
+            isPortKnown: tree.members[member].endpoint.isPortKnown, key: tree.tickets.key(of: id))
+        return ParentOffer(
+            member: id, address: tree.members[parent].endpoint.address,
+            inside: tree.members.alternateAddress(of: parent, for: member), ticket: ticket)
+    }
+
+    private static func forward(to child: Int, by parent: Int, in tree: borrowing TreeModel) -> ForwardMessage
+    {
+        var (primary, backup) = (StripeSet(), StripeSet())
+        let isRemoved = tree.members[child].isRemoved
+        for stripe in tree.stripes where !isRemoved {
+            if tree.forest.parent(child, stripe) == parent { primary.insert(StripeSet(stripe)) }
+            if tree.forest[child, stripe].hasBackup(parent) { backup.insert(StripeSet(stripe)) }
+        }
+        return ForwardMessage(
+            child: tree.members[child].id, address: tree.members[child].endpoint.address,
+            inside: tree.members.alternateAddress(of: child, for: parent), stripes: primary,
+            backupStripes: backup, isGone: isRemoved)
+    }
+}

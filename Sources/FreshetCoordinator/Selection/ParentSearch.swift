@@ -1,0 +1,152 @@
+import FreshetOverlay
+import FreshetCore
+import FreshetWire
+
+/// Parent selection: the conditions of one search, and the best member that meets them.
+struct ParentSearch {
+    /// The kind of slot that will do.
+    enum Slot {
+        case free
+        /// A share of a reserved slot.
+        case backup
+        /// Any slot without a child, even a reserved one.
+        case unused
+    }
+
+    var stripe: Int
+    /// Neither these members nor their subtrees.
+    var avoided: [Int] = []
+    /// Not these members.
+    var excluded: [Int] = []
+    /// The levels below the member, which move with it.
+    var height = 0
+    var slot = Slot.free
+    /// The parent's depth is in `leastDepth..<depthBelow`.
+    var depthBelow = Buckets.depthCount
+    var leastDepth = 0
+    /// Prefers a backup that need not reserve a further slot. On one LAN all members rank the candidates alike, and the
+    /// best parents would otherwise reserve half of their slots.
+    var spreadsBackups = false
+
+    /// A search for `member` with its subtree.
+    static func moving(_ member: Int, _ stripe: Int, excluding: [Int] = [], in tree: borrowing TreeModel)
+        -> Self
+    {
+        ParentSearch(stripe: stripe, excluded: excluding, height: tree.forest.height(of: member, stripe))
+    }
+
+    /// The same search among parents below which the subtree stays within `depth`.
+    func within(depth: Int) -> Self {
+        var search = self
+        search.depthBelow = max(0, depth - height)
+        return search
+    }
+
+    /// The same search for another kind of slot.
+    func using(_ slot: Slot) -> Self {
+        var search = self
+        search.slot = slot
+        return search
+    }
+
+    /// The best parent for `member` in a sample of the tree; `nil` if none has a slot.
+    func best(for member: Int, in tree: inout TreeModel) -> Int? {
+        var found: [Int] = []
+        var levelsWithChoice = 0
+        for depth in 0..<min(depthBelow, tree.configuration.depthLimit) where depth >= leastDepth {
+            guard tree.slotIndex.hasFreeSlots(stripe: stripe, depth: depth) else { continue }
+            let cell = tree.members[member].location.cell
+            for candidate in tree.slotIndex.candidates(
+                near: cell, stripe: stripe, depth: depth, random: &tree.random)
+            where accepts(candidate, for: member, in: tree) {
+                found.append(candidate)
+            }
+            // The search ends one level below the first with a dozen candidates.
+            if found.count >= 12 { levelsWithChoice += 1 }
+            if levelsWithChoice >= 2 { break }
+        }
+        if found.isEmpty {
+            // A member with uplink to spare may forward a second stripe (Magharei and Rejaie).
+            found = tree.slotIndex.someSpare(random: &tree.random).filter {
+                accepts($0, for: member, in: tree)
+            }
+        }
+        return cheapest(of: found, for: member, in: tree)
+    }
+
+    /// Puts `member` below the best parent, in the model only; false if there is none.
+    func attach(_ member: Int, in tree: inout TreeModel) -> Bool {
+        guard let parent = best(for: member, in: &tree) else { return false }
+        tree.setParent(member, stripe, to: parent)
+        return true
+    }
+
+    /// True when `candidate` has a suitable slot at a suitable depth.
+    func fits(_ candidate: Int, in tree: borrowing TreeModel) -> Bool {
+        guard tree.isOfferable(candidate), hasSlot(candidate, in: tree),
+            tree.forest.isAttached(candidate, stripe)
+        else { return false }
+        let depth = tree.depth(candidate, stripe)
+        guard depth >= leastDepth, depth < depthBelow, depth + 1 + height <= tree.configuration.depthLimit
+        else {
+            return false
+        }
+        guard tree.members[candidate].slots.home == nil else { return true }
+        let share = tree.members[candidate].slots.limit / Int32(tree.forest.stripeCount)
+        return tree.forest[candidate, stripe].childCount < max(1, share)
+    }
+
+    /// True when `candidate` fits, is not ruled out, can be reached by `member`, and would form no loop.
+    func accepts(_ candidate: Int, for member: Int, in tree: borrowing TreeModel) -> Bool {
+        guard fits(candidate, in: tree), !excluded.contains(candidate),
+            tree.members.canReach(candidate, from: member),
+            !tree.forest.isAtOrAbove(member, of: candidate, stripe)
+        else { return false }
+        return !avoided.contains { tree.forest.isAtOrAbove($0, of: candidate, stripe) }
+    }
+
+    func cheapest(of candidates: [Int], for member: Int, in tree: borrowing TreeModel) -> Int? {
+        candidates.cheapest { cost(of: $0, for: member, in: tree) }
+    }
+
+    private func hasSlot(_ candidate: Int, in tree: borrowing TreeModel) -> Bool {
+        switch slot {
+        case .free: ReservedSlots.freeCount(of: candidate, in: tree) > 0
+        case .backup: ReservedSlots.canBackUp(candidate, in: tree)
+        case .unused: tree.members[candidate].slots.unusedCount > 0
+        }
+    }
+
+    /// The delay from the source through `candidate`, with penalties, in microseconds.
+    private func cost(of candidate: Int, for member: Int, in tree: borrowing TreeModel) -> Int64 {
+        var cost = Int64(tree.forest[candidate, stripe].delay) + tree.members.hopDelay(candidate, member)
+        if !tree.members[candidate].reputation.isStable, tree.members[candidate].role == .viewer {
+            cost += 30_000
+        }
+        cost += Int64(1000 - tree.members[candidate].reputation.deliveredPerMille) * 200
+        if tree.isStarving(candidate, stripe) || tree.isBelowFailover(candidate, stripe)
+            || tree.isOnSilentPath(candidate, stripe)
+        {
+            cost += 500_000
+        }
+        if spreadsBackups, ReservedSlots.wouldOverreserve(candidate, in: tree) { cost += 10_000 }
+        // Two stripes from one parent fail together.
+        for other in tree.stripes where other != stripe {
+            if tree.forest.parent(member, other) == candidate, tree.members[candidate].slots.home != nil {
+                cost += 20_000
+            }
+        }
+        return cost
+    }
+}
+
+extension Array {
+    /// The first element of the least cost. Those without a cost are left out.
+    func cheapest(_ cost: (Element) -> Int64?) -> Element? {
+        var best: (cost: Int64, element: Element)?
+        for element in self {
+            if let cost = cost(element), cost < best?.cost ?? .max { best = (cost, element) }
+        }
+        return best?.element
+    }
+}

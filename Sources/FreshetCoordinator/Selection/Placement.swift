@@ -1,0 +1,154 @@
+import FreshetOverlay
+import FreshetCore
+import FreshetWire
+
+/// Finds a parent for a member that must have one, by ever weaker conditions, and completes moves.
+enum Placement {
+    /// Gives new members parents and backups on every stripe, and tells them.
+    static func placeNew(_ members: [Int], in tree: inout TreeModel) {
+        // All get parents first. Otherwise backups would reserve the slots near the source.
+        let placed = members.map { member in
+            tree.stripes.filter { tree.forest.parent(member, $0) == nil && place(member, $0, in: &tree) }
+        }
+        for (member, stripes) in zip(members, placed) {
+            var set = StripeSet()
+            for stripe in stripes {
+                WarmBackups.choose(for: member, stripe, in: &tree)
+                set.insert(StripeSet(stripe))
+            }
+            Signalling.assign(member, set, isFirst: true, in: &tree)
+        }
+    }
+
+    /// Gives `member` a parent, in the model only. If there is none, it queues the member and returns false.
+    static func place(_ member: Int, _ stripe: Int, awayFrom former: Int? = nil, in tree: inout TreeModel)
+        -> Bool
+    {
+        var search = ParentSearch.moving(member, stripe, excluding: former.map { [$0] } ?? [], in: tree)
+        // The subtree of a failed parent has no stream either.
+        if former != tree.source { search.avoided = search.excluded }
+        if search.within(depth: tree.targetDepth).attach(member, in: &tree) { return true }
+        tree.noteTooDeep(member)
+        if search.attach(member, in: &tree) { return true }
+        let depthBelow = tree.configuration.depthLimit - search.height + 1
+        if displaceLeaf(by: member, stripe, avoiding: search.avoided, depthBelow: depthBelow, in: &tree) {
+            return true
+        }
+        (search.slot, search.avoided) = (.unused, [])
+        if search.attach(member, in: &tree) { return true }
+        search.excluded = []
+        if search.attach(member, in: &tree) || placeAcrossNetworks(member, search, in: &tree) { return true }
+        tree.orphans.add([.init(member: tree.members[member].id, stripe: stripe)], now: tree.now)
+        return false
+    }
+
+    /// Moves `member` and its subtree to another parent, and tells it.
+    static func reassign(_ member: Int, _ stripe: Int, awayFrom former: Int?, in tree: inout TreeModel) {
+        guard member != tree.source else { return }
+        tree.tally.regraftCount += 1
+        tree.setParent(member, stripe, to: nil)
+        if reattach(member, stripe, awayFrom: former, in: &tree) { announce(member, stripe, in: &tree) }
+    }
+
+    /// As ``place(_:_:awayFrom:in:)``, and counts as a move.
+    static func reattach(_ member: Int, _ stripe: Int, awayFrom former: Int? = nil, in tree: inout TreeModel)
+        -> Bool
+    {
+        guard place(member, stripe, awayFrom: former, in: &tree) else { return false }
+        tree.members[member].moves.movedAt = tree.now
+        return true
+    }
+
+    static func retryOrphans(in tree: inout TreeModel) {
+        guard let (batch, rest) = tree.orphans.takeDue(now: tree.now) else { return }
+        for orphan in batch {
+            guard let member = tree.members.index(of: orphan.member),
+                tree.forest.parent(member, orphan.stripe) == nil
+            else { continue }
+            if reattach(member, orphan.stripe, in: &tree) { announce(member, orphan.stripe, in: &tree) }
+        }
+        tree.orphans.add(rest, now: tree.now)
+    }
+
+    /// Chooses backups for the present position of `member`, and tells it. `former` has given its slot to another.
+    static func announce(
+        _ member: Int, _ stripe: Int, displacedFrom former: Int? = nil, in tree: inout TreeModel
+    ) {
+        WarmBackups.choose(for: member, stripe, in: &tree)
+        if let former { Signalling.release(member, from: former, in: &tree) }
+        Signalling.assign(member, StripeSet(stripe), in: &tree)
+    }
+
+    /// Announces a planned move. `member` stops being the backup of members whose parent is now its ancestor.
+    static func completeMove(_ member: Int, _ stripe: Int, in tree: inout TreeModel) {
+        tree.members[member].moves.movedAt = tree.now
+        announce(member, stripe, in: &tree)
+        for user in tree.members[member].slots.backupUsers {
+            guard tree.forest[user, stripe].hasBackup(member), let parent = tree.forest.parent(user, stripe),
+                parent != tree.source, tree.forest.isAtOrAbove(parent, of: member, stripe)
+            else { continue }
+            announce(user, stripe, in: &tree)
+        }
+    }
+
+    static func move(_ member: Int, _ stripe: Int, to parent: Int, in tree: inout TreeModel) {
+        tree.setParent(member, stripe, to: parent)
+        completeMove(member, stripe, in: &tree)
+    }
+
+    /// Gives `member`, which forwards `stripe`, the slot of a leaf that does not. The leaf becomes its child.
+    /// With `delayBelow` the move is optional, and spares bridges and leaves that have just moved.
+    static func displaceLeaf(
+        by member: Int, _ stripe: Int, avoiding avoided: [Int] = [], depthBelow: Int,
+        delayBelow: Int32 = .max,
+        in tree: inout TreeModel
+    ) -> Bool {
+        guard tree.members[member].slots.isHome(stripe), ReservedSlots.freeCount(of: member, in: tree) > 0
+        else {
+            return false
+        }
+        let roots = avoided + [member]
+        for depth in 1..<max(1, min(depthBelow, tree.configuration.depthLimit - 1)) {
+            let leaf = tree.slotIndex.leaves(stripe: stripe, depth: depth, random: &tree.random).cheapest {
+                leaf in
+                guard leaf != member, let parent = tree.forest.parent(leaf, stripe),
+                    !roots.contains(where: { tree.forest.isAtOrAbove($0, of: parent, stripe) }),
+                    tree.members.canReach(parent, from: member), tree.members.canReach(member, from: leaf),
+                    delayBelow == .max || tree.isSettled(leaf, stripe) && !tree.isNeededBridge(leaf)
+                else { return nil }
+                let delay = tree.delay(of: member, below: parent, stripe)
+                return delay < delayBelow ? Int64(delay) : nil
+            }
+            guard let leaf, let parent = tree.forest.parent(leaf, stripe) else { continue }
+            tree.setParent(leaf, stripe, to: nil)
+            tree.setParent(member, stripe, to: parent)
+            tree.setParent(leaf, stripe, to: member)
+            announce(leaf, stripe, displacedFrom: parent, in: &tree)
+            return true
+        }
+        return false
+    }
+
+    /// Nobody on the network of `member` has a slot. If the source's slots went to other networks, one of its children
+    /// moves down in its own network, and `member` takes the slot. Failing that, `member` tries the other networks.
+    private static func placeAcrossNetworks(_ member: Int, _ search: ParentSearch, in tree: inout TreeModel)
+        -> Bool
+    {
+        guard let source = tree.source, tree.members[member].endpoint.networks.via != nil else {
+            return false
+        }
+        let stripe = search.stripe
+        let foreign = tree.forest.children(source, stripe).filter { tree.members.isApart($0, from: member) }
+        if foreign.isEmpty { return false }
+        for child in foreign where tree.members.canReach(source, from: member) {
+            let lower = ParentSearch.moving(child, stripe, excluding: [source], in: tree).using(.unused)
+            guard lower.attach(child, in: &tree) else { continue }
+            tree.setParent(member, stripe, to: source)
+            announce(child, stripe, displacedFrom: source, in: &tree)
+            return true
+        }
+        tree.members[member].endpoint.networks.triesAnyNetwork = true
+        defer { tree.members[member].endpoint.networks.triesAnyNetwork = false }
+        return search.attach(member, in: &tree)
+    }
+}

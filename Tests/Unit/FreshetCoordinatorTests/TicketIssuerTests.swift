@@ -1,0 +1,18 @@
+import FreshetCore
+import FreshetWire
+import Testing
+
+@testable import FreshetCoordinator
+import FreshetOverlay
+
+struct TicketIssuerTests {
+    @Test func `a key period lasts a minute, and begins once`() {
+        var issuer = TicketIssuer(key: SipKey(low: 1, high: 2), firstEra: .max)
+        issuer.start = ModelBench.at(5_000)
+        let begun = [64_999, 65_000, 65_001].map { issuer.beginsEra(at: ModelBench.at($0)) }
+        #expect(begun == [false, true, false])
+        #expect(
+            issuer.era(at: ModelBench.at(65_000)) == 0
+                && issuer.nextEra(after: ModelBench.at(65_000)) == ModelBench.at(125_000))
+    }
+}

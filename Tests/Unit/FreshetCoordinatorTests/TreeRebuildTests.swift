@@ -1,0 +1,22 @@
+import FreshetCore
+import FreshetWire
+import Testing
+
+@testable import FreshetCoordinator
+import FreshetOverlay
+
+struct TreeRebuildTests {
+    @Test func `a child that is back before its parent keeps it, and nobody is told until the end`() {
+        let bench = ModelBench()
+        var (rebuild, report) = (TreeRebuild(), PlaceReport())
+        report.parent = MemberID(102)
+        TreeRebuild.extend(in: &bench.tree)
+        _ = rebuild.restore(bench.add(), [report], in: &bench.tree)
+        rebuild.restoreChildren(of: bench.add(), in: &bench.tree)
+        rebuild.advance(in: &bench.tree)
+        #expect([1, 2].map(bench.parent) == [2, nil] && bench.sent().isEmpty)
+        bench.pass(3_000)
+        rebuild.advance(in: &bench.tree)
+        #expect([1, 2].map(bench.parent) == [2, 0])
+    }
+}
