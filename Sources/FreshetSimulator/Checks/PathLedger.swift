@@ -13,6 +13,8 @@ struct PathLimits: Sendable {
     var fallbacks: Int?
     /// The most unicast from the source, and into an island, in percent of the stream.
     var sourcePercent: Int?, inflowPercent: Int?
+    /// The most that is offered to a shared link with a rate, in percent of the stream.
+    var sitePercent: Int?
 
     static let parameters = [
         StageParameter("settle", .duration, default: "6s", "unicast traffic counts from this time on"),
@@ -29,6 +31,9 @@ struct PathLimits: Sendable {
         StageParameter(
             "island-inflow", .integer(0...1_000_000), default: "",
             "unicast into an island, in percent of the stream"),
+        StageParameter(
+            "site-inflow", .integer(0...1_000_000), default: "",
+            "traffic into a segment whose link has a rate, in percent of the stream"),
     ]
 
     /// No limits.
@@ -42,6 +47,7 @@ struct PathLimits: Sendable {
             words.duration("parking"), words.duration("stall"), words.duration("takeover")
         )
         fallbacks = words.integer("fallbacks")
+        sitePercent = words.integer("site-inflow")
         (sourcePercent, inflowPercent) = (words.integer("source-unicast"), words.integer("island-inflow"))
     }
 }
@@ -57,6 +63,8 @@ package struct PathTotals: Sendable {
         longestTakeover = Nanoseconds.zero
     /// Unicast from the source, and the most into an island, in percent of the stream.
     package var sourcePercent = 0, inflowPercent = 0
+    /// What was offered to each shared link with a rate, in percent of the stream.
+    package var sitePercents: [Int] = []
     /// Packets that an island's group did not carry between its first and its last, and that it carried again.
     package var islandMissingCount = 0, islandDuplicateCount = 0
 }
@@ -76,6 +84,7 @@ struct PathLedger {
         var lastPacketAt = Instant.zero
         var carried: Set<Int64> = []
         var inflowByteCount = 0
+        var offeredByteCount = 0
     }
 
     private(set) var totals = PathTotals()
@@ -132,6 +141,11 @@ struct PathLedger {
         if steady.contains(now) { segments[Int(segment)].inflowByteCount += byteCount }
     }
 
+    /// A datagram is offered to the limited link into `segment`.
+    mutating func offered(_ segment: Int32, _ byteCount: Int, now: Instant) {
+        if steady.contains(now) { segments[Int(segment)].offeredByteCount += byteCount }
+    }
+
     /// `host` has multicast packet `number` on `segment`.
     mutating func bridged(_ number: Int64, by host: Int32, on segment: Int32, now: Instant) {
         let index = Int(segment)
@@ -155,6 +169,12 @@ struct PathLedger {
             totals.islandMissingCount += Int(last - first) + 1 - segment.carried.count
             totals.inflowPercent = max(
                 totals.inflowPercent, segment.inflowByteCount * 100 / max(1, mediaByteCount))
+        }
+        totals.sitePercents = segments.map { $0.offeredByteCount * 100 / max(1, mediaByteCount) }.filter {
+            $0 > 0
+        }
+        if let most = totals.sitePercents.max(), most > limits.sitePercent ?? .max {
+            return "a site takes in \(most) % of the stream"
         }
         let byMulticast = totals.groupCount + totals.islandCount
         let all = byMulticast + counters[.receivedByTree]

@@ -44,6 +44,8 @@ public enum Invariant: String, Sendable {
     case identity
     /// A viewer ends when its stream does, and not before.
     case ending
+    /// The stream enters a site once.
+    case copies
 }
 
 /// An invariant that was broken: where and when.

@@ -169,6 +169,12 @@ extension World where Node: ~Copyable {
         let count = net.segments[Int(index)].receiverCount
         let isBlocked = cargo.receiver < 0 && net.segments[Int(index)].isMulticastCut
         if net.segments[Int(index)].isDownCut || isBlocked { return lose(cargo, for: count) }
+        if let sweep = blueprint.sweep {
+            if cargo.receiver < 0, !sweep.hasGroupMember(on: index) { return }
+            sweep.checker.uplinks.note(cargo.packet.bytes, into: index)
+        } else if count > 1, scenario.segments[net.segments[Int(index)].plan].down.rate > 0 {
+            line.checkers.paths.offered(index, Int(cargo.wireByteCount), now: now)
+        }
         pass(cargo, over: net.segments[Int(index)].down, to: .reachesSegment, index, losing: count)
     }
 

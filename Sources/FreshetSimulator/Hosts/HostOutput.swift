@@ -45,13 +45,20 @@ final class HostOutput: NodeOutput {
     /// How often each RTCP datagram is sent: once, unless the host has that flaw.
     private let controlCopies: Int
     /// By stripe.
-    private var children: [[PeerAddress]] = []
+    private var children: [[Int32]] = []
     /// The open sockets of the groups beside the tree.
-    private var openPorts: Set<MulticastPort> = []
+    private var openPorts: Set<MulticastPort> = [] {
+        didSet { router?.isInGroup = openPorts.contains(.group) }
+    }
     /// The host's own connection to the coordinator; `nil` where the world keeps that.
     private let link: (any CoordinatorLink)?
+    /// What the tree's datagrams pass in a fault sweep.
+    private let router: SweepRouter?
 
-    init(_ outbox: Outbox, flaw: HostPlan.Flaw, link: (any CoordinatorLink)? = nil) {
+    init(
+        _ outbox: Outbox, flaw: HostPlan.Flaw, link: (any CoordinatorLink)? = nil, router: SweepRouter? = nil
+    ) {
+        self.router = router
         self.outbox = outbox
         self.link = link
         controlCopies = flaw == .storm ? 40 : 1
@@ -81,6 +88,12 @@ final class HostOutput: NodeOutput {
 
     @discardableResult
     func send(_ bytes: RawSpan, from port: NodePort, to address: PeerAddress) -> Bool {
+        if let router, port == .tree {
+            guard !router.reflects(bytes, to: address), let host = router.destination(of: address) else {
+                return true
+            }
+            return send(outbox.packet(of: bytes), .tree, to: .peer(PeerNumber.make(node: host, path: 0)))
+        }
         let isLocal = if case .segment = port { true } else { port == .multicast(.bridge) }
         guard let route = SimulatedAddress.route(to: address, isLocal: isLocal) else { return true }
         return send(outbox.packet(of: bytes), route.channel, to: route.scope)
@@ -88,13 +101,16 @@ final class HostOutput: NodeOutput {
 
     func setChildren(_ children: [PeerAddress], stripe: Int, now: Instant) {
         while self.children.count <= stripe { self.children.append([]) }
-        self.children[stripe] = children
+        self.children[stripe] = children.compactMap { child in
+            guard let router else { return SimulatedAddress.peer(of: child) }
+            return router.destination(of: child).map { PeerNumber.make(node: $0, path: 0) }
+        }
     }
 
     func forward(_ packet: borrowing Packet, stripe: Int, now: Instant) {
         guard stripe < children.count else { return }
         for child in children[stripe] {
-            outbox.send(packet.share(), .tree, to: .peer(SimulatedAddress.peer(of: child)))
+            outbox.send(packet.share(), .tree, to: .peer(child))
         }
     }
 

@@ -90,10 +90,21 @@ extension SimulationResult {
         ]
     }
 
+    /// The figures of a run with shared links that have a rate.
+    private var siteFigures: [RunReport.Figure] {
+        guard let most = paths.sitePercents.max() else { return [] }
+        let mean = Self.decimal(paths.sitePercents.reduce(0, +), 100 * paths.sitePercents.count, 2)
+        return [
+            ("siteCopies", "copies into a site, mean", mean),
+            ("siteCopiesMax", "    max", Self.decimal(most, 100, 2)),
+        ]
+    }
+
     /// What is told of the run.
     public var report: RunReport {
         RunReport(
-            scenario: scenario, seed: seed, figures: figures + pathFigures, wordWidth: 38, span: span,
+            scenario: scenario, seed: seed, figures: figures + pathFigures + siteFigures, wordWidth: 38,
+            span: span,
             digest: digest,
             violation: violation)
     }

@@ -19,13 +19,13 @@ final class SimulatedRunner: NodeRunner {
     /// The sockets' receive buffers, which fill while the process is frozen.
     private var inbox = FixedRing<Datagram>(capacity: 2048)
 
-    /// A member with `configuration` that sends to `outbox`.
+    /// A member with `configuration` that runs at `place`.
     init(
-        _ configuration: StreamNode.Configuration, link: SimulatedCoordinatorLink, outbox: Outbox,
+        _ configuration: StreamNode.Configuration, link: SimulatedCoordinatorLink, place: SweepPlace,
         context: inout StageContext
     ) {
         self.link = link
-        output = HostOutput(outbox, flaw: .none, link: link)
+        output = HostOutput(place.outbox, flaw: .none, link: link, router: place.router)
         node = StreamNode(configuration, output: output, context: &context)
     }
 

@@ -55,7 +55,7 @@ final class SimulatedTCP {
     private var connectionCount: UInt32 = 0
 
     init(_ plan: SweepPlan) {
-        let count = plan.viewers.count + Int(SweepPlan.firstViewer)
+        let count = plan.hostCount
         self.plan = plan
         (underWay, open) = (Array(repeating: [], count: count), Array(repeating: [], count: count))
         listeners = Array(repeating: [:], count: count)

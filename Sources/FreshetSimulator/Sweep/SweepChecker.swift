@@ -14,6 +14,7 @@ final class SweepChecker {
 
     weak var coordinator: SweepCoordinator?
     weak var source: SweepSource?
+    var uplinks: SweepUplinks
     private(set) var violation: (invariant: Invariant, host: Int32, detail: String)?
     private(set) var runs: [SourceRun] = []
     private(set) var records: [ViewerRecord] = []
@@ -32,7 +33,11 @@ final class SweepChecker {
     private var finalProblem: (invariant: Invariant, host: Int32, detail: String)?
     private var wasSettled = false
 
-    init(_ plan: SweepPlan, clock: SimulatedTCP) { (self.plan, self.clock) = (plan, clock) }
+    init(_ plan: SweepPlan, clock: SimulatedTCP) {
+        self.plan = plan
+        self.clock = clock
+        uplinks = SweepUplinks(plan)
+    }
 
     private var now: Instant { clock.now }
     private var viewers: [SweepViewer] { present.compactMap(\.viewer) }
@@ -200,6 +205,9 @@ final class SweepChecker {
         checkDepartures()
         checkBlocked()
         checkSlow()
+        if now < plan.end, let problem = uplinks.inspect(isFinal: now >= plan.end - .milliseconds(500)) {
+            fail(.copies, -1, problem)
+        }
         guard now >= plan.end - SweepChecker.finalSpan, !wasSettled else { return }
         finalCounts =
             finalCounts ?? Dictionary(viewers.map { ($0.record.host, $0.record.outputCount) }) { $1 }
@@ -278,7 +286,10 @@ final class SweepChecker {
         for (host, runner) in nodes {
             guard let member = runner?.node.tree?.node.member else { continue }
             let needed = nodes.reduce(0) { count, node in
-                count + (0..<plan.stripeCount).count { node.1?.node.tree?.node.parent(of: $0) == member }
+                count
+                    + (0..<plan.stripeCount + (plan.hasFEC ? 1 : 0)).count {
+                        node.1?.node.tree?.node.parent(of: $0) == member
+                    }
             }
             let (held, given) = (
                 runner?.node.tree?.node.childCount ?? 0,

@@ -22,6 +22,9 @@ final class SweepCoordinator: SweepProcess {
         (configuration.stripeCount, configuration.awaitsNextStream) = (
             plan.stripeCount, !plan.hasOwnCoordinator
         )
+        configuration.hasParity = plan.hasFEC
+        configuration.mirrorPorts = plan.sites.contains(where: \.hasNAT) ? SweepRouter.reflectorPorts : []
+        configuration.mirrorKey = SweepRouter.reflectorKey
         configuration.firstEra = 1 + UInt32(tcp.now.nanoseconds / 60_000_000_000)
         stream = CoordinatedStream(
             name: CoordinatorPlan.stream,

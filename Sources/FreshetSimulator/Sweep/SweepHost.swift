@@ -7,11 +7,19 @@ final class SweepState {
     let plan: SweepPlan
     let tcp: SimulatedTCP
     let checker: SweepChecker
+    /// By host.
+    let routers: [SweepRouter]
 
     init(_ plan: SweepPlan) {
         self.plan = plan
         tcp = SimulatedTCP(plan)
         checker = SweepChecker(plan, clock: tcp)
+        routers = (0..<Int32(plan.hostCount)).map { [tcp] in SweepRouter(plan, host: $0, clock: tcp) }
+    }
+
+    /// True if a host on `segment` has joined the source's group. Routers forward it to no other segment.
+    func hasGroupMember(on segment: Int32) -> Bool {
+        routers.indices.contains { routers[$0].isInGroup && plan.segment(of: Int32($0)) == segment }
     }
 }
 
@@ -26,9 +34,11 @@ struct SweepPlace {
         (self.sweep, self.host, self.outbox, self.blueprint) = (sweep, host, outbox, blueprint)
     }
 
-    /// The address of the socket for `channel` on `host`; by default this one.
+    var router: SweepRouter { sweep.routers[Int(host)] }
+
+    /// Where this host sees the socket for `channel` on `other`; by default its own.
     func address(_ channel: Channel, of other: Int32? = nil) -> PeerAddress {
-        blueprint.address(of: other ?? host, path: 0, channel)
+        router.address(channel, of: other ?? host)
     }
 
     /// The source's sender to the group. It keeps no history, since members of a tree send it no NACKs.
@@ -44,6 +54,9 @@ struct SweepPlace {
         var tree = TreePath.Configuration()
         (tree.node.join.stream, tree.node.join.addresses) = (CoordinatorPlan.stream, [address(.tree)])
         (tree.node.join.childLimit, tree.node.join.forwards) = (UInt32(childCount), childCount > 0)
+        if sweep.plan.site(of: host)?.hasNAT == true {
+            tree.node.coordinator = address(.tree, of: sweep.plan.coordinatorHost)
+        }
         // The defaults reserve memory for a thousand children, and for a much faster stream.
         (tree.repair.latency, tree.repair.childLimit, tree.repair.packetLimit) = (
             sweep.plan.latency, 64, 1024
@@ -92,7 +105,8 @@ struct SweepHost: Host, ~Copyable {
         switch host {
         case SweepPlan.source: (startDeadline, stopDeadline) = (plan.sourceStartsAt, plan.end)
         case SweepPlan.coordinator: startDeadline = plan.hasOwnCoordinator ? nil : .zero
-        case SweepPlan.player: (startDeadline, inspectionDeadline) = (plan.hasRenditions ? .zero : nil, .zero)
+        case SweepPlan.player: inspectionDeadline = .zero
+        case SweepPlan.scaler: startDeadline = plan.hasRenditions ? .zero : nil
         default:
             let viewer = plan.viewers[Int(host - SweepPlan.firstViewer)]
             (startDeadline, stopDeadline) = (viewer.joinsAt, viewer.stays ? plan.end + .seconds(10) : nil)
@@ -104,10 +118,14 @@ struct SweepHost: Host, ~Copyable {
             place.sweep.tcp.now = line.checkers.now
             place.sweep.checker.noteIsland(cargo.packet.bytes)
         }
-        guard let runner = process?.runner else { return }
+        guard let runner = process?.runner, cargo.channel != .tree || place.router.admits(cargo.sender) else {
+            return
+        }
         let packet = line.outbox.packet(of: cargo.packet.bytes)
         packet.info.arrival = line.now
-        runner.enqueue(packet, on: cargo.channel, from: sender)
+        runner.enqueue(
+            packet, on: cargo.channel,
+            from: cargo.channel == .tree ? place.address(.tree, of: cargo.sender) : sender)
         advance(&line)
     }
 
@@ -124,6 +142,10 @@ struct SweepHost: Host, ~Copyable {
             process?.stop()
         }
         if fault != .freeze, process?.run(now: line.now) == false { exit(now: now) }
+        while let (bytes, sender) = place.router.reflections.popLast() {
+            process?.runner?.enqueue(line.outbox.packet(of: bytes.span.bytes), on: .tree, from: sender)
+            sweep.tcp.wakeUps.append((place.host, now + .milliseconds(20)))
+        }
         if let due = inspectionDeadline, due <= now {
             inspectionDeadline = now + .milliseconds(500)
             sweep.checker.inspect()
@@ -150,13 +172,14 @@ struct SweepHost: Host, ~Copyable {
         switch place.host {
         case SweepPlan.source: process = SweepSource(place, random: seed, now: now)
         case SweepPlan.coordinator: process = SweepCoordinator(place, random: seed, now: now)
-        case SweepPlan.player: process = SweepRenditionSource(place, random: seed, now: now)
+        case SweepPlan.scaler: process = SweepRenditionSource(place, random: seed, now: now)
         default: process = SweepViewer(place, random: seed, now: now)
         }
     }
 
     private mutating func exit(now: Instant) {
         process = nil
+        place.router.isInGroup = false
         place.sweep.tcp.closeAll(of: place.host)
         let delay = place.host >= SweepPlan.firstViewer ? SweepHost.restartDelay : .milliseconds(10)
         if now + delay < place.sweep.plan.end { startDeadline = now + delay }

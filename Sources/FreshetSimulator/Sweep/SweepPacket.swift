@@ -9,6 +9,10 @@ enum SweepPacket {
     /// Bytes of a signed packet.
     static let byteCountLimit = SignatureExtension.headerByteCount + payloadByteCount
 
+    static func byteCount(signed: Bool) -> Int {
+        signed ? byteCountLimit : RTPHeader.fixedByteCount + payloadByteCount
+    }
+
     /// Fills the empty `packet` with packet `number` of the source's run `run`.
     static func write(
         _ number: Int64, run: Int, ssrc: UInt32, at time: Instant, signed: Bool, isEnd: Bool,

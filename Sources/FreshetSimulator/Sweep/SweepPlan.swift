@@ -3,7 +3,7 @@ import FreshetOverlay
 import FreshetStages
 
 /// The features and faults that one seed has drawn. Host 0 is the source, host 1 a separate coordinator, host 2 a plain
-/// player on the LAN without multicast and the source of a scaled rendition, and the rest are viewers.
+/// player on the LAN without multicast, host 3 the source of a scaled rendition, and the rest are viewers.
 struct SweepPlan {
     /// The options of one viewer.
     struct Viewer {
@@ -41,7 +41,11 @@ struct SweepPlan {
         var rate = 170_000
     }
 
-    static let (source, coordinator, player, firstViewer): (Int32, Int32, Int32, Int32) = (0, 1, 2, 3)
+    static let source: Int32 = 0
+    static let coordinator: Int32 = 1
+    static let player: Int32 = 2
+    static let scaler: Int32 = 3
+    static let firstViewer: Int32 = 4
     /// The time between two packets.
     static let interval = Nanoseconds.milliseconds(10)
     /// How long a viewer's token lasts.
@@ -57,6 +61,10 @@ struct SweepPlan {
     /// The coordinator runs in the source's process.
     let hasOwnCoordinator: Bool
     private(set) var hasRenditions = false
+    /// The tree has a FEC stripe.
+    private(set) var hasFEC = false
+    /// The campus and the island, which are segments 1 and 2.
+    private(set) var sites: [SweepSite] = []
     let sourceStartsAt: Instant
     private(set) var viewers: [Viewer] = []
     private(set) var faults: [Fault] = []
@@ -82,10 +90,23 @@ struct SweepPlan {
             add(kinds[Int(random.below(UInt64(kinds.count)))], within: scenario.duration, &random)
         }
         if random.chance(1, in: 3) { addRenditions(within: scenario, &random) }
+        hasFEC = stripeCount > 1 && random.chance(1, in: 3)
+        addSites(&random)
         let last = (faults.map(\.span.upperBound) + viewers.map(\.joinsAt)).reduce(sourceStartsAt, max)
         end = last + (faults.contains { $0.kind == .slow } ? SweepPlan.recovery : SweepPlan.recovery / 2)
         // The wait after steps up that have not lasted.
         if hasRenditions { end = end + .seconds(30) * Int64(faults.count { $0.kind == .slow } / 2) }
+    }
+
+    /// A site has at most one viewer that does not forward, since two of them alone would need two copies.
+    private mutating func addSites(_ random: inout PRNG) {
+        sites = ["campus", "island"].map { SweepSite(name: $0, random: &random) }
+        for (site, isIsland) in zip(sites, [false, true]) where site.takesOneCopy {
+            let leaves = viewers.indices.filter {
+                viewers[$0].isOnIsland == isIsland && viewers[$0].childCount == 0
+            }
+            for index in leaves.dropFirst() { viewers[index].childCount = 1 }
+        }
     }
 
     /// Most viewers adapt, and a link changes its speed twice.
@@ -135,6 +156,26 @@ struct SweepPlan {
         faults.append(Fault(kind: kind, host: host, span: span))
     }
 
+    var hostCount: Int { viewers.count + Int(SweepPlan.firstViewer) }
+
+    func segment(of host: Int32) -> Int32 {
+        if host < SweepPlan.firstViewer { return host == SweepPlan.player ? 2 : 0 }
+        return viewers[Int(host - SweepPlan.firstViewer)].isOnIsland ? 2 : 1
+    }
+
+    /// The site of a viewer; `nil` for other hosts.
+    func site(of host: Int32) -> SweepSite? {
+        host < SweepPlan.firstViewer ? nil : sites[Int(segment(of: host)) - 1]
+    }
+
+    /// The bits a second of one copy, with its FEC.
+    private var copyRate: Int {
+        let rate =
+            SweepPacket.byteCount(signed: isSigned) * 8
+            * Int(Nanoseconds.seconds(1).count / SweepPlan.interval.count)
+        return hasFEC ? rate + rate / stripeCount : rate
+    }
+
     /// The host of the coordinator.
     var coordinatorHost: Int32 { hasOwnCoordinator ? SweepPlan.source : SweepPlan.coordinator }
 
@@ -153,7 +194,7 @@ struct SweepPlan {
     /// What `host` is called.
     static func name(of host: Int32) -> String {
         host >= firstViewer
-            ? "viewer-\(host - firstViewer + 1)" : ["source", "coordinator", "player"][Int(host)]
+            ? "viewer-\(host - firstViewer + 1)" : ["source", "coordinator", "player", "scaler"][Int(host)]
     }
 
     /// The network, with the faults that its links have.
@@ -167,9 +208,11 @@ struct SweepPlan {
             var segment = SegmentPlan(name: name)
             (segment.up.delay, segment.down.delay) = (.milliseconds(4), .milliseconds(4))
             segment.hasMulticast = name != "island"
+            segment.up.rate = copyRate * (sites.first { $0.name == name }?.uplinkPercent ?? 0) / 100
+            segment.down.rate = segment.up.rate
             return segment
         }
-        let places = ["origin", "origin", "island"] + viewers.map { $0.isOnIsland ? "island" : "campus" }
+        let places = (0..<Int32(hostCount)).map { scenario.segments[Int(segment(of: $0))].name }
         scenario.hosts = places.enumerated().map { index, place in
             var host = HostPlan(name: SweepPlan.name(of: Int32(index)))
             (host.role, host.segments) = (index == 0 ? .source : .receiver, [place])
@@ -203,7 +246,7 @@ struct SweepPlan {
             + "latency \(latency.count / 1_000_000) ms, loss \(loss) ppm;"
             + words(
                 (hasGroup, "group"), (hasIsland, "island"), (isSigned, "sign"), (hasTokens, "tokens"),
-                (sourceServes, "serve"), (hasRenditions, "renditions"),
+                (sourceServes, "serve"), (hasRenditions, "renditions"), (hasFEC, "fec"),
                 (hasOwnCoordinator, "own-coordinator"))
         let members = viewers.enumerated().map { index, viewer in
             "viewer-\(index + 1) at \(Violation.seconds(viewer.joinsAt)): \(viewer.childCount) children, transport "
@@ -218,7 +261,7 @@ struct SweepPlan {
             "\($0.kind.rawValue) \(SweepPlan.name(of: $0.host)): \(Violation.seconds($0.span.lowerBound)) to "
                 + Violation.seconds($0.span.upperBound)
         }
-        return [stream] + members + events
+        return [stream] + sites.map(\.line) + members + events
     }
 }
 

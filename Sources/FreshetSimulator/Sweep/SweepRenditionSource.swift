@@ -61,7 +61,7 @@ final class SweepRenditionSource: SweepProcess {
         (configuration.tree, configuration.delivers, first.extendedSequence) = (tree, false, next)
         let link = SimulatedCoordinatorLink(
             place.sweep, from: place.host, isEager: false, random: &context.random)
-        runner = SimulatedRunner(configuration, link: link, outbox: place.outbox, context: &context)
+        runner = SimulatedRunner(configuration, link: link, place: place, context: &context)
         runner?.node.tree?.begin(with: first)
     }
 

@@ -51,7 +51,7 @@ final class SweepSource: SweepProcess {
         var configuration = StreamNode.Configuration()
         (configuration.tree, configuration.delivers) = (tree, false)
         let link = SimulatedCoordinatorLink(sweep, from: place.host, isEager: false, random: &context.random)
-        let runner = SimulatedRunner(configuration, link: link, outbox: place.outbox, context: &context)
+        let runner = SimulatedRunner(configuration, link: link, place: place, context: &context)
         var first = PacketInfo()
         first.extendedSequence = next
         runner.node.tree?.begin(with: first)

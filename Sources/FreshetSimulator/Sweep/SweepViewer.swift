@@ -41,7 +41,7 @@ private final class SweepReceiverHost: ReceiverHost {
         configuration.stays = options.stays
         request.adjust(&configuration)
         runner = SimulatedRunner(
-            configuration, link: link(isTree: true), outbox: place.outbox, context: &context)
+            configuration, link: link(isTree: true), place: place, context: &context)
         return runner
     }
 

@@ -29,9 +29,10 @@ struct SweepResultTests {
             })
         let features = [
             "group", "island", "sign", "tokens", "serve", "own-coordinator", "bridge", "stay", "heal",
-            "from-start", "tcp;",
+            "from-start", "tcp;", "fec", "150",
         ]
         #expect(Set(features + SweepPlan.Fault.Kind.allCases.map(\.rawValue)).subtracting(words) == [])
+        #expect(words.isSuperset(of: SweepSite.Kind.allCases.map(\.rawValue)))
     }
 
     @Test("Output out of order is found, and a viewer that was there from the start must count both ends")
