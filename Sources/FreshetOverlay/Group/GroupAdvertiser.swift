@@ -22,22 +22,26 @@ struct GroupAdvertiser: ~Copyable {
     /// Starts the timer, unless it runs.
     mutating func start(now: Instant) { deadline = deadline ?? now }
 
-    mutating func designate(_ ssrc: UInt32) { (requester, hasRequester) = (ssrc, true) }
+    /// The group learns of its first requester at once.
+    mutating func designate(_ ssrc: UInt32) {
+        if !hasRequester { hasWork = true }
+        requester = ssrc
+        hasRequester = true
+    }
 
     mutating func note(_ report: GroupReport, now: Instant) {
-        if report.flags.contains(.isOffer) {
-            // Only the first volunteer is accepted, and the group learns of it at once.
-            guard !hasRequester else { return }
-            designate(report.senderSSRC)
-            hasWork = true
-            return
-        }
         let elapsed = Self.timestamp(now) &- report.stamp
         // A timestamp from the future is invalid, and so is a delay longer than the elapsed time.
         let isValid = report.stamp != 0 && elapsed < 1 << 31 && report.delay <= elapsed
+        let roundTrip: Nanoseconds? = isValid ? .microseconds(Int64(elapsed &- report.delay)) : nil
+        if report.flags.contains(.isOffer) {
+            // Only the first volunteer is accepted.
+            guard !hasRequester else { return }
+            if let roundTrip { census.assume(roundTrip: roundTrip) }
+            return designate(report.senderSSRC)
+        }
         census.note(
-            ssrc: report.senderSSRC, interval: .milliseconds(Int64(report.interval)),
-            roundTrip: isValid ? .microseconds(Int64(elapsed &- report.delay)) : nil)
+            ssrc: report.senderSSRC, interval: .milliseconds(Int64(report.interval)), roundTrip: roundTrip)
         if requester == 0 { requester = report.senderSSRC }
     }
 

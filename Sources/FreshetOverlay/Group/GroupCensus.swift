@@ -20,6 +20,8 @@ public struct GroupCensus: Sendable {
     private var buckets: InlineArray<8, Bucket> = .init(repeating: Bucket())
     private var current = 0
     private var filled = 1
+    /// The estimate that ``assume(roundTrip:)`` has replaced.
+    private var replacedRoundTrip: Nanoseconds?
     private let roundTripLimit: Nanoseconds
     /// About how many members there are.
     public private(set) var size: UInt64
@@ -65,6 +67,13 @@ public struct GroupCensus: Sendable {
         }
     }
 
+    /// Takes one member's `roundTrip` until reports give the group's. With too short an estimate, every LAN would NACK
+    /// before it could hear another.
+    mutating func assume(roundTrip: Nanoseconds) {
+        guard roundTrip > self.roundTrip, roundTrip <= roundTripLimit else { return }
+        replacedRoundTrip = exchange(&self.roundTrip, with: roundTrip)
+    }
+
     /// A second is over: size, distance and interval are worked out again.
     public mutating func turn() {
         var weight: UInt64 = 0
@@ -84,6 +93,7 @@ public struct GroupCensus: Sendable {
         }
         if reports >= 3, second > .zero { largest = second }
         if largest > .zero {
+            roundTrip = replacedRoundTrip.take() ?? roundTrip
             // Up at once, down slowly: a distant member may report seldom.
             let slow = roundTrip - roundTrip / 16
             roundTrip = max(.milliseconds(1), max(largest, slow))

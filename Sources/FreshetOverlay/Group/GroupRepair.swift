@@ -199,6 +199,7 @@ public struct GroupRepair: ~Copyable {
         if isLocal { nacks.scopes.noteNeighbour(now: now) }
         var origin = NackOrigin(peer: peer, isLocal: isLocal)
         let isFromSource = isFromSource && !session.isSource
+
         while let packet = packets.next() {
             if packet.kind == RTCPPacket.Kind.application, packet.applicationName == Heartbeat.name {
                 if let mark = SegmentMark(packet) {
@@ -249,6 +250,9 @@ public struct GroupRepair: ~Copyable {
             if isFromSource { read(heartbeat, from: peer, now: now) }
         } else if let advice = GroupAdvice(packet) {
             guard isFromSource, advice.ssrc == mediaSSRC else { return }
+            if session.feedback == .multicast, !advice.flags.contains(.hasGroupCaller) {
+                session.repairer.startEarly(now: now, random: &session.random)
+            }
             session.noteSource(peer)
             session.note(advice)
             reporter.note(advice, random: &session.random, now: now)

@@ -3,15 +3,19 @@ import FreshetWire
 
 /// Writes a member's receiver reports, from which the source estimates the group's size and RTT.
 struct GroupReporter {
+    /// All LANs elect at the same time. Their offers are spread, so that the answer to the first suppresses most.
+    private static let offerWindow = Nanoseconds.milliseconds(400)
+
     private var receivedCount: UInt32 = 0
     private var missingCount: UInt32 = 0
     private var adviceArrival = Instant.zero
     private var clock = ReportClock()
     private var hasVolunteered = false
+    private var offerDeadline: Instant?
     private var groupHasRequester = false
     private var adviceTimestamp: UInt32 = 0
 
-    var deadline: Instant? { clock.due }
+    var deadline: Instant? { earliest(clock.due, offerDeadline) }
 
     mutating func noteReceived(_ count: Int) { receivedCount &+= UInt32(truncatingIfNeeded: count) }
 
@@ -27,14 +31,22 @@ struct GroupReporter {
         clock.set(max(interval, GroupCensus.shortestInterval), now: now, random: &random)
     }
 
+    /// True when it is time to volunteer.
+    private mutating func takeOffer(in session: inout GroupSession, now: Instant) -> Bool {
+        let pending = offerDeadline.take()
+        guard session.repairer.isElected, session.feedback == .multicast, !hasVolunteered, !groupHasRequester
+        else { return false }
+        let due = pending ?? now + Nanoseconds(Int64(session.random.below(UInt64(Self.offerWindow.count))))
+        if due > now { offerDeadline = due }
+        return due <= now
+    }
+
     /// Writes a report if one is due. With one extra report, a local repairer volunteers as designated requester.
     mutating func write(
         into bytes: inout MutableRawSpan, in session: inout GroupSession, now: Instant
     ) -> GroupDatagram? {
         guard let interval = clock.interval else { return nil }
-        let volunteers =
-            session.repairer.isElected && session.feedback == .multicast && !hasVolunteered
-            && !groupHasRequester
+        let volunteers = takeOffer(in: &session, now: now)
         guard volunteers || clock.take(now: now, random: &session.random) else { return nil }
         let expected = UInt64(receivedCount) &+ UInt64(missingCount)
         let fraction = UInt8(clamping: expected == 0 ? 0 : UInt64(missingCount) &* 256 / expected)

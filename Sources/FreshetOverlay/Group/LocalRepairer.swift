@@ -104,6 +104,12 @@ public struct LocalRepairer: Sendable {
         NackBackoff.draw(window: interval, groupSize: 1000, random: &random)
     }
 
+    /// Shortens the first election. In a new group, all members of all LANs compete to NACK a shared loss until it ends.
+    mutating func startEarly(now: Instant, random: inout PRNG) {
+        if exchange(&isStarted, with: true) { return }
+        if mayServe, due == nil { due = now + wait(&random) / 16 }
+    }
+
     /// Lets time pass.
     public mutating func advance(to now: Instant, random: inout PRNG) {
         if !isStarted {

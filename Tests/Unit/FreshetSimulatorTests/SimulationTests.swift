@@ -153,7 +153,11 @@ struct SimulationTests {
         var scenario = try hybrid()
         scenario.faults.removeLast()
         scenario.hosts.removeLast()
-        if !hasTree { scenario.hosts[2].via = .group }
+        if !hasTree {
+            scenario.hosts[2].via = .group
+            // The NACKs for the whole outage come within one second, and must not end the run before the loss is judged.
+            scenario.limits.asksPerLoss *= 2
+        }
         let result = Simulation.run(scenario, seed: 3)
         #expect(result.violation?.invariant == (hasTree ? nil : .residual), "\(result.report.table)")
         #expect((result.totals.residualCount == 0) == hasTree)

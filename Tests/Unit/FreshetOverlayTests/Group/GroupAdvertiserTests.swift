@@ -34,4 +34,20 @@ import Testing
         let sent = GroupMessages { advertiser.write(into: &$0, in: session, now: .zero + .seconds(1)) }
         #expect(sent?.advice?.groupRoundTrip == (isValid ? 300_000 : 100_000))
     }
+
+    @Test func `the first volunteer's RTT is advertised at once, until reports replace it`() {
+        let session = GroupSession.sample { $0.role = .source }
+        var advertiser = GroupAdvertiser(session.configuration)
+        func advised(after milliseconds: Int64) -> UInt32? {
+            GroupMessages {
+                advertiser.write(into: &$0, in: session, now: .zero + .milliseconds(milliseconds))
+            }?.advice?.groupRoundTrip
+        }
+        advertiser.start(now: .zero)
+        #expect([0, 50].map(advised) == [100_000, nil])
+        advertiser.note(report(from: 6, .isOffer), now: .zero + .milliseconds(400))
+        #expect(advised(after: 400) == 400_000)
+        advertiser.note(report(from: 8, delay: 350_000), now: .zero + .milliseconds(500))
+        #expect(advised(after: 1000) == 150_000)
+    }
 }

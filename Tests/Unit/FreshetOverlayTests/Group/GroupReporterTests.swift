@@ -26,9 +26,10 @@ import Testing
         var session = GroupSession.sample(isRepairer: true)
         var reporter = GroupReporter()
         reporter.note(.sample(hasRequester ? .hasGroupCaller : []), random: &session.random, now: .zero)
-        let flags = (0..<2).compactMap { _ in
-            GroupMessages { reporter.write(into: &$0, in: &session, now: .zero) }?.report?.flags
+        let flags = [0, 400, 400, 800].compactMap { (time: Int64) in
+            GroupMessages { reporter.write(into: &$0, in: &session, now: .zero + .milliseconds(time)) }?
+                .report?.flags
         }
-        #expect(flags == (hasRequester ? [] : [.isOffer]))
+        #expect(flags.filter { !$0.isEmpty } == (hasRequester ? [] : [.isOffer]))
     }
 }
