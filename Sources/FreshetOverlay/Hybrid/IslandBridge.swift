@@ -9,6 +9,8 @@ internal import FreshetWire
 final class IslandBridge {
     /// A bridge continues an interrupted group only within this time. Later it starts with the live stream.
     private static let resumeTimeout = Nanoseconds.milliseconds(2_500)
+    /// Two seconds in RTP ticks. A packet that comes later is not sent, since another bridge may have sent it unheard.
+    private static let ageLimit: Int32 = 180_000
     /// The most packets that the history keeps.
     private static let historyLimit = 4_096
 
@@ -27,6 +29,7 @@ final class IslandBridge {
     private var resumeDeadline: Instant?
     /// The newest packet that another bridge has sent.
     private var lastHeard: (sequence: Int64, at: Instant)?
+    private var newest: (sequence: Int64, timestamp: UInt32) = (.min, 0)
     private var buffer = DatagramBuffer()
     private var sentCount = 0
     private var countedCount = 0
@@ -80,6 +83,8 @@ final class IslandBridge {
     func forward(_ packet: borrowing Packet, now: Instant) {
         let sequence = packet.info.extendedSequence
         replay.noteHighest(sequence, now: now)
+        if sequence > newest.sequence { newest = (sequence, packet.info.rtpTimestamp) }
+        if Int32(bitPattern: newest.timestamp &- packet.info.rtpTimestamp) > IslandBridge.ageLimit { return }
         // After a freeze in the middle of a turn, `now` is old, and only the arrival shows the time.
         guard isSending, max(now, packet.info.arrival) < leaseDeadline else {
             if sequence >= firstWanted { firstWithheld = min(firstWithheld, sequence) }
