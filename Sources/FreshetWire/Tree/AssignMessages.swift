@@ -8,6 +8,8 @@ public struct ParentOffer: Equatable, Sendable {
     public var inside: PeerAddress?
     /// Which stripes to ask for, and for which it is a warm backup.
     public var ticket: Ticket
+    /// It is in the member's own site.
+    package var isInSite = false
 
     /// The offer of `member` at `address`.
     public init(member: MemberID, address: PeerAddress, inside: PeerAddress? = nil, ticket: Ticket) {
@@ -27,6 +29,10 @@ public struct AssignMessage: Equatable, Sendable {
     /// How far the tree has come when this is sent: the extended sequence number to ask from; `nil` to start at the
     /// parent's last keyframe.
     public var fromSequence: Int64?
+    /// Other members are behind the same uplink.
+    package var sharesUplink = false
+    /// The site's entry does not use the source's group, and those below it must not either.
+    package var avoidsGroup = false
 
     /// An assignment of nothing.
     public init() {}
@@ -34,12 +40,16 @@ public struct AssignMessage: Equatable, Sendable {
     init(_ fields: JSONFields) throws(JSONError) {
         stripes = try fields.stripes("stripes")
         offers = try fields.offers("parents", countLimit: 64)
+        sharesUplink = try fields.boolean("sharesUplink", default: false)
+        avoidsGroup = try fields.boolean("avoidsGroup", default: false)
         if fields.has("from") { fromSequence = try fields.integer("from", in: Int64.min...Int64.max) }
     }
 
     func write(into writer: inout JSONWriter) {
         writer.member("stripes", stripes.rawValue)
         writer.member("parents", offers)
+        if sharesUplink { writer.member("sharesUplink", true) }
+        if avoidsGroup { writer.member("avoidsGroup", true) }
         if let fromSequence { writer.member("from", fromSequence) }
     }
 }
@@ -77,6 +87,10 @@ public struct ForwardMessage: Equatable, Sendable {
     public var backupStripes: StripeSet
     /// It is no member any more: its places are free at once.
     public var isGone: Bool
+    /// The link crosses a site's uplink, so history is not sent in a burst.
+    package var isPaced = false
+    /// Stripes that it does not receive any more, and that only fill its site's uplink. They stop at once.
+    package var stoppedStripes = StripeSet()
 
     /// Forward `stripes` to `child`.
     public init(
@@ -98,6 +112,8 @@ public struct ForwardMessage: Equatable, Sendable {
         stripes = try fields.stripes("stripes")
         backupStripes = try fields.stripes("backup", default: [])
         isGone = try fields.boolean("gone", default: false)
+        isPaced = try fields.boolean("paced", default: false)
+        stoppedStripes = try fields.stripes("stop", default: [])
     }
 
     func write(into writer: inout JSONWriter) {
@@ -107,6 +123,8 @@ public struct ForwardMessage: Equatable, Sendable {
         writer.member("stripes", stripes.rawValue)
         writer.member("backup", backupStripes.rawValue)
         if isGone { writer.member("gone", true) }
+        if isPaced { writer.member("paced", true) }
+        if !stoppedStripes.isEmpty { writer.member("stop", stoppedStripes.rawValue) }
     }
 }
 
@@ -119,9 +137,10 @@ extension JSONFields {
             }
             let address = try offer.address(try offer.string("address", byteCountLimit: 64))
             let inside = try offer.addressIfThere("inside")
-            offers.append(
-                ParentOffer(
-                    member: try offer.member("member"), address: address, inside: inside, ticket: ticket))
+            var parent = ParentOffer(
+                member: try offer.member("member"), address: address, inside: inside, ticket: ticket)
+            parent.isInSite = try offer.boolean("inSite", default: false)
+            offers.append(parent)
         }
         return offers
     }
@@ -136,6 +155,7 @@ extension JSONWriter {
                     writer.member("address", offer.address.description)
                     if let inside = offer.inside { writer.member("inside", inside.description) }
                     writer.member("ticket", offer.ticket.hexadecimal)
+                    if offer.isInSite { writer.member("inSite", true) }
                 }
             }
         }

@@ -66,6 +66,8 @@ public struct JoinMessage: Equatable, Sendable {
     package var idle: IdleRole?
     /// It comes from the tree of another rendition.
     package var isSwitching = false
+    /// The name of its site; empty if its address decides.
+    package var site = ""
     /// What the member understands.
     package var features: Features = []
 
@@ -104,6 +106,7 @@ public struct JoinMessage: Equatable, Sendable {
         origin = try StreamOrigin(fields)
         if fields.has("idle") { idle = IdleRole(rawValue: try fields.string("idle")) ?? .cache }
         isSwitching = try fields.boolean("switching", default: false)
+        site = try fields.string("site", byteCountLimit: 1024, default: "")
         features = try Features(fields)
     }
 
@@ -142,6 +145,7 @@ public struct JoinMessage: Equatable, Sendable {
         origin?.write(into: &writer)
         if let idle { writer.member("idle", idle.rawValue) }
         if isSwitching { writer.member("switching", true) }
+        if !site.isEmpty { writer.member("site", site) }
         features.write(into: &writer)
     }
 }

@@ -52,6 +52,8 @@ package struct RenditionOffer: Equatable, Sendable {
     package var rendition: Rendition
     /// Its mean bit rate, in kilobits a second; 0 until that is known.
     package var kilobits: Int
+    /// Another member of the same site receives it well.
+    package var isInSite = false
 
     /// An offer of `rendition`.
     package init(_ rendition: Rendition, kilobits: Int) {
@@ -64,7 +66,9 @@ package struct RenditionOffer: Equatable, Sendable {
         for entry in try fields.objects("renditions", countLimit: 32) {
             guard let rendition = Rendition(try entry.string("name")) else { continue }
             let kilobits = try entry.integer("rate", in: 0...100_000_000, default: 0)
-            offers.append(RenditionOffer(rendition, kilobits: kilobits))
+            var offer = RenditionOffer(rendition, kilobits: kilobits)
+            offer.isInSite = try entry.boolean("inSite", default: false)
+            offers.append(offer)
         }
         return offers.sorted { $0.rendition > $1.rendition }
     }
@@ -77,6 +81,7 @@ package struct RenditionOffer: Equatable, Sendable {
                 writer.object { writer in
                     writer.member("name", offer.rendition.description)
                     writer.member("rate", offer.kilobits)
+                    if offer.isInSite { writer.member("inSite", true) }
                 }
             }
         }

@@ -8,6 +8,8 @@ public struct PlaceReport: Equatable, Sendable {
     public var depth: UInt8 = 0
     /// Of 1000 packets due in the last interval, how many came in time.
     public var receivedPerMille: UInt16 = 1000
+    /// The least RTT to a parent in its own site; 0 if unknown.
+    package var roundTripMicroseconds: Int32 = 0
     /// Packets in the last interval that had to be repaired.
     public var repairedCount: UInt32 = 0
 
@@ -19,6 +21,7 @@ public struct PlaceReport: Equatable, Sendable {
         parent = try fields.member("parent", default: MemberID.none)
         depth = try fields.integer("depth", in: 0...UInt8(AncestorPath.countLimit), default: 0)
         receivedPerMille = try fields.integer("received", in: 0...1000, default: 1000)
+        roundTripMicroseconds = try fields.integer("rtt", in: 0...Int32.max, default: 0)
         repairedCount = try fields.integer("repaired", in: 0...UInt32.max, default: 0)
     }
 
@@ -27,6 +30,7 @@ public struct PlaceReport: Equatable, Sendable {
         if parent != .none { writer.member("parent", parent.number) }
         writer.member("depth", depth)
         if receivedPerMille != 1000 { writer.member("received", receivedPerMille) }
+        if roundTripMicroseconds != 0 { writer.member("rtt", roundTripMicroseconds) }
         if repairedCount != 0 { writer.member("repaired", repairedCount) }
     }
 }

@@ -35,12 +35,14 @@ import Testing
         join.resuming = MemberID(12)
         join.proof = 0xFEDC_BA98_7654_3210
         join.sourceToken = "mine"
+        join.site = "Zürich"
         var place = PlaceReport()
         place.stripe = 3
         place.parent = MemberID(4)
         place.depth = 2
         place.receivedPerMille = 990
         place.repairedCount = 3
+        place.roundTripMicroseconds = 250
         join.places = [place]
         join.epoch = 0xABC0
         join.streamKilobits = 5_000
@@ -68,6 +70,9 @@ import Testing
                 inside: PeerAddress("192.168.0.7:5004"), ticket: ticket),
         ]
         assign.fromSequence = -70_000
+        assign.offers[1].isInSite = true
+        assign.sharesUplink = true
+        assign.avoidsGroup = true
         var report = ReportMessage()
         report.places = [place, PlaceReport()]
         report.childCount = 12
