@@ -29,6 +29,8 @@ final class GroupFeed {
     private(set) var quality = GroupQuality()
     /// It passes its first probation as soon as the tree has reached the packets that it brings.
     var isTrusted = false
+    /// So it does every time unless it flaps: the link has no room for group and tree side by side.
+    var isLinkScarce = false
     private let group: PeerAddress
     private let source: PeerAddress?
     private let latency: Nanoseconds
@@ -142,10 +144,12 @@ final class GroupFeed {
 
     private func judgeProbation(highest: Int64?, isUsable: Bool, now: Instant) {
         if now - max(since, quality.lastArrival) >= GroupFeed.rejoinInterval { return leave() }
-        if isTrusted, isUsable, let newest = quality.highest, let highest,
+        if isTrusted || isLinkScarce && flapCount < 2, isUsable, let newest = quality.highest, let highest,
             held.isEmpty || held[0].info.extendedSequence <= highest + 1,
             newest + GroupQuality.burstLimit >= highest
         {
+            // What was lost beside the tree is not the group's fault.
+            quality.begin(now)
             return (state, since, isTrusted) = (.taken, now, false)
         }
         guard let verdict = quality.judge(leastCount: 1) else { return }

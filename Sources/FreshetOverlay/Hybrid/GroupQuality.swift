@@ -65,7 +65,8 @@ struct GroupQuality {
         meanGap * min(newest &- (highest ?? newest) &- 2, 1 << 20) > span
     }
 
-    private mutating func begin(_ now: Instant) {
+    /// Begins a new interval.
+    mutating func begin(_ now: Instant) {
         start = now
         (expectedCount, lostCount, scatteredCount) = (0, 0, 0)
     }

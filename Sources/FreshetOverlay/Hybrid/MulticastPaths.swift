@@ -33,6 +33,8 @@ final class MulticastPaths {
     let epoch: UInt32
     /// While true, no group is joined.
     var isSuspended = false
+    /// A queue stands on the member's link.
+    var hasQueue = false
     /// The sending side, once a volunteer has opened its socket.
     private(set) var bridge: IslandBridge?
     private let offer: MulticastOffer
@@ -144,13 +146,25 @@ final class MulticastPaths {
         let isFresh = !isTrusting || toldSequence != nil && toldSequence != node.parentSequence
         toldSequence = node.parentSequence
         let hasCaughtUp = isFresh && node.highestSequence.map { $0 >= node.parentSequence ?? $0 } ?? false
-        if hasCaughtUp || now >= deadline { startDeadline = nil }
+        // History comes slowly into a site, and the group must not come beside it.
+        if node.sharesUplink, !hasCaughtUp, now >= deadline, node.highestSequence != nil,
+            !node.stripes[0].isStarving
+        {
+            startDeadline = now + MulticastPaths.treePatience
+        } else if hasCaughtUp || now >= deadline {
+            startDeadline = nil
+        }
         return startDeadline == nil
     }
 
     private func choose(_ node: inout TreeNode, context: inout StageContext) {
         let (now, highest) = (context.now, node.highestSequence)
-        group?.advance(highest: highest, isUsable: true, context: &context)
+        group?.isLinkScarce = node.sharesUplink || hasQueue
+        if node.avoidsGroup {
+            group?.leave()
+        } else {
+            group?.advance(highest: highest, isUsable: true, context: &context)
+        }
         var parked = StripeSet(first: node.stripeCount)
         if group?.isTaken == true {
             leaveIsland(node)

@@ -267,6 +267,7 @@ package struct Receiver: ~Copyable {
         }
         (facts.isTreeDelivering, facts.isTreeEnding) = (tree.highest != nil, tree.run.hasEnded)
         (facts.renditions.offers, facts.renditions.probe) = (tree.renditions, tree.probe)
+        facts.renditions.probesInSite = tree.probesInSite
         // A relay without an output has nothing to cut.
         facts.isCut =
             renditions.cut.map { tree.isWhole || now - $0.time >= configuration.fetch.latency / 2 }

@@ -26,6 +26,8 @@ package struct RenditionSelector {
         package var overloadKilobits: Int?
         /// What the last probe has found.
         package var probe: DownlinkProbe.Outcome?
+        /// A probe does not cross the uplink of its site.
+        package var probesInSite = false
 
         /// Nothing is known.
         package init() {}
@@ -89,6 +91,8 @@ package struct RenditionSelector {
     private var probed: Rendition?
     private var lastStepUp: Instant?
     private var absentSince: Instant?
+    /// From then on, a rendition that is in the site may be tried without a probe.
+    private var trialDeadline = Instant.zero
 
     /// A selector that begins with the source, unless `quality` names another.
     init(_ quality: Quality) {
@@ -111,6 +115,12 @@ package struct RenditionSelector {
             return (fitting ?? lower.last).map { .change(.down($0.rendition, kilobits: kilobits)) }
         }
         guard isDelivering, let higher = offers.last(where: { $0.rendition > current }) else { return nil }
+        // If the rendition has left the site too, this member's own link was not the cause.
+        if now >= probeDeadline, !higher.isInSite { trialDeadline = min(trialDeadline, now) }
+        // A probe across the uplink would need room for a second copy, and the step needs none.
+        if higher.isInSite, !facts.probesInSite, now >= trialDeadline {
+            return .change(.up(higher.rendition))
+        }
         if probed == nil, now >= probeDeadline, higher.kilobits > 0 {
             probed = higher.rendition
             return .probe(kilobits: RenditionSelector.need(higher) - own.kilobits)
@@ -150,6 +160,7 @@ package struct RenditionSelector {
         (current, probed, absentSince) = (change.target, nil, nil)
         probeInterval = RenditionSelector.probeIntervals.lowerBound
         probeDeadline = now + probeInterval
+        trialDeadline = now + penalty
         if case .up = change { lastStepUp = now }
         guard case .down = change, let stepUp = lastStepUp.take() else { return }
         guard now - stepUp < RenditionSelector.stableInterval else {

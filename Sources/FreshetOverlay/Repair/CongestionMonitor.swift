@@ -141,9 +141,10 @@ package struct CongestionMonitor {
     }
 
     /// A tree's member has had `count` parents. Another parent means another path, with a delay of its own.
-    mutating func noteParents(_ count: Int, now: Instant) {
+    /// If it `keepsBottleneck`, a queue that stands there must stay visible.
+    mutating func noteParents(_ count: Int, keepsBottleneck: Bool = false, now: Instant) {
         guard count != parentChange?.count else { return }
-        if parentChange != nil, episode == nil { queue.rebase() }
+        if parentChange != nil, episode == nil, !keepsBottleneck { queue.rebase() }
         parentChange = (count, now)
         overload.restart()
     }

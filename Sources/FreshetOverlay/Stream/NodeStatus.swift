@@ -37,6 +37,8 @@ package struct TreeStatus {
     package var renditions: [RenditionOffer]?
     /// What its last probe of the downlink has found.
     package var probe: DownlinkProbe.Outcome?
+    /// The parent that answers its probes is in its own site.
+    package var probesInSite = false
     /// No packet is missing before the newest.
     package var isWhole = true
 
@@ -51,6 +53,7 @@ package struct TreeStatus {
         (credential, lastDatagramAt) = (path.node.credential, path.lastDatagramAt)
         (highest, announced) = (path.node.highestSequence, path.node.knownSequence)
         hasParentOffer = path.node.hasBeenOfferedParent
+        probesInSite = path.node.state.isInSite(path.node.stripes[0].parent)
         renditions = path.node.isConnected && path.isAdmitted ? path.session.renditions : nil
         (probe, isWhole) = (path.padding?.probe?.outcome, path.repair.isWhole)
     }

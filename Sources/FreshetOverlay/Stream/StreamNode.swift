@@ -422,7 +422,9 @@ package struct StreamNode: ~Copyable {
     /// Joins the tree again after leaving it, on the same socket and as the same member.
     package mutating func rejoin(_ rejoin: Rejoin, context: inout StageContext) {
         guard var next = configuration.tree, let former = tree?.node.configuration else { return }
-        let forwards = next.node.join.forwards && !rejoin.isLeaf
+        // The members of a site pause together. As leaves they would each bring a copy in.
+        let isNeeded = rejoin.reason == .pause && tree?.node.sharesUplink == true
+        let forwards = next.node.join.forwards && (!rejoin.isLeaf || isNeeded)
         next.node = former
         tree?.node.credential?.prove(in: &next.node.join)
         (next.node.join.epoch, next.node.join.forwards) = (rejoin.epoch, forwards)

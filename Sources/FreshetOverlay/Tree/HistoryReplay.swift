@@ -7,6 +7,16 @@ internal import FreshetWire
 /// Paced, since a second of the stream in one burst does not fit a receive buffer of Linux's default size, nor a home's
 /// uplink.
 struct HistoryReplay {
+    /// How fast a child catches up.
+    enum Pace {
+        /// At four times the stream's speed or more.
+        case fast
+        /// At a quarter more than the stream's speed.
+        case slow
+        /// Slowly at first, and faster by half the stream's speed each second until packets are lost.
+        case rising
+    }
+
     /// One child that catches up.
     struct Job {
         var link: UInt16
@@ -15,21 +25,44 @@ struct HistoryReplay {
         var first: Int64
         /// The next packet to send.
         var next: Int64
-        var isSlow = false
+        var pace = Pace.fast
         /// The RTP timestamp of the first packet that it was sent, and when that was.
         var start: (timestamp: UInt32, time: Instant)?
         var lastSent = Instant.zero
+        var lastTimestamp: UInt32 = 0
+        /// How much longer it may wait for retransmissions. On a lossy path it would otherwise never catch up.
+        var yieldLimit = Nanoseconds.seconds(2)
+        /// So many more retransmissions are taken for random loss. A full queue causes many.
+        var toleratedCount = 4
 
-        /// True when the packet with `timestamp` is due, at a quarter more than the stream's speed.
+        mutating func yield(_ interval: Nanoseconds, now: Instant) {
+            guard start != nil, yieldLimit > .zero else { return }
+            toleratedCount -= 1
+            if pace == .rising, toleratedCount < 0 {
+                pace = .slow
+                start = (lastTimestamp, now)
+            }
+            start = start.map { ($0.timestamp, $0.time + interval) }
+            yieldLimit = yieldLimit - interval
+        }
+
+        /// True when the packet with `timestamp` is due.
         mutating func isDue(_ timestamp: UInt32, now: Instant) -> Bool {
+            if pace == .fast { return true }
             let start = start ?? (timestamp, now)
             self.start = start
             let span = Nanoseconds(Int64(Int32(bitPattern: timestamp &- start.timestamp)) * 100_000 / 9)
+            let milliseconds = (now - start.time).count / 1_000_000
+            let gain = Nanoseconds.milliseconds(pace == .rising ? milliseconds * milliseconds / 4000 : 0)
             // After a longer pause the child would take its parent for silent.
-            guard span * 4 / 5 <= now - start.time || now - lastSent >= .milliseconds(70) else {
+            guard
+                (span - gain) * 4 / 5 <= now - start.time
+                    || now - lastSent >= .milliseconds(70) / Int64(max(1, stripes.count))
+            else {
                 return false
             }
             lastSent = now
+            lastTimestamp = timestamp
             return true
         }
     }
@@ -44,6 +77,7 @@ struct HistoryReplay {
     private(set) var deadline: Instant?
     private var began = Instant.zero
     private var beganAt: Int64 = 0
+    private var packetInterval = Nanoseconds.milliseconds(5)
     /// Packets that a child is sent at once now.
     private(set) var perTurn = HistoryReplay.burst.lowerBound
 
@@ -59,18 +93,19 @@ struct HistoryReplay {
     /// True when `link` is not up with some stripe yet.
     func isCatchingUp(_ link: UInt16) -> Bool { jobs.contains { $0.link == link } }
 
-    /// Sends `stripes` to `link` from packet `next` on; `Int64.min` for all that is kept. A child whose link `isSlow`
-    /// gets them little faster than the stream.
+    /// Sends `stripes` to `link` from packet `next` on; `Int64.min` for all that is kept.
     mutating func begin(
-        _ link: UInt16, _ stripes: StripeSet, from next: Int64, isSlow: Bool = false, now: Instant
+        _ link: UInt16, _ stripes: StripeSet, from next: Int64, pace: Pace = .fast, now: Instant
     ) {
-        for index in jobs.indices where jobs[index].link == link {
+        // A paced job that went back for another stripe would send its own again, all at once.
+        if pace != .fast { stop(link, keeping: StripeSet(first: StripeSet.countLimit).subtracting(stripes)) }
+        for index in jobs.indices where jobs[index].link == link && pace == .fast {
             jobs[index].stripes.formUnion(stripes)
             jobs[index].first = min(jobs[index].first, next)
             jobs[index].next = min(jobs[index].next, next)
             return
         }
-        jobs.append(Job(link: link, stripes: stripes, first: next, next: next, isSlow: isSlow))
+        jobs.append(Job(link: link, stripes: stripes, first: next, next: next, pace: pace))
         deadline = min(deadline ?? now, now)
     }
 
@@ -79,6 +114,18 @@ struct HistoryReplay {
         for job in jobs where job.first <= sequence && sequence < job.next && job.stripes.has(stripe) {
             body(job.link)
         }
+    }
+
+    /// A packet is retransmitted on `link`. A paced replay stops rising, and leaves that packet its share of the path.
+    mutating func noteRetransmission(on link: UInt16, now: Instant) {
+        for index in jobs.indices where jobs[index].link == link {
+            jobs[index].yield(packetInterval, now: now)
+        }
+    }
+
+    /// The stream has ended, and children will not wait long for the rest.
+    mutating func hurry() {
+        for index in jobs.indices { jobs[index].pace = .fast }
     }
 
     /// `link` is gone.
@@ -104,6 +151,7 @@ struct HistoryReplay {
                 // Numbers leap when another source begins, and as far as a liar likes: no stream has more packets.
                 let count = min(max(0, sequence &- beganAt), 1_000_000)
                 let perSecond = count * 1_000_000_000 / span.count
+                packetInterval = span / max(1, count)
                 let wanted = Int(perSecond * 4 * HistoryReplay.interval.count / 1_000_000_000)
                 perTurn = min(max(wanted, HistoryReplay.burst.lowerBound), HistoryReplay.burst.upperBound)
             }
@@ -140,13 +188,15 @@ struct HistoryReplay {
         guard let kept = history.keptNumbers else { return true }
         let highest = kept.upperBound
         var job = jobs[index]
+        // The packets that have left the history are not waited for.
+        if job.next < kept.lowerBound { job.start = nil }
         job.next = max(job.next, kept.lowerBound)
         var left = perTurn
         while left > 0, job.next <= highest {
             let stripe = Int(job.next.magnitude % UInt64(max(1, stripeCount)))
             if job.stripes.has(stripe) {
                 let sent = history.withKept(job.next) {
-                    (!job.isSlow || job.isDue($0.info.rtpTimestamp, now: now)) && send($0, job.link)
+                    job.isDue($0.info.rtpTimestamp, now: now) && send($0, job.link)
                 }
                 if sent == false { break }
                 if sent == true { left -= 1 }

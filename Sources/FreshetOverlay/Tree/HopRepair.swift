@@ -36,6 +36,11 @@ public struct HopRepair: ~Copyable {
         public var isRequest: Bool
     }
 
+    /// More gaps than this at once come from an outage or a full queue, and not from random loss.
+    private static let burstCount = 16
+    /// The queue that is assumed on a shared uplink then, while none shows.
+    private static let burstDelay = Nanoseconds.milliseconds(100)
+
     /// So many bytes are enough for whatever ``nextTransmit(into:node:now:)`` writes.
     public static let transmitByteLimit = 1400
 
@@ -51,6 +56,7 @@ public struct HopRepair: ~Copyable {
     private let asking: RepairReceiver.Configuration
     private let random: PRNG
     private let isSource: Bool
+    private var throttle = RepairThrottle.Setting()
 
     /// The repair of a stream of one stripe, of which nothing has come.
     public init(_ configuration: Configuration, isSource: Bool, random: inout PRNG) {
@@ -134,7 +140,9 @@ public struct HopRepair: ~Copyable {
     ) {
         for stripe in stripes where node.repairLink(stripe: stripe, detour: 0) == link && node.isAbove(link) {
             // A parked parent may be ahead of the group: its heartbeat shows no loss.
-            receivers[stripe].followsHeartbeats = !node.isParked(stripe)
+            // Nor does it on a stripe that is flowing, since its number may be that of a faster stripe.
+            let isTail = receivers.count == 1 || node.stripes[stripe].liveness.isIdle(now: now)
+            receivers[stripe].followsHeartbeats = !node.isParked(stripe) && isTail
             receivers[stripe].read(control, arrival: arrival, now: max(arrival, now))
         }
         guard node.isBelow(link) else { return }
@@ -155,6 +163,17 @@ public struct HopRepair: ~Copyable {
 
     /// Limits NACKs.
     mutating func setThrottle(_ setting: RepairThrottle.Setting) {
+        throttle = setting
+        for stripe in stripes { receivers[stripe].throttle.setting = setting }
+    }
+
+    /// Within a burst of loss, requests each packet once and waits longer. Further copies would fill a shared uplink.
+    mutating func limitBursts() {
+        var setting = throttle
+        if stripes.reduce(0, { $0 + receivers[$1].openHoleCount }) > Self.burstCount {
+            let delay = throttle.isActive ? asking.latency / 3 : min(Self.burstDelay, asking.latency / 4)
+            setting.queueDelay = max(setting.queueDelay, delay)
+        }
         for stripe in stripes { receivers[stripe].throttle.setting = setting }
     }
 

@@ -5,8 +5,9 @@ internal import FreshetWire
 struct TreeForwarder {
     /// A child that joins so soon after the first packet gets the stream from its beginning.
     private static let openingSpan = Nanoseconds.seconds(2)
+    private static let pacedLimit = 16_384
 
-    private(set) var replay = HistoryReplay()
+    var replay = HistoryReplay()
     private(set) var start = StreamStart()
     /// When the first packet of this epoch came.
     private(set) var firstPacketAt: Instant?
@@ -16,6 +17,18 @@ struct TreeForwarder {
     var haveChildrenChanged = false
     /// The tree is that of a scaled rendition, whose new members have slow links.
     var isScaled = false
+    /// The children whose links cross a site's uplink.
+    private var paced: Set<MemberID> = []
+
+    /// The coordinator announces or withdraws a child.
+    mutating func note(_ message: ForwardMessage) {
+        if paced.count >= TreeForwarder.pacedLimit { paced.removeAll() }
+        if message.isPaced {
+            paced.insert(message.child)
+        } else if message.isGone || !message.stripes.isEmpty {
+            paced.remove(message.child)
+        }
+    }
 
     /// Forwards a new packet.
     @inline(__always)
@@ -34,13 +47,18 @@ struct TreeForwarder {
     }
 
     /// Starts a child at packet `first`, or else at the last keyframe. `oldest` is the oldest packet in the history.
-    mutating func serve(_ link: Int, _ stripes: StripeSet, from first: Int64?, oldest: Int64?, now: Instant) {
+    mutating func serve(
+        _ child: MemberID, on link: Int, _ stripes: StripeSet, from first: Int64?, oldest: Int64?,
+        now: Instant
+    ) {
+        haveChildrenChanged = true
+        if stripes.isEmpty { return }
         // Viewers that the source waited for get everything, however long their handshakes take.
         let isOpening = !isScaled && firstPacketAt.map { now - $0 < TreeForwarder.openingSpan } ?? false
         let keyframe = isOpening ? .min : start.sequence ?? oldest ?? .min
-        replay.begin(
-            UInt16(link), stripes, from: first ?? keyframe, isSlow: isScaled && first == nil, now: now)
-        haveChildrenChanged = true
+        let pace: HistoryReplay.Pace =
+            isScaled && first == nil ? .slow : paced.contains(child) ? .rising : .fast
+        replay.begin(UInt16(link), stripes, from: first ?? keyframe, pace: pace, now: now)
     }
 
     /// `link` is closed.

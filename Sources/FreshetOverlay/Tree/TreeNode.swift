@@ -55,6 +55,12 @@ public struct TreeNode: ~Copyable {
         return Noted(stripe: stripe, isNew: isNew)
     }
 
+    /// FEC is far ahead while the media catches up. It still shows that its parent is alive.
+    mutating func noteUnusableFEC(from link: Int, now: Instant) {
+        state.now = now
+        if hasParityStripe { upstream.notePacket(.max, stripe: stripeCount, from: link, in: &state) }
+    }
+
     /// The stripe of packet `sequence`, which may be negative.
     @inline(__always)
     public func stripe(of sequence: Int64) -> Int {
@@ -300,7 +306,7 @@ public struct TreeNode: ~Copyable {
     mutating func repeatLeaves(now: Instant) { upstream.subscriptions.repeatLeaves(now: now, in: &state) }
     var leaveRepeatDeadline: Instant? { upstream.subscriptions.deadline }
 
-    private var needsParents: Bool { !state.isSource && !state.end.hasEnded }
+    private var needsParents: Bool { !state.isSource && !state.end.hasEnded && !state.membership.hasLeft }
 
     private mutating func maintainLinks() {
         state.linkDeadline = nil
@@ -373,6 +379,12 @@ public struct TreeNode: ~Copyable {
         get { reports.congestion }
         set { reports.setCongestion(newValue, now: state.now) }
     }
+    /// A site follows the path of its entry, so a change there is reported at once.
+    mutating func noteFeedPath(_ path: FeedPath, now: Instant) {
+        guard exchange(&reports.delivery.paths.fed, with: path) != path, sharesUplink else { return }
+        if !state.isInSite(state.stripes[0].parent) { reports.hasten(to: now) }
+    }
+
     /// The routers towards the coordinator, the nearest first, for the next join.
     public var routers: [String] {
         get { state.membership.routers }
@@ -388,6 +400,8 @@ public struct TreeNode: ~Copyable {
     public var tally: Tally { state.tally }
     var credential: MemberCredential? { state.membership.credential }
     var isConnected: Bool { state.outbox.isConnected }
+    var sharesUplink: Bool { state.membership.sharesUplink }
+    var avoidsGroup: Bool { state.membership.avoidsGroup && state.isInSite(state.stripes[0].parent) }
     var now: Instant { state.now }
 
     // MARK: The stream

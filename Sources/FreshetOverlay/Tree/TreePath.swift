@@ -24,12 +24,6 @@ package struct TreePath: ~Copyable {
         package init() {}
     }
 
-    /// How long missing packets are waited for at the end, beyond the latency.
-    private static let endGrace = Nanoseconds.milliseconds(250)
-    /// At the end a member stays for its children so long after their last NACK.
-    private static let lingerSilence = Nanoseconds.milliseconds(500)
-    /// And so long at most.
-    private static let lingerLimit = Nanoseconds.seconds(5)
     /// A parent's number so far ahead of the last packet tells of an outage: a quarter of the 16-bit range.
     private static let outageJump: Int64 = 1 << 14
     /// No parent changes the numbering unless new packets have stayed away so long.
@@ -40,7 +34,7 @@ package struct TreePath: ~Copyable {
     /// The history, and repair hop by hop.
     package private(set) var repair: HopRepair
     /// The stream has ended, and no more of it will come.
-    package private(set) var isComplete = false
+    package var isComplete: Bool { ending.isComplete }
     /// ``leave(context:)`` was called.
     package private(set) var isLeaving = false
     /// The children have been handed over.
@@ -60,8 +54,7 @@ package struct TreePath: ~Copyable {
     private(set) var session: CoordinatorSession
     private var meter: TreeMeter
     private var starvation = StarvationNotice()
-    /// The stream's last number, and when it became known.
-    private var last: (sequence: Int64, at: Instant)?
+    private var ending: TreeEnding
     /// When a neighbour or a NAT reflector was last heard.
     private(set) var lastDatagramAt: Instant?
     /// At the source: the epoch of the packets that it is given.
@@ -77,6 +70,7 @@ package struct TreePath: ~Copyable {
         let isScaled = Rendition.split(tree: configuration.node.join.stream).rendition != .source
         (padding, forwarder.isScaled) = (isScaled ? PaddingExchange(output: output) : nil, isScaled)
         meter = TreeMeter(now: context.now)
+        ending = TreeEnding(latency: latency)
         session = CoordinatorSession(configuration)
         let isSource = configuration.node.join.role == .source
         node = TreeNode(
@@ -125,7 +119,10 @@ package struct TreePath: ~Copyable {
     mutating func takeParity(_ packet: borrowing Packet, from link: Int, context: inout StageContext) {
         guard let parity, let highest = node.highestSequence,
             let first = parity.first(in: packet, ssrc: node.epoch, near: highest)
-        else { return context.counters.add(.foreign) }
+        else {
+            node.noteUnusableFEC(from: link, now: context.now)
+            return context.counters.add(.foreign)
+        }
         guard forwardParity(packet, first, from: link, now: context.now) else {
             return context.counters.add(.duplicates)
         }
@@ -164,10 +161,12 @@ package struct TreePath: ~Copyable {
             congestion.overload.ancestorCount =
                 path == .group ? 0 : path == .island ? depth : max(0, depth - 1)
         }
-        congestion.noteParents(node.tally.moveCount + pathChangeCount, now: now)
+        congestion.noteParents(
+            node.tally.moveCount + pathChangeCount, keepsBottleneck: node.sharesUplink, now: now)
         repair.setThrottle(congestion.throttle)
         node.congestion.isCongested = congestion.isCongested
         multicast?.isSuspended = congestion.isCongested
+        multicast?.hasQueue = congestion.throttle.isActive
     }
 
     /// A new epoch begins: nothing of the one before is kept.
@@ -235,7 +234,7 @@ package struct TreePath: ~Copyable {
         if padding?.read(packet, from: sender, node, now: now) == true { return }
         switch node.read(packet.bytes, from: sender, now: now) {
         case .consumed: break
-        case .rejected: if last == nil, !isLeaving { context.counters.add(.malformed) }
+        case .rejected: if !ending.isKnown, !isLeaving { context.counters.add(.malformed) }
         case .neighbour(let link):
             repair.read(packet.bytes, from: link, node: node, arrival: packet.info.arrival, now: now)
         }
@@ -247,10 +246,11 @@ package struct TreePath: ~Copyable {
 
     mutating func receive(_ event: CoordinatorEvent, context: inout StageContext) {
         // The coordinator hangs up on a member that leaves or has seen the end, which must not join again.
-        if case .connected = event, isLeaving || last != nil && !node.isSource { return }
+        if case .connected = event, isLeaving || ending.isKnown && !node.isSource { return }
         let former = (node.stripeCount, node.hasParityStripe)
         session.receive(event, &node, context: &context)
         if case .message(let message) = event { noteGroups(in: message, context: &context) }
+        if case .message(.forward(let child)) = event { forwarder.note(child) }
         // Another coordinator may use other stripes.
         guard former != (node.stripeCount, node.hasParityStripe) else { return }
         repair.split(into: node.stripeCount)
@@ -301,12 +301,16 @@ package struct TreePath: ~Copyable {
         case .linkClosed(let link): forwarder.forget(link)
         case .serve(let link, let stripes, let first):
             let oldest = repair.sender.keptNumbers?.lowerBound
-            forwarder.serve(link, stripes, from: first, oldest: oldest, now: context.now)
+            // FEC has no history, and is forwarded live from the start.
+            let media = stripes.intersection(StripeSet(first: node.stripeCount))
+            forwarder.serve(
+                node.member(of: link) ?? .none, on: link, media, from: first, oldest: oldest,
+                now: context.now)
         case .parentReplaced(_, let noticed, let replaced):
             let times = (noticed.count / 1_000_000, replaced.count / 1_000_000)
             context.report(
                 .notice("a parent fell silent: noticed after \(times.0) ms, replaced after \(times.1) ms"))
-        case .ended(let sequence): last = (sequence, context.now)
+        case .ended(let sequence): ending.note(last: sequence, now: context.now)
         case .punch(let peer):
             buffer.write { $0.write(0 as UInt8, at: 0) }
             send(1, to: peer)
@@ -335,7 +339,7 @@ package struct TreePath: ~Copyable {
         // Only packets can end a suspension, and a member without a parent gets none outside the group.
         if context.now - forwarder.lastPacketAt >= .seconds(3) { multicast?.isSuspended = false }
         multicast?.advance(&node, history: repair.sender, context: &context)
-        node.delivery.paths.fed = multicast?.feedPath ?? .tree
+        node.noteFeedPath(multicast?.feedPath ?? .tree, now: context.now)
         node.delivery.paths.isBridge = multicast?.bridge?.isSending == true
         context.counters[.feedPath] = node.delivery.paths.fed.rawValue
         context.counters[.bridging] = node.delivery.paths.isBridge ? 1 : 0
@@ -369,23 +373,20 @@ package struct TreePath: ~Copyable {
         if let deadline = node.nextDeadline, deadline <= now { node.advance(to: now) }
         handleEvents(context: &context)
         transmit()
+        if ending.isKnown { forwarder.replay.hurry() }
         forwarder.catchUp(from: repair.sender, node, output, now: now)
         runRepair(context: &context)
         padding?.advance(node, now: now)
         handleEvents(context: &context)
         if !node.isSource, let connectedAt = session.connectedAt {
             meter.timeStart(forwarder, connectedAt: connectedAt, context: &context)
-            if last == nil, isAdmitted, !isLeaving, !node.isEnding, !session.isProbe {
+            if !ending.isKnown, isAdmitted, !isLeaving, !node.isEnding, !session.isProbe {
                 let lastPacket = forwarder.lastPacketAt == .zero ? nil : forwarder.lastPacketAt
                 starvation.watch(node, connectedAt: connectedAt, lastPacket: lastPacket, context: &context)
             }
         }
         if meter.isDue(now) { meter.report(to: &node, &repair, forwarder.replay, output, now: now) }
-        if let last, !isComplete {
-            let hasAll = repair.isWhole && (node.highestSequence ?? .min) >= last.sequence
-            isComplete = hasAll || node.isSource || now >= last.at + latency + TreePath.endGrace
-            if isComplete { node.releaseParents(now: now) }
-        }
+        if ending.completes(node, repair, now: now) { node.releaseParents(now: now) }
         wasDone = isDone(now: now)
         if isComplete || hasLeft { multicast?.close(&node, now: now) }
         transmit()
@@ -408,10 +409,12 @@ package struct TreePath: ~Copyable {
     private mutating func runRepair(context: inout StageContext) {
         let now = context.now
         guard let due = repair.nextDeadline, due <= now else { return }
+        if node.sharesUplink { repair.limitBursts() }
         repair.advance(to: now)
         if !node.isSource { context.counters[.roundTripNanoseconds] = Int(repair.roundTrip.count) }
         while let answer = repair.nextRepair(pool: context.pool, now: now) {
             let link = Int(answer.peer.number)
+            forwarder.replay.noteRetransmission(on: UInt16(link), now: now)
             retransmit(answer.takePacket(), link: link, context: &context)
         }
         while let transmit = buffer.write({ repair.nextTransmit(into: &$0, node: node, now: now) }) {
@@ -433,7 +436,7 @@ package struct TreePath: ~Copyable {
         if hasLeft { return node.leaveRepeatDeadline }
         var deadline = isReadAtIntervals ? repair.nextDeadlineInFlow : repair.nextDeadline
         deadline = earliest(earliest(deadline, node.nextDeadline), forwarder.replay.deadline)
-        if let last, !isComplete { deadline = earliest(deadline, last.at + latency + TreePath.endGrace) }
+        deadline = earliest(deadline, ending.deadline)
         if !isLeaving { deadline = earliest(deadline, earliest(session.deadline, wasDone ? nil : departure)) }
         return earliest(earliest(deadline, padding?.probe?.deadline), multicast?.nextDeadline)
     }
@@ -453,7 +456,7 @@ package struct TreePath: ~Copyable {
     /// True when that is done.
     package mutating func withdraw(context: inout StageContext) -> Bool {
         if node.isSource { return isDone(now: context.now) }
-        let hasFinished = last == nil || context.isStopping && !isComplete || isDone(now: context.now)
+        let hasFinished = !ending.isKnown || context.isStopping && !isComplete || isDone(now: context.now)
         if !isLeaving, hasFinished { leave(context: &context) }
         return hasLeft
     }
@@ -470,19 +473,7 @@ package struct TreePath: ~Copyable {
         if output.reconnect() { receive(.disconnected, context: &context) }
     }
 
-    /// When nobody needs the member any more, unless a child sends a NACK before; `nil` until the stream is complete.
-    private var departure: Instant? {
-        guard isComplete, let last else { return nil }
-        var departure = last.at
-        if node.childCount > 0 || !node.hasSaidGoodbye {
-            departure = max(repair.lastAsked, departure) + TreePath.lingerSilence + latency
-        }
-        // Viewers that wait for a very short stream learn of its source only after the source has connected.
-        if node.isSource, let connectedAt = session.connectedAt {
-            departure = max(departure, connectedAt + TreePath.lingerSilence)
-        }
-        return min(departure, last.at + TreePath.lingerLimit)
-    }
+    private var departure: Instant? { ending.departure(node, repair, connectedAt: session.connectedAt) }
 
     /// True when the stream is complete and nobody needs the member any more.
     package func isDone(now: Instant) -> Bool { departure.map { now >= $0 } ?? false }

@@ -28,7 +28,7 @@ struct TreeReports {
 
     mutating func noteNewCoordinate(now: Instant) { hasten(to: now + interval / 4) }
 
-    private mutating func hasten(to time: Instant) { deadline = deadline.map { min($0, time) } }
+    mutating func hasten(to time: Instant) { deadline = deadline.map { min($0, time) } }
 
     mutating func noteSlow(_ child: MemberID) {
         if slowChildren.count < Self.slowChildLimit, !slowChildren.contains(child) {
@@ -43,6 +43,10 @@ struct TreeReports {
             position.stripe = UInt8(stripe)
             position.parent = state.parent(of: stripe)
             position.depth = UInt8(state.stripes[stripe].ancestry.path.count)
+            let link = state.stripes[stripe].parent
+            if state.isInSite(link) {
+                position.roundTripMicroseconds = state.links[link]?.leastRoundTrip ?? 0
+            }
             return position
         }
     }

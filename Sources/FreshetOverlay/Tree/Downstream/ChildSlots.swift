@@ -58,10 +58,11 @@ struct ChildSlots {
     }
 
     /// Notes which of its slots the child on `link` is about to give up.
-    func note(_ message: ForwardMessage, for link: Int, in state: inout TreeNodeState) {
+    mutating func note(_ message: ForwardMessage, for link: Int, in state: inout TreeNodeState) {
         guard let down = state.links[link]?.down, state.links[link]?.member == message.child else { return }
         state.links.entries[link]?.down?.leaving = down.stripes.subtracting(message.stripes)
         state.links.entries[link]?.down?.isGone = message.isGone
+        release(message.stoppedStripes, of: link, in: &state)
     }
 
     /// Frees `count` slots of children that the coordinator has removed, without waiting for their timeout.

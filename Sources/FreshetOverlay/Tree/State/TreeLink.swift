@@ -13,6 +13,16 @@ struct TreeLink {
     var down: DownLink?
     /// The smoothed RTT; 0 before the first sample.
     private(set) var roundTripMicroseconds: Int32 = 0
+    private var leastSample = Int32.max
+    private var sampleCount = 0
+
+    /// The least RTT in microseconds; `nil` before the third sample.
+    var leastRoundTrip: Int32? { sampleCount >= 3 ? leastSample : nil }
+
+    init(address: PeerAddress, member: MemberID) {
+        self.address = address
+        self.member = member
+    }
 
     var isIdle: Bool { up == nil && down == nil }
 
@@ -24,6 +34,8 @@ struct TreeLink {
         guard let elapsed = up?.notePong(stamp: stamp, now: now) else { return nil }
         let (sample, old) = (Int32(clamping: elapsed.count / 1_000), roundTripMicroseconds)
         roundTripMicroseconds = old == 0 ? sample : old + (sample - old) / 8
+        leastSample = min(leastSample, sample)
+        sampleCount += 1
         return sample
     }
 }

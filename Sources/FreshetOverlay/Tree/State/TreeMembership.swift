@@ -13,6 +13,10 @@ struct TreeMembership {
     private(set) var hasLeft = false
     var coordinatorHeardAt = Instant.zero
     var routers: [String] = []
+    /// Other members are behind the same uplink.
+    var sharesUplink = false
+    /// The entry of its site takes the stream from the tree, so the source's group would be a second copy.
+    var avoidsGroup = false
 
     var isAdmitted: Bool { member != .none }
     /// Stays true after the member has left.

@@ -48,6 +48,9 @@ struct TreeNodeState: ~Copyable {
         stripes.indices.contains(stripe) ? links.member(of: stripes[stripe].parent) ?? .none : .none
     }
 
+    /// True if `link` leads to a parent or backup in this member's site.
+    func isInSite(_ link: Int) -> Bool { links[checking: link]?.up?.isInSite == true }
+
     /// True if `link` is the parent, the candidate or a warm backup of any stripe.
     func isUpstream(_ link: Int) -> Bool { stripes.indices.contains { stripes[$0].uses(link) } }
 

@@ -11,6 +11,8 @@ enum Assignments {
             guard let offer = message.offers.first else { return }
             StreamTracking.follow(offer.ticket.epoch, in: &state)
         }
+        state.membership.sharesUplink = message.sharesUplink
+        state.membership.avoidsGroup = message.avoidsGroup
         var parents = [Int](repeating: -1, count: state.stripes.count)
         var backups = [[Int]](repeating: [], count: state.stripes.count)
         for offer in message.offers {
@@ -42,12 +44,21 @@ enum Assignments {
     ) {
         let isStarving = state.stripes[stripe].starvingSince != nil
         if link < 0 || link == state.stripes[stripe].parent {
-            if !isStarving { subscriptions.cancelCandidate(of: stripe, in: &state) }
+            if !isStarving {
+                subscriptions.cancelCandidate(of: stripe, in: &state)
+                // A stripe is not parked while it has a reason to move.
+                state.stripes[stripe].moveReason = nil
+            }
+            // If the parent has stopped the stripe, it would otherwise go back to where the first request began.
+            if isStarving, link >= 0, !state.stripes[stripe].isParked {
+                subscriptions.request(stripe, from: link, in: &state)
+            }
             return
         }
         let candidate = state.stripes[stripe].candidate
-        // A failover to a warm backup is not interrupted.
-        if isStarving, state.stripes[stripe].backups.warm.contains(candidate) { return }
+        // A failover to a warm backup is not interrupted, unless it would bring a second copy into the site.
+        let savesCopy = state.isInSite(link) && !state.isInSite(candidate)
+        if isStarving, !savesCopy, state.stripes[stripe].backups.warm.contains(candidate) { return }
         state.stripes[stripe].moveReason = nil
         if candidate != link { subscriptions.cancelCandidate(of: stripe, in: &state) }
         // The offered parent may have failed too, so a starving member does not wait long.

@@ -179,6 +179,8 @@ struct ParentFailover {
     mutating func completeMove(_ stripe: Int, in state: inout TreeNodeState) {
         let (old, new) = (state.stripes[stripe].parent, state.stripes[stripe].candidate)
         let (from, reason) = (state.parent(of: stripe), state.stripes[stripe].moveReason)
+        let wasStarving = state.stripes[stripe].starvingSince != nil
+        let wasEntry = old >= 0 && !state.isInSite(old)
         state.stripes[stripe].promoteCandidate(now: state.now)
         state.tally.moveCount += 1
         if old >= 0, old != new {
@@ -188,6 +190,9 @@ struct ParentFailover {
         }
         if let reason {
             state.outbox.reportMove(of: stripe, from: from, to: state.parent(of: stripe), reason: reason)
+        } else if wasStarving || wasEntry, state.membership.sharesUplink {
+            // The coordinator must know at once which entry receives, and which feed it may stop.
+            state.outbox.reportMove(of: stripe, from: from, to: state.parent(of: stripe), reason: .handover)
         }
         if state.stripes[stripe].ancestry.adoptCandidate() { ChildKeepalives.sendPath(stripe, in: &state) }
         state.outbox.post(.parentChanged(stripe: stripe, link: new))

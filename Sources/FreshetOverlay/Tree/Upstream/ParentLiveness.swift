@@ -6,6 +6,8 @@ struct ParentLiveness {
     /// A member whose timer fires later than this has stalled.
     private static let stallThreshold = Nanoseconds.milliseconds(5)
     private static let leastGrace = Nanoseconds.milliseconds(20)
+    /// A starving parent in the same site gets so much more time. If both failed over, two copies would enter.
+    private static let siteGrace = Nanoseconds.milliseconds(500)
 
     /// The parent's last packet or keepalive.
     private(set) var heardAt = Instant.zero
@@ -14,7 +16,7 @@ struct ParentLiveness {
     private(set) var packetAt: Instant?
     /// A moving average.
     private var packetIntervalNanoseconds: Int64 = 10_000_000
-    /// Since when the parent has said that it is starving itself.
+    /// From when the wait for a parent that is starving itself counts.
     private(set) var starvingSince: Instant?
     /// The levels between the parent and the root of the starving subtree.
     private(set) var starvingLevel: Int64 = 0
@@ -41,6 +43,11 @@ struct ParentLiveness {
         packetAt = now
     }
 
+    /// True when the next packet is overdue.
+    func isIdle(now: Instant) -> Bool {
+        packetAt.map { (now - $0).count > 2 * packetIntervalNanoseconds } ?? true
+    }
+
     mutating func noteAlive(now: Instant) { heardAt = now }
 
     /// A parked parent was activated. Its silence counts from when its answer can arrive.
@@ -48,8 +55,8 @@ struct ParentLiveness {
         (heardAt, packetAt) = (now + roundTrip * 3 / 2, now)
     }
 
-    mutating func noteStarving(level: UInt8, now: Instant) {
-        starvingSince = starvingSince ?? now
+    mutating func noteStarving(level: UInt8, isInSite: Bool = false, now: Instant) {
+        starvingSince = starvingSince ?? now + (isInSite ? Self.siteGrace : .zero)
         // In a loop the level grows without end, and so would the wait.
         starvingLevel = min(Int64(level), Int64(AncestorPath.countLimit))
     }

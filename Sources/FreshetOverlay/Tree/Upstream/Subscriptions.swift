@@ -20,6 +20,7 @@ struct Subscriptions {
         if let address = offer.inside { state.links.addPrivateAddress(address, to: link) }
         var up = state.links[link]?.up ?? UpLink(ticket: offer.ticket, random: &state.random, now: state.now)
         up.renew(offer.ticket)
+        up.isInSite = offer.isInSite
         state.links.entries[link]?.up = up
         return link
     }
@@ -30,8 +31,12 @@ struct Subscriptions {
     ) {
         guard state.links[link]?.up != nil, let address = state.links[link]?.address else { return }
         leaves.takeBack(StripeSet(stripe), from: address)
+        // FEC has no history, and must not move the start of the other stripes back.
+        let highest =
+            stripe < state.stripeCount
+            ? state.stripes[stripe].reception.highest : state.received.window.highest
         let start =
-            state.stripes[stripe].reception.highest.map { $0 &+ 1 }
+            highest.map { $0 &+ 1 }
             ?? state.received.startOfLateStripe(stripeCount: state.stripeCount, now: state.now)
         let isReady =
             state.links.entries[link]?.up?.want(stripe, from: start, fromKeyframe: fromKeyframe) == true

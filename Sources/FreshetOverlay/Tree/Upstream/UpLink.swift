@@ -26,6 +26,8 @@ struct UpLink {
     private(set) var tryCount = 0
     var heardAt: Instant
     var pingedAt: Instant
+    /// The parent is in this member's site.
+    var isInSite = false
     private var unansweredPing: Instant?
 
     init(ticket: Ticket, random: inout PRNG, now: Instant) {

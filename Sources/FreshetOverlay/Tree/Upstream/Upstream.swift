@@ -165,7 +165,8 @@ struct Upstream {
                 subscriptions.request(stripe, from: link, in: &state)
             } else if isStarving {
                 state.stripes[stripe].liveness.noteAlive(now: state.now)
-                state.stripes[stripe].liveness.noteStarving(level: keepalive.starvingLevel, now: state.now)
+                state.stripes[stripe].liveness.noteStarving(
+                    level: keepalive.starvingLevel, isInSite: state.isInSite(link), now: state.now)
             } else if !Self.isWithheld(stripe, keepalive, in: state) {
                 state.stripes[stripe].liveness.noteAlive(now: state.now)
                 if state.stripes[stripe].isStarving { failover.noteRecovery(stripe, in: &state) }
@@ -229,6 +230,8 @@ struct Upstream {
         let backups = state.stripes[stripe].backups.warm
         for step in backups.indices {
             let backup = backups[(max(detour - 1, 0) + step) % backups.count]
+            // What the whole site lacks, only its entry requests.
+            if state.isInSite(first), !state.isInSite(backup) { continue }
             if backup != first, state.links[backup]?.up?.phase == .open { return backup }
         }
         return first >= 0 ? first : nil

@@ -1,3 +1,4 @@
+import FreshetCoordinator
 import FreshetCore
 import FreshetOverlay
 import FreshetWire
