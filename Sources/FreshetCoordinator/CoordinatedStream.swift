@@ -61,7 +61,7 @@ package final class CoordinatedStream {
         let credential = coordinator.credential(for: join)
         if role == .viewer { noteViewer(credential.member, on: connection) }
         followTree(now: now)
-        directory.admit(connection, from: observed)
+        directory.admit(connection, from: observed, site: SiteID(join, at: observed))
         var welcome = WelcomeMessage()
         (welcome.member, welcome.ticketKey, welcome.features) = (credential.member, credential.key, .cache)
         welcome.reportMilliseconds = UInt32(DirectoryClient.keepaliveInterval.count / 1_000_000)
@@ -76,7 +76,9 @@ package final class CoordinatedStream {
     /// Takes a message of a client of the directory.
     package func receive(_ message: DirectoryMessage, from connection: UInt32, now: Instant) {
         followTree(now: now)
-        directory.receive(message, from: connection)
+        let isFull =
+            directory.clients[connection]?.site.map { coordinator.isCongested($0, now: now) } ?? false
+        directory.receive(message, from: connection, isUplinkFull: isFull)
     }
 
     /// `connection` has closed.

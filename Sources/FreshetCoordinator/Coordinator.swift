@@ -104,6 +104,7 @@ public struct Coordinator: ~Copyable {
         failover.advance(in: &tree)
         joining.rebuild.advance(in: &tree)
         Placement.retryOrphans(in: &tree)
+        SiteEntries.advance(&optimiser.swaps, in: &tree)
         congestion.advance(&optimiser.swaps, in: &tree)
         optimiser.advance(in: &tree)
     }
@@ -113,6 +114,7 @@ public struct Coordinator: ~Copyable {
         var deadline = earliest(tree.tickets.nextEra(after: tree.now), joining.takeover.deadline)
         deadline = earliest(deadline, earliest(GroupStart.deadline(in: tree), failover.deadline(in: tree)))
         deadline = earliest(deadline, earliest(tree.rebuildDeadline, tree.orphans.deadline))
+        deadline = earliest(deadline, tree.sites.reviewDeadline)
         return earliest(deadline, earliest(congestion.deadline, optimiser.deadline(in: tree)))
     }
 
@@ -163,6 +165,9 @@ public struct Coordinator: ~Copyable {
                 optimiser.noteGoodReport(from: member, in: &tree)
             }
             Failover.moveSlowChildren(report.slowChildren, of: member, in: &tree)
+            SiteMembership.note(report, from: member, in: &tree)
+            SiteEntries.notePath(of: member, in: &tree)
+            SiteExports.review(member, in: &tree)
             BridgePlacement.review(member, &optimiser.swaps, in: &tree)
             WarmBackups.improve(for: member, in: &tree)
             ColdBackupOffers.refresh(for: member, in: &tree)
@@ -219,6 +224,13 @@ public struct Coordinator: ~Copyable {
         guard let source = tree.source else { return [] }
         return Set(tree.stripes.flatMap { tree.forest.children(source, $0) }).map { tree.members[$0].id }
             .sorted()
+    }
+
+    /// The sites that its members are in.
+    package var sites: [SiteSummary] { SiteSummary.all(in: tree) }
+
+    func isCongested(_ site: SiteID, now: Instant) -> Bool {
+        tree.sites.index(of: site).map { now < tree.sites[$0].congestionDeadline } ?? false
     }
 
     /// The record of `member`; `nil` when it is not in the tree.

@@ -10,6 +10,7 @@ package struct HolderDirectory {
     package struct Client {
         /// Where the connection comes from.
         package let observed: PeerAddress
+        let site: SiteID?
         /// Its last report.
         package fileprivate(set) var report = HoldsMessage()
     }
@@ -32,8 +33,8 @@ package struct HolderDirectory {
     package init(awaitsNext: Bool) { source.awaitsNext = awaitsNext }
 
     /// Admits `connection`, and tells it the state of the stream.
-    package mutating func admit(_ connection: UInt32, from observed: PeerAddress) {
-        clients[connection] = Client(observed: observed)
+    package mutating func admit(_ connection: UInt32, from observed: PeerAddress, site: SiteID? = nil) {
+        clients[connection] = Client(observed: observed, site: site)
         var message = state(of: 0)
         message.seen = observed
         output.append((connection, message))
@@ -67,8 +68,10 @@ package struct HolderDirectory {
         self.origin = origin.map { ($0, epoch) }
     }
 
-    /// Takes a client's message.
-    package mutating func receive(_ message: DirectoryMessage, from connection: UInt32) {
+    /// Takes a client's message. While the uplink of its site is full, it is sent to no holder outside.
+    package mutating func receive(
+        _ message: DirectoryMessage, from connection: UInt32, isUplinkFull: Bool = false
+    ) {
         guard let client = clients[connection] else { return }
         switch message {
         case .holds(let report):
@@ -77,6 +80,11 @@ package struct HolderDirectory {
         case .locate(let epoch, let from):
             var answer = state(of: epoch)
             answer.holders = holders(of: answer.epoch, from: from, for: connection, at: client.observed)
+            if isUplinkFull, !answer.hasEnded {
+                answer.holders?.removeAll { clients[$0.ticket.parent.number]?.site != client.site }
+                // An empty list would say that nobody serves. The client asks again.
+                if answer.holders?.isEmpty == true { return }
+            }
             output.append((connection, answer))
         case .holders: break
         }
@@ -111,10 +119,10 @@ package struct HolderDirectory {
     }
 
     /// The peers that reach back to `from`, or else furthest, and then the source. Each client gets its own order, and
-    /// the same each time: load spreads, and a client keeps its holder.
+    /// the same each time: load spreads, and a client keeps its holder. Peers in its own site come first.
     private func holders(of epoch: UInt32, from: Int64, for asker: UInt32, at origin: PeerAddress) -> [Holder]
     {
-        var found: [(holder: Holder, isSure: Bool, start: Int64, order: UInt64)] = []
+        var found: [(holder: Holder, isSure: Bool, start: Int64, order: UInt64, isInSite: Bool)] = []
         for connection in servers where connection != asker {
             guard let client = clients[connection], let route = client.route(from: origin),
                 let holding = client.report.holdings.first(where: { $0.epoch == epoch }),
@@ -127,11 +135,15 @@ package struct HolderDirectory {
             let holder = Holder(
                 address: route.address, pin: report.pin, ticket: ticket, holding: holding,
                 isSource: report.isSource)
+            let isInSite = client.site != nil && client.site == clients[asker]?.site
             let order = SipKey(low: UInt64(asker), high: 0).derived(for: UInt64(connection)).low
-            found.append((holder, route.isSure, max(from, holding.first), order))
+            found.append((holder, route.isSure, max(from, holding.first), order, isInSite))
         }
         found.sort { ($0.start, $0.order) < ($1.start, $1.order) }
-        let peers = found.filter { !$0.holder.isSource }
+        let near = found.filter(\.isInSite).prefix(HoldersMessage.holderLimit / 2)
+        let peers = (near + found.filter { peer in !near.contains { $0.order == peer.order } }).filter {
+            !$0.holder.isSource
+        }
         let doubtful = peers.filter { !$0.isSure }.prefix(HolderDirectory.doubtfulLimit)
         let sure = peers.filter(\.isSure).prefix(HoldersMessage.holderLimit - 1 - doubtful.count)
         let origin = found.filter(\.holder.isSource).prefix(1)

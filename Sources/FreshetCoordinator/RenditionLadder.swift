@@ -33,6 +33,10 @@ package struct RenditionLadder {
         }
         for tree in trees {
             tree.coordinator.offer(tree.rendition == .source && offers.count == 1 ? [] : offers, now: now)
+            guard let next = offers.last(where: { $0.rendition > tree.rendition }),
+                let higher = trees.first(where: { $0.rendition == next.rendition })
+            else { continue }
+            SiteRenditions.update(&tree.coordinator.tree, below: higher.coordinator.tree)
         }
     }
 

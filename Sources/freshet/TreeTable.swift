@@ -50,12 +50,15 @@ struct TreeTable {
             },
             Column(title: "SERVED", priority: 9, isOptional: true) { count($0["cache"]?["served"]) },
             Column(title: "HEALED", priority: 8, isOptional: true) { count($0["cache"]?["healed"]) },
+            Column(title: "SITE", priority: 11, isOptional: true) { string($0["site"]) },
             Column(title: "ADDRESS", priority: 16) { string($0["address"]) },
         ]
     }
 
     /// Levels beyond this are not indented further.
     private static let indentLimit = 10
+    /// So many sites have a line in the summary.
+    private static let siteLimit = 6
 
     /// The stream's state and counts, in two lines.
     let summary: [String]
@@ -71,7 +74,9 @@ struct TreeTable {
         let trees = pages.map(TreeTable.members)
         let rows = zip(pages, trees).flatMap { TreeTable.rows(TreeTable.addCaches(of: $0, to: $1)) }
         rowCount = rows.count
-        summary = TreeTable.summary(pages, Array(trees.joined())) + TreeTable.renditions(pages)
+        summary =
+            TreeTable.summary(pages, Array(trees.joined())) + TreeTable.renditions(pages)
+            + TreeTable.sites(pages)
         let names = rows.map { row in
             String(repeating: " ", count: min(row.indent, TreeTable.indentLimit))
                 + (TreeTable.number(row.member["member"]) ?? "-")
@@ -131,6 +136,28 @@ struct TreeTable {
         }
         let switchCount = pages.reduce(0) { $0 &+ (integer($1["switches"]) ?? 0) }
         return ["viewers: \(viewers.joined(separator: ", ")); \(switchCount) switches"]
+    }
+
+    /// A line for each site, first those that are congested or take the most copies.
+    private static func sites(_ pages: [JSONValue]) -> [String] {
+        let lines = pages.flatMap { page -> [(rank: Int64, text: String)] in
+            guard case .array(let sites)? = page["sites"] else { return [] }
+            let rendition = pages.count > 1 ? " (\(string(page["rendition"]) ?? "source"))" : ""
+            return sites.map { site in
+                let percent = integer(site["copiesPercent"]) ?? 0
+                let isCongested = site["congested"] == .boolean(true)
+                let counts =
+                    "members \(number(site["members"]) ?? "-"), copies \(percent / 100).\(percent / 10 % 10)"
+                return (
+                    isCongested ? .max : percent,
+                    "site \(string(site["name"]) ?? "-")\(rendition): \(counts)"
+                        + (isCongested ? ", congested" : "")
+                )
+            }
+        }
+        let rest =
+            lines.count > siteLimit ? ["and \(lines.count - siteLimit) more; --json lists all sites"] : []
+        return lines.sorted { $0.rank > $1.rank }.prefix(siteLimit).map(\.text) + rest
     }
 
     /// Gives each member its entry of `caches` as `cache`. Seeds and viewers on TCP are not in the tree, and get rows.

@@ -37,10 +37,15 @@ struct CongestionReview {
         if wasCongested, !health.isCongested { Self.noteRecovery(of: member, &swaps, in: &tree) }
         for stripe in lossy where health.isCongested || health.poorReportCount >= 2 {
             guard let parent = tree.members.index(of: stripe.parent), parent != member,
-                health.excusedUntil <= now
+                health.excusedUntil <= now,
+                !SiteCongestion.explainsLoss(of: member, Int(stripe.stripe), in: tree)
             else { continue }
             tree.members[parent].health.noteLossyChild(
                 .init(member: id, place: stripe, at: now), since: now - Self.evidenceInterval)
+        }
+        // Another parent has not helped, and all members below an entry share its loss.
+        if !health.isCongested, health.poorReportCount > 3, Self.hasWellParents(member, in: tree) {
+            _ = SiteCongestion.review(member, &swaps, in: &tree)
         }
         guard health.isCongested || health.isUplinkFull else { return }
         suspects.insert(id)
@@ -66,6 +71,12 @@ struct CongestionReview {
         deadline = suspects.isEmpty ? nil : tree.now + Self.reviewInterval
     }
 
+    private static func hasWellParents(_ member: Int, in tree: borrowing TreeModel) -> Bool {
+        tree.stripes.compactMap { tree.forest.parent(member, $0) }.allSatisfy {
+            tree.members[$0].health.isWell
+        }
+    }
+
     /// If `member` has recovered by a move, its former parent may be the cause. Two such cases limit that parent.
     private static func noteRecovery(of member: Int, _ swaps: inout SwapSchedule, in tree: inout TreeModel) {
         let (id, now) = (tree.members[member].id, tree.now)
@@ -89,9 +100,13 @@ struct CongestionReview {
             guard let parent = tree.members.index(of: report.parent), tree.members[parent].health.isWell
             else { continue }
             if reviewUplink(of: parent, &swaps, in: &tree) { return }
+            // The exports of a site may each have another parent, and still share its uplink.
+            if SiteExports.copyCount(at: parent, in: tree) > 1, !tree.members.shareSite(parent, member) {
+                _ = SiteExports.reduce(at: parent, in: &tree)
+            }
             links.append((Int(report.stripe), parent))
         }
-        if links.isEmpty || health.isWithdrawn { return }
+        if links.isEmpty || health.isWithdrawn || SiteCongestion.review(member, &swaps, in: &tree) { return }
         tree.members[member].health.isWithdrawn = true
         LoadShedding.shedChildren(of: member, &swaps, in: &tree)
         for (stripe, parent) in links where (tree.forest.parent(member, stripe) ?? parent) == parent {
@@ -144,6 +159,9 @@ struct CongestionReview {
     private static func limitUplink(
         of member: Int, to slots: Int, _ swaps: inout SwapSchedule, in tree: inout TreeModel
     ) {
+        if SiteExports.reduce(at: member, in: &tree) {
+            return tree.members[member].health.forgetUplinkEvidence()
+        }
         let least = member == tree.source ? tree.forest.stripeCount : 0
         tree.members[member].health.limitUplink(to: max(slots, least), penalty: uplinkPenalty, now: tree.now)
         LoadShedding.shedChildren(of: member, &swaps, in: &tree)

@@ -27,7 +27,8 @@ enum LoadShedding {
             // Nobody outside this subtree has a slot, so the child with the most replaces the member.
             guard let parent = tree.forest.parent(member, stripe),
                 let successor = left.filter({
-                    tree.isOfferable($0) && tree.members.canReach(parent, from: $0)
+                    tree.isOfferable($0) && tree.site(of: $0) == tree.site(of: member)
+                        && tree.members.canReach(parent, from: $0)
                 })
                 .max(by: { tree.members[$0].slots.unusedCount < tree.members[$1].slots.unusedCount })
             else { continue }

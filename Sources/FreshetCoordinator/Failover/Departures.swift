@@ -74,6 +74,7 @@ struct Departures {
                 tree.setBackups(member, stripe, to: [])
                 tree.setParent(member, stripe, to: nil)
             }
+            SiteMembership.move(member, to: nil, in: &tree)
         }
     }
 
@@ -82,6 +83,7 @@ struct Departures {
         guard member != tree.source, !isScheduled(tree.members[member].id) else { return }
         removals.append((tree.members[member].id, tree.now + delay))
         tree.members[member].reputation.suspendedUntil = .distantFuture
+        tree.members[member].departure.isScheduled = true
         tree.reindex(member)
     }
 
@@ -113,7 +115,12 @@ struct Departures {
             tree.setBackups(member, stripe, to: [])
             let parent = tree.forest.parent(member, stripe)
             tree.setParent(member, stripe, to: nil)
-            if let parent { Signalling.release(member, from: parent, in: &tree) }
+            guard let parent else { continue }
+            if tree.site(of: member) != nil, !tree.members.shareSite(member, parent), !tree.run.hasEnded {
+                Signalling.stop(stripe, to: member, from: parent, in: &tree)
+            } else {
+                Signalling.release(member, from: parent, in: &tree)
+            }
         }
         var subtrees: [Subtree] = []
         for stripe in tree.stripes {
@@ -123,6 +130,7 @@ struct Departures {
                 subtrees.append(Subtree(root: tree.members[child].id, stripe: stripe, height: height))
             }
         }
+        SiteMembership.move(member, to: nil, in: &tree)
         tree.reindex(member)
         return subtrees
     }

@@ -33,11 +33,32 @@ struct Failover {
                 continue
             }
             tree.members[member].starvation.note(stripe, now: tree.now)
+            if Self.awaitsEntry(member, message, stripe, in: &tree) { continue }
             let parent = tree.members.index(of: message.parent) ?? tree.forest.parent(member, stripe)
             if let parent { noteComplaint(about: parent, by: member, in: &tree) }
             FailureDetector.probe(member, in: &tree)
-            Placement.reassign(member, stripe, awayFrom: parent, in: &tree)
+            // A new entry still names its old parent in the site.
+            let isEntry = tree.entry(above: member, stripe) == member
+            Placement.reassign(
+                member, stripe, awayFrom: isEntry ? tree.forest.parent(member, stripe) : parent, in: &tree)
+            if let parent, tree.hasParentInSite(member, stripe), !tree.members.shareSite(member, parent) {
+                Signalling.stop(stripe, to: member, from: parent, in: &tree)
+            }
         }
+    }
+
+    /// True if `member` starves because its whole site does. Only the entry and its children are then moved.
+    private static func awaitsEntry(
+        _ member: Int, _ message: StarvingMessage, _ stripe: Int, in tree: inout TreeModel
+    ) -> Bool {
+        guard let parent = tree.forest.parent(member, stripe), let entry = tree.entry(above: member, stripe),
+            entry != member
+        else { return false }
+        let isSubscribed = tree.members[parent].id == message.parent
+        if isSubscribed { tree.members[member].site.hasPeered = true }
+        guard tree.isDelivering(entry, stripe) else { return isSubscribed && parent != entry }
+        SiteMembership.noteFailure(of: member, below: parent, stripe, in: &tree)
+        return false
     }
 
     /// `member` has changed its parent by itself. The model follows, and the member gets new backups.
@@ -58,6 +79,13 @@ struct Failover {
         var stripes = StripeSet()
         for stripe in tree.stripes where message.stripes.has(stripe) {
             tree.acceptParent(member, stripe, parent)
+            // A parent that was cut off has missed the LEAVE, and would send a second copy for seconds.
+            if let former, former != parent, tree.site(of: member) != nil {
+                Signalling.stop(stripe, to: member, from: former, in: &tree)
+            }
+            if message.reason == .refused, let former, !tree.members.shareSite(member, parent) {
+                SiteMembership.noteFailure(of: member, below: former, stripe, in: &tree)
+            }
             if message.reason == .refused, tree.members[parent].slots.unusedCount < 0 {
                 // The member has stayed, but its slot was given away. Without another slot, the parent drops one child.
                 _ = ParentSearch.moving(member, stripe, excluding: [parent] + excluded, in: tree).attach(
@@ -96,6 +124,7 @@ struct Failover {
         tree.members[member].reception.badReportCount = 0
         for stripe in Monitoring.lossyStripes(of: report, in: tree).map({ Int($0.stripe) }) {
             guard let parent = tree.forest.parent(member, stripe) else { continue }
+            if SiteCongestion.explainsLoss(of: member, stripe, in: tree) { continue }
             // If the parent loses packets too, the fault is further up.
             if parent != tree.source, tree.members[parent].reception.badReportCount > 0 { continue }
             noteComplaint(about: parent, by: member, in: &tree)
@@ -111,6 +140,7 @@ struct Failover {
                     within: tree.configuration.complaintInterval, now: tree.now)
             else { continue }
             for stripe in tree.stripes where tree.forest.parent(child, stripe) == parent {
+                if SiteCongestion.explainsLoss(of: child, stripe, in: tree) { continue }
                 Placement.reassign(child, stripe, awayFrom: parent, in: &tree)
             }
         }
@@ -121,6 +151,7 @@ struct Failover {
         let wasSuspended = tree.isSuspended(parent)
         if parent != tree.source, tree.members[parent].disconnectedAt == nil,
             !tree.members[child].health.isCongested,
+            !tree.stripes.contains(where: { SiteCongestion.explainsLoss(of: child, $0, in: tree) }),
             tree.members[parent].reputation.noteComplaint(
                 by: tree.members[child].id, tree.configuration, now: tree.now)
         {

@@ -15,7 +15,9 @@ struct Succession {
     /// One for each stripe of `relay`, which is still in the tree.
     static func all(for relay: Int, in tree: borrowing TreeModel) -> [Succession] {
         let former = tree.members[relay].departure.formerChildren
-        guard Int(tree.members[relay].slots.childCount) + former.count > 1 else { return [] }
+        guard Int(tree.members[relay].slots.childCount) + former.count > 1, tree.site(of: relay) == nil else {
+            return []
+        }
         return tree.stripes.compactMap { stripe in
             guard let parent = tree.forest.parent(relay, stripe) else { return nil }
             return Succession(
@@ -47,7 +49,9 @@ struct Succession {
 
     /// True for the root of a subtree that is detached, too deep, or in a reserved slot.
     private func needsSuccessor(_ member: Int, in tree: borrowing TreeModel) -> Bool {
-        guard tree.forest[member, stripe].childCount > 0 else { return false }
+        guard tree.forest[member, stripe].childCount > 0, !tree.hasParentInSite(member, stripe) else {
+            return false
+        }
         guard let parent = tree.forest.parent(member, stripe) else { return true }
         return tree.isTooDeep(member, stripe) || ReservedSlots.reclaimableCount(of: parent, in: tree) < 0
     }
@@ -71,7 +75,8 @@ struct Succession {
     private func canSucceed(_ leaf: Int, below parent: Int, above roots: [Int], in tree: borrowing TreeModel)
         -> Bool
     {
-        guard tree.members[leaf].slots.childCount == 0, ReservedSlots.freeCount(of: leaf, in: tree) > 1,
+        guard tree.members[leaf].slots.childCount == 0, tree.site(of: leaf) == nil,
+            ReservedSlots.freeCount(of: leaf, in: tree) > 1,
             tree.members.canReach(parent, from: leaf), !tree.isStarving(leaf, stripe),
             tree.isSettled(leaf, stripe),
             tree.depth(parent, stripe) + 1 >= tree.leastDepth(of: leaf, stripe)

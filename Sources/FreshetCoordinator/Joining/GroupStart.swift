@@ -40,16 +40,19 @@ struct GroupStart {
     }
 
     /// The best member of each cluster, then the second best of each, and so on. Larger clusters come first, and
-    /// members that cannot forward last.
+    /// members that cannot forward last. A site is one cluster.
     private static func order(_ waiting: [Int], _ members: MemberTable) -> [Int] {
         // More slots are better, and then a shorter RTT.
         func rank(_ member: Int) -> (Int32, Int32, Int) {
             let roundTrip = members[member].ping.roundTripMicroseconds
             return (-members[member].slots.limit, roundTrip == 0 ? .max : roundTrip, member)
         }
-        let clusters = Dictionary(grouping: waiting) { members[$0].location.cluster }
-            .sorted { ($1.value.count, $0.key) < ($0.value.count, $1.key) }
-            .map { $0.value.sorted { rank($0) < rank($1) } }
+        let clusters = Dictionary(grouping: waiting) { member in
+            members[member].site.sharesUplink
+                ? ~UInt64(members[member].site.index ?? 0) : members[member].location.cluster
+        }
+        .sorted { ($1.value.count, $0.key) < ($0.value.count, $1.key) }
+        .map { $0.value.sorted { rank($0) < rank($1) } }
         var order: [Int] = []
         for round in 0..<(clusters.first?.count ?? 0) {
             order += clusters.prefix { round < $0.count }.map { $0[round] }

@@ -9,6 +9,8 @@ struct MemberDeparture: Sendable {
 
     /// When its `leave` came.
     var announcedAt: Instant?
+    /// It is about to be removed, because it leaves or has failed.
+    var isScheduled = false
     private(set) var formerChildren: [MemberID] = []
     private(set) var childLeftAt: Instant?
 

@@ -90,10 +90,15 @@ package struct MemberEndpoint: Sendable {
 
     /// A second address for `peer` to try: the private one behind the same NAT, or one on the peer's network.
     func alternateAddress(for peer: MemberEndpoint) -> PeerAddress? {
+        privateAddress(for: peer) ?? otherAddress(for: peer)
+    }
+
+    /// The address of its socket, if `peer` is behind the same NAT.
+    func privateAddress(for peer: MemberEndpoint) -> PeerAddress? {
         guard address.isSameHost(as: peer.address), let localAddress, let other = peer.localAddress,
             localAddress.isPrivate, other.isPrivate, !localAddress.isSameHost(as: address),
             localAddress != other
-        else { return otherAddress(for: peer) }
+        else { return nil }
         return localAddress
     }
 

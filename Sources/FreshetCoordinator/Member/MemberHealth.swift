@@ -60,7 +60,13 @@ struct MemberHealth: Sendable {
     mutating func limitUplink(to slots: Int, penalty: Nanoseconds, now: Instant) {
         let end = now + penalty * Int64(1 << min(uplinkLimitCount, 5))
         if uplinkLimit == nil { uplinkLimitCount += 1 }
-        (uplinkLimit, lossyChildren, isUplinkFull) = ((slots, end), [], false)
+        uplinkLimit = (slots, end)
+        forgetUplinkEvidence()
+    }
+
+    mutating func forgetUplinkEvidence() {
+        lossyChildren = []
+        isUplinkFull = false
     }
 
     /// Its congestion had a cause further up, which is gone.

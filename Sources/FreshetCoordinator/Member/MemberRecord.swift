@@ -11,6 +11,8 @@ package struct MemberRecord: Sendable {
     var disconnectedAt: Instant?
     /// It waits for the stream to start.
     var isWaiting = false
+    /// It has come from another tree of the stream, or from an earlier coordinator.
+    var hasResumed = false
     /// The record is free for another member.
     var isRemoved = false
 
@@ -20,6 +22,8 @@ package struct MemberRecord: Sendable {
     package internal(set) var reception = MemberReception()
     package internal(set) var reputation = MemberReputation()
     package internal(set) var ping = MemberPing()
+    package internal(set) var site = MemberSite()
+    var renditions = SiteRenditions.probes
     var starvation = MemberStarvation()
     var health = MemberHealth()
     var moves = MemberMoves()

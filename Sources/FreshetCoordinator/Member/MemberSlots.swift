@@ -19,6 +19,7 @@ package struct MemberSlots: Sendable {
 
     /// Slots without a child, reserved or not.
     var unusedCount: Int32 { limit - childCount }
+    var isStated: Bool { uplinkKilobits > 0 || streamLimit > 0 }
     var isUplinkKnown: Bool { uplinkKilobits > 0 || measuredKilobits > 0 }
     /// The members of `backupFor`, each once and in order.
     var backupUsers: [Int] { Set(backupFor).sorted().map { Int($0) } }
@@ -31,8 +32,10 @@ package struct MemberSlots: Sendable {
     }
 
     /// The slots that its stated limit and uplink allow. Without either, it has the default number, or fewer if that
-    /// exceeds three quarters of its measured uplink.
-    func capacity(streamKilobits: UInt32, _ configuration: CoordinatorConfiguration) -> Int {
+    /// exceeds three quarters of its measured uplink. Children in its own site do not use that.
+    func capacity(streamKilobits: UInt32, _ configuration: CoordinatorConfiguration, inSite: Bool = false)
+        -> Int
+    {
         func carried(by kilobits: UInt64) -> Int {
             Int(kilobits * UInt64(configuration.stripeCount) / UInt64(streamKilobits))
         }
@@ -43,7 +46,7 @@ package struct MemberSlots: Sendable {
             slots = min(slots, carried(by: UInt64(uplinkKilobits)))
         } else if slots == .max {
             slots = configuration.defaultChildren * stripes
-            if measuredKilobits > 0, streamKilobits > 0 {
+            if !inSite, measuredKilobits > 0, streamKilobits > 0 {
                 slots = min(slots, carried(by: UInt64(measuredKilobits) * 3 / 4))
             }
         }

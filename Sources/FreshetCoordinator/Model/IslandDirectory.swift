@@ -6,19 +6,18 @@ import FreshetWire
 /// A member names the bridge that it hears. One that does not, as in earlier releases, is taken to be on the island of
 /// a bridge in its own subnet.
 struct IslandDirectory {
-    /// A LAN as far as addresses tell: a /24 of IPv4 or a /64 of IPv6, and the NAT that it is behind.
+    /// A LAN as far as addresses tell: a /24 of IPv4 or a /64 of IPv6, and the site of its NAT.
     private struct Subnet: Hashable {
         private let isIPv4: Bool
         private let prefix: UInt64
-        private var nat: PeerAddress?
+        private var nat: SiteID?
 
         init(of record: MemberRecord) {
             let own =
                 record.endpoint.localAddress.flatMap { $0.isUnknown ? nil : $0 } ?? record.endpoint.address
             isIPv4 = own.isIPv4
             prefix = own.isIPv4 ? own.subnet : own.high
-            if !own.isSameHost(as: record.endpoint.address) { nat = record.endpoint.address }
-            nat?.port = 0
+            if !own.isSameHost(as: record.endpoint.address) { nat = SiteID(of: record.endpoint.address) }
         }
     }
 

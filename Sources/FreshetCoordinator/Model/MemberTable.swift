@@ -97,8 +97,24 @@ struct MemberTable {
         parent != source && records[parent].endpoint.isApart(from: records[child].endpoint)
     }
 
+    /// True if both are behind one uplink.
+    func shareSite(_ first: Int, _ second: Int) -> Bool {
+        records[first].site.sharesUplink && records[first].site.index == records[second].site.index
+    }
+
     func canReach(_ parent: Int, from child: Int) -> Bool {
-        records[parent].endpoint.accepts(records[child].endpoint) && !isApart(parent, from: child)
+        if shareSite(parent, child),
+            records[parent].endpoint.privateAddress(for: records[child].endpoint) != nil
+        {
+            return true
+        }
+        if records[parent].site.separation?.cause == .unreachable
+            || records[child].site.separation?.cause == .unreachable,
+            records[parent].site.id == records[child].site.id
+        {
+            return false
+        }
+        return records[parent].endpoint.accepts(records[child].endpoint) && !isApart(parent, from: child)
     }
 
     func alternateAddress(of member: Int, for peer: Int) -> PeerAddress? {

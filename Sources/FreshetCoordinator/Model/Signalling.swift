@@ -67,14 +67,19 @@ enum Signalling {
     }
 
     private static func state(for member: Int, in tree: borrowing TreeModel) -> StreamStateMessage {
-        tree.run.state(isWaiting: tree.members[member].isWaiting, era: tree.era, now: tree.now)
+        var state = tree.run.state(isWaiting: tree.members[member].isWaiting, era: tree.era, now: tree.now)
+        if !state.renditions.isEmpty {
+            tree.members[member].renditions.adjust(
+                &state.renditions, above: Rendition.split(tree: tree.configuration.stream).rendition)
+        }
+        return state
     }
 
     // MARK: Parents
 
     /// Tells `member` its parents and warm backups on `stripes`, and tells those of it.
     static func assign(_ member: Int, _ stripes: StripeSet, isFirst: Bool = false, in tree: inout TreeModel) {
-        var message = AssignMessage()
+        var message = siteState(for: member, in: tree)
         message.stripes = stripes.subtracting(tree.members[member].moves.unannounced)
         if message.stripes.isEmpty { return }
         var parents: [Int] = []
@@ -91,17 +96,37 @@ enum Signalling {
             message.offers.append(
                 offer(parent, to: member, stripes: link.stripes, backupStripes: link.backupStripes, in: &tree)
             )
-            // A backup is told only for hole punching.
+            // A backup is told only for hole punching and pacing.
             let hasNAT =
                 tree.members[parent].endpoint.reach == .mapped || tree.members[member].endpoint.reach != .open
-            if !link.stripes.isEmpty || hasNAT { send(.forward(link), to: parent, in: &tree) }
+            if !link.stripes.isEmpty || hasNAT || link.isPaced { send(.forward(link), to: parent, in: &tree) }
         }
         send(isFirst ? .assign(message) : .regraft(message), to: member, in: &tree)
+    }
+
+    /// Sends an assignment that changes no parent.
+    static func sendSiteState(to member: Int, in tree: inout TreeModel) {
+        send(.regraft(siteState(for: member, in: tree)), to: member, in: &tree)
+    }
+
+    private static func siteState(for member: Int, in tree: borrowing TreeModel) -> AssignMessage {
+        var message = AssignMessage()
+        guard let site = tree.site(of: member) else { return message }
+        message.sharesUplink = true
+        message.avoidsGroup = !tree.sites[site].usesGroup
+        return message
     }
 
     /// Tells `parent` what it still owes `child`. It may give the child's other slots away.
     static func release(_ child: Int, from parent: Int, in tree: inout TreeModel) {
         send(.forward(forward(to: child, by: parent, in: tree)), to: parent, in: &tree)
+    }
+
+    /// `child` has failed or gets nothing. Its parent would go on sending `stripe` across an uplink for seconds.
+    static func stop(_ stripe: Int, to child: Int, from parent: Int, in tree: inout TreeModel) {
+        var message = forward(to: child, by: parent, in: tree)
+        message.stoppedStripes = StripeSet(stripe)
+        send(.forward(message), to: parent, in: &tree)
     }
 
     /// The addresses of `parent`, with a new ticket for `member`.
@@ -114,9 +139,15 @@ enum Signalling {
             backupStripes: backupStripes, era: tree.era, serial: tree.tickets.nextSerial(),
             seenAt: tree.members[member].endpoint.ticketAddress(now: tree.now),
             isPortKnown: tree.members[member].endpoint.isPortKnown, key: tree.tickets.key(of: id))
-        return ParentOffer(
+        var offer = ParentOffer(
             member: id, address: tree.members[parent].endpoint.address,
             inside: tree.members.alternateAddress(of: parent, for: member), ticket: ticket)
+        offer.isInSite = tree.members.shareSite(parent, member)
+        // Without its NAT's port, the public address would not tell it from its neighbours.
+        if offer.isInSite, tree.members[parent].endpoint.reach == .closed, let address = offer.inside.take() {
+            offer.address = address
+        }
+        return offer
     }
 
     private static func forward(to child: Int, by parent: Int, in tree: borrowing TreeModel) -> ForwardMessage
@@ -127,9 +158,21 @@ enum Signalling {
             if tree.forest.parent(child, stripe) == parent { primary.insert(StripeSet(stripe)) }
             if tree.forest[child, stripe].hasBackup(parent) { backup.insert(StripeSet(stripe)) }
         }
-        return ForwardMessage(
+        var message = ForwardMessage(
             child: tree.members[child].id, address: tree.members[child].endpoint.address,
             inside: tree.members.alternateAddress(of: child, for: parent), stripes: primary,
             backupStripes: backup, isGone: isRemoved)
+        message.isPaced = !primary.union(backup).isEmpty && needsPacing(from: parent, to: child, in: tree)
+        return message
+    }
+
+    /// True if the link crosses the uplink of a site, or of a network in which more members are likely.
+    private static func needsPacing(from parent: Int, to child: Int, in tree: borrowing TreeModel) -> Bool {
+        if tree.members.shareSite(parent, child) { return false }
+        if tree.site(of: child) != nil || SiteExports.isLimited(parent, in: tree) { return true }
+        if tree.members[child].site.separation?.cause == .unreachable { return true }
+        // A member joins a group only when it has caught up.
+        guard let id = tree.members[child].site.id, tree.run.multicast.group == nil else { return false }
+        return !id.isPublic && !tree.sites.ofSource.contains(id)
     }
 }

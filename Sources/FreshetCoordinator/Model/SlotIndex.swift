@@ -7,7 +7,15 @@ struct SlotIndex {
     private(set) var spare: [Int32] = []
     private var positionInSpare: [Int32] = []
 
-    init(stripeCount: Int) { buckets = Buckets(stripeCount: stripeCount) }
+    private let stripeCount: Int
+
+    init(stripeCount: Int) {
+        self.stripeCount = stripeCount
+        buckets = Buckets(stripeCount: 2 * stripeCount)
+    }
+
+    /// The free slots of members that share an uplink are filed apart, as if they were of this further stripe.
+    func exports(of stripe: Int) -> Int { stripeCount + stripe }
 
     func hasFreeSlots(stripe: Int, depth: Int) -> Bool { buckets.offers(stripe: stripe, depth: depth) > 0 }
 

@@ -19,6 +19,7 @@ struct TreeModel: ~Copyable {
     private(set) var slotIndex: SlotIndex
     var slotTotals: SlotTotals
     var islands = IslandDirectory()
+    var sites: SiteDirectory
     var run = SourceRun()
     var tickets: TicketIssuer
     var outbox = ControlOutbox()
@@ -39,6 +40,7 @@ struct TreeModel: ~Copyable {
         forest = Forest(stripeCount: configuration.totalStripes)
         slotIndex = SlotIndex(stripeCount: configuration.totalStripes)
         slotTotals = SlotTotals(stripeCount: configuration.totalStripes)
+        sites = SiteDirectory(stripeCount: configuration.totalStripes)
         tickets = TicketIssuer(key: key, firstEra: configuration.firstEra)
     }
 
@@ -49,12 +51,12 @@ struct TreeModel: ~Copyable {
     /// Members that receive well may be moved.
     var allowsOptimisation: Bool { !isRebuilding && configuration.moveBudgetPerSecond > 0 }
 
-    /// One level more than a full tree of these members.
+    /// One level more than a full tree of these members, and another if sites restrict its shape.
     var targetDepth: Int {
         guard !isRebuilding, let depth = slotTotals.fullDepth(memberCount: members.count) else {
             return configuration.depthLimit
         }
-        return min(depth + 1, configuration.depthLimit)
+        return min(depth + (sites.sharingCount > 0 ? 2 : 1), configuration.depthLimit)
     }
 
     // MARK: Positions
@@ -90,7 +92,45 @@ struct TreeModel: ~Copyable {
         return depth(bridge, stripe)
     }
 
+    // MARK: Sites
+
+    /// The site of `member`, if it shares an uplink with others.
+    func site(of member: Int) -> Int? { members[member].site.sharesUplink ? members[member].site.index : nil }
+
+    func hasParentInSite(_ member: Int, _ stripe: Int) -> Bool {
+        forest.parent(member, stripe).map { members.shareSite(member, $0) } ?? false
+    }
+
+    func childrenInSite(_ member: Int, _ stripe: Int) -> [Int] {
+        forest.children(member, stripe).filter { members.shareSite(member, $0) }
+    }
+
+    /// Where the stream of `member` enters its site, which may be the member itself.
+    func entry(above member: Int, _ stripe: Int) -> Int? {
+        guard site(of: member) != nil else { return nil }
+        var current = member
+        while let parent = forest.parent(current, stripe) {
+            guard members.shareSite(current, parent) else { return current }
+            current = parent
+        }
+        return nil
+    }
+
+    func isSiteCongested(_ member: Int) -> Bool {
+        site(of: member).map { now < sites[$0].congestionDeadline } ?? false
+    }
+
     // MARK: Conditions
+
+    /// True when `member` is about to be removed.
+    func isLeaving(_ member: Int) -> Bool { members[member].departure.isScheduled }
+
+    func isAlive(_ member: Int) -> Bool { !isLeaving(member) && !members[member].ping.isSilent(now: now) }
+
+    /// True when nothing shows that `member` lacks `stripe`.
+    func isDelivering(_ member: Int, _ stripe: Int) -> Bool {
+        members[member].connection != nil && isAlive(member) && !isStarving(member, stripe)
+    }
 
     func isSuspended(_ member: Int) -> Bool { members[member].reputation.isSuspended(now: now) }
 
@@ -164,11 +204,13 @@ struct TreeModel: ~Copyable {
         if let old = forest.parent(member, stripe) {
             if old == parent { return }
             forest.unlink(member, stripe)
+            sites.noteLink(from: old, to: member, stripe, exists: false, members, now: now)
             members[old].slots.childCount -= 1
             reindex(old)
         }
         if let parent {
             forest.link(member, below: parent, stripe)
+            sites.noteLink(from: parent, to: member, stripe, exists: true, members, now: now)
             members[parent].slots.childCount += 1
             reindex(parent)
         }
@@ -186,6 +228,23 @@ struct TreeModel: ~Copyable {
             setParent(root, stripe, to: nil)
         }
         setParent(member, stripe, to: parent)
+    }
+
+    /// Moves `member` to the site `id`, or to none. It keeps its parents and children.
+    mutating func setSite(_ member: Int, to id: SiteID?) {
+        noteLinks(of: member, exist: false)
+        sites.remove(member, &members)
+        if let id { sites.add(member, to: id, &members) }
+        noteLinks(of: member, exist: true)
+    }
+
+    private mutating func noteLinks(of member: Int, exist: Bool) {
+        for stripe in stripes {
+            for child in [member] + forest.children(member, stripe) {
+                guard let parent = forest.parent(child, stripe) else { continue }
+                sites.noteLink(from: parent, to: child, stripe, exists: exist, members, now: now)
+            }
+        }
     }
 
     /// Replaces the warm backups of `member`.
@@ -255,13 +314,15 @@ struct TreeModel: ~Copyable {
         guard depth < Buckets.depthCount, !members[member].isRemoved else { return -1 }
         if members[member].slots.isHome(stripe) {
             if ParentSearch(stripe: stripe).fits(member, in: self) {
-                return Buckets.key(offering: members[member].location.cell, stripe: stripe, depth: depth)
+                let layer = SiteExports.isLimited(member, in: self) ? slotIndex.exports(of: stripe) : stripe
+                return Buckets.key(offering: members[member].location.cell, stripe: layer, depth: depth)
             }
             if ParentSearch(stripe: stripe, slot: .backup).fits(member, in: self) {
                 return Buckets.backupKey(stripe: stripe, depth: depth)
             }
             if member == source || members[member].slots.limit != 0 { return -1 }
         }
+        if hasParentInSite(member, stripe) { return -1 }
         return forest[member, stripe].childCount == 0 ? Buckets.leafKey(stripe: stripe, depth: depth) : -1
     }
 }

@@ -20,6 +20,8 @@ struct BridgePlacement {
         let mediaStripes = tree.stripes.dropLast(tree.configuration.hasParity ? 1 : 0)
         let inverted = mediaStripes.filter {
             tree.forest.isAttached(bridge, $0) && tree.depth(member, $0) < tree.depth(bridge, $0)
+                // A bridge that does not forward cannot be the entry of its site.
+                && (tree.members[bridge].slots.limit > 0 || tree.entry(above: bridge, $0) != member)
         }
         if inverted.isEmpty, tree.members[member].reception.paths.fed == .island {
             tree.islands.noteSuccess(for: id)
@@ -77,6 +79,8 @@ struct BridgePlacement {
     }
 
     private func move(_ moved: Int, _ search: ParentSearch, in tree: inout TreeModel) -> Bool {
+        var search = search
+        search.addsExports = false
         guard let parent = search.best(for: moved, in: &tree), tree.isSettled(parent, stripe) else {
             return false
         }
@@ -89,11 +93,15 @@ struct BridgePlacement {
     private func promote(_ promoted: Int, _ swaps: inout SwapSchedule, in tree: inout TreeModel) -> Bool {
         guard let parent = tree.forest.parent(member, stripe),
             let formerParent = tree.forest.parent(promoted, stripe),
-            tree.isOfferable(parent), tree.members.canReach(parent, from: promoted)
+            tree.site(of: promoted) == tree.site(of: member),
+            tree.isOfferable(parent) || tree.hasParentInSite(member, stripe),
+            tree.members.canReach(parent, from: promoted)
         else { return false }
         tree.setParent(member, stripe, to: nil)
         tree.setParent(promoted, stripe, to: parent)
-        let search = searchBelowBridge(in: tree)
+        var search = searchBelowBridge(in: tree)
+        search.staysInSite = tree.site(of: member) != nil
+        search.addsExports = false
         var choices = ReservedSlots.reclaimableCount(of: promoted, in: tree) > 0 ? [promoted] : []
         if let free = search.best(for: member, in: &tree), tree.isSettled(free, stripe) {
             choices.append(free)

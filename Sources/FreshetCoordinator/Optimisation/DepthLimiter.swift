@@ -48,7 +48,7 @@ struct DepthLimiter {
             scanPosition = member + 1
             let depth = tree.depth(member, tree.members[member].slots.home ?? 0)
             guard depth > target, depth < Forest.detached else { continue }
-            tree.noteTooDeep(member)
+            tree.noteTooDeep(tree.entry(above: member, tree.members[member].slots.home ?? 0) ?? member)
             count += 1
         }
     }
@@ -72,6 +72,7 @@ struct DepthLimiter {
         guard let parent = tree.forest.parent(member, stripe) else { return false }
         var search = ParentSearch.moving(member, stripe, excluding: [parent], in: tree)
         search.leastDepth = tree.leastDepth(of: member, stripe) - 1
+        search.addsExports = SiteExports.isExport(to: member, stripe, in: tree)
         let parentDepth = tree.depth(member, stripe) - 1
         for limit in [min(parentDepth, tree.targetDepth - search.height), parentDepth] where limit > 0 {
             search.depthBelow = limit

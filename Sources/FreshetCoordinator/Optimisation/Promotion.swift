@@ -41,6 +41,7 @@ struct Promotion {
     /// new parent to settle.
     func takeFreeSlot(isUrgent: Bool, in tree: inout TreeModel) -> Bool {
         var search = ParentSearch(stripe: stripe, excluded: [parent], height: height, depthBelow: depth)
+        search.addsExports = SiteExports.isExport(to: member, stripe, in: tree)
         // A shorter path may be a level deeper, within the target depth.
         if !tree.isNeededBridge(member), depth + height < tree.targetDepth { search.depthBelow += 1 }
         search.leastDepth = tree.leastDepth(of: member, stripe) - 1
@@ -49,6 +50,12 @@ struct Promotion {
         }
         let delay = Int64(tree.forest[member, stripe].delay)
         let savesLevel = tree.depth(next, stripe) + 1 < depth
+        if tree.hasParentInSite(member, stripe), !savesLevel { return false }
+        if !isUrgent,
+            SiteExports.copyCount(at: next, in: tree) >= max(1, SiteExports.copyCount(at: parent, in: tree))
+        {
+            return false
+        }
         let wanted =
             savesLevel ? 0 : max(Self.leastGain, delay * Int64(tree.configuration.moveGainPerMille) / 1000)
         guard delay - Int64(tree.delay(of: member, below: next, stripe)) >= wanted else { return false }

@@ -39,8 +39,10 @@ struct SwapSchedule {
             Signalling.release(swap.promoted, from: swap.formerParent, in: &tree)
         }
         tree.members[swap.parent].moves.childSwappedAt = tree.now
+        // Within a site, the uplink may carry both until the demoted member has moved.
+        let isUrgent = swap.children.isEmpty && tree.members.shareSite(swap.promoted, swap.demoted)
         // This comes first: the move gives others new backups, and those messages must not name their new parents yet.
-        schedule(.children, of: swap.map { tree.members[$0].id }, in: &tree)
+        schedule(isUrgent ? .demoted : .children, of: swap.map { tree.members[$0].id }, in: &tree)
         Placement.completeMove(swap.promoted, swap.stripe, in: &tree)
         tree.tally.exchangeCount += 1
     }
@@ -64,7 +66,9 @@ struct SwapSchedule {
             case .children:
                 Self.announce(swap.children, below: swap.promoted, swap.stripe, in: &tree)
                 schedule(.demoted, of: swap, in: &tree)
-            case .demoted: Self.announce([swap.demoted], below: swap.destination, swap.stripe, in: &tree)
+            case .demoted:
+                Self.announce([swap.demoted], below: swap.destination, swap.stripe, in: &tree)
+                SiteEntries.completeReplacement(swap, in: &tree)
             }
         }
     }

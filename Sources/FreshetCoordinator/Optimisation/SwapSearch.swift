@@ -39,7 +39,7 @@ struct SwapSearch {
     }
 
     private func isMovable(_ member: Int, in tree: borrowing TreeModel) -> Bool {
-        tree.members[member].location.isReliable
+        tree.members[member].location.isReliable && tree.site(of: member) == nil
             && !tree.members[member].moves.hasMoved(within: Self.moveInterval, now: tree.now)
     }
 

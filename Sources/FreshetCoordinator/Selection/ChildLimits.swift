@@ -49,9 +49,10 @@ struct ChildLimits {
     }
 
     private static func limit(of member: Int, in tree: borrowing TreeModel) -> Int {
-        guard tree.members[member].endpoint.reach != .closed else { return 0 }
+        let inSite = tree.members[member].site.sharesUplink
+        guard inSite || tree.members[member].endpoint.reach != .closed else { return 0 }
         let capacity = tree.members[member].slots.capacity(
-            streamKilobits: tree.run.kilobits, tree.configuration)
+            streamKilobits: tree.run.kilobits, tree.configuration, inSite: inSite)
         return min(capacity, tree.members[member].health.slotCeiling)
     }
 }

@@ -16,9 +16,10 @@ enum ColdBackupOffers {
             isDue(for: member, in: tree)
         else { return }
         tree.members[member].coldBackupsGiven = (tree.now, tree.run.epoch)
-        var parents = draw(for: member, in: tree)
+        let staysInSite = tree.stripes.allSatisfy { SiteBackups.stayInSite(member, $0, in: tree) }
+        var parents = draw(for: member, staysInSite: staysInSite, in: tree)
         // The source is full now, but it alone has the stream when all its children have failed.
-        if needsNoHolePunching(source, from: member, in: tree) { parents.append(source) }
+        if !staysInSite, needsNoHolePunching(source, from: member, in: tree) { parents.append(source) }
         let all = StripeSet(first: tree.forest.stripeCount)
         let offers = parents.map {
             Signalling.offer($0, to: member, stripes: [], backupStripes: all, in: &tree)
@@ -37,16 +38,20 @@ enum ColdBackupOffers {
         return tree.now - given.at >= min(age, refreshInterval)
     }
 
-    private static func draw(for member: Int, in tree: borrowing TreeModel) -> [Int] {
+    private static func draw(for member: Int, staysInSite: Bool, in tree: borrowing TreeModel) -> [Int] {
         let spare = tree.slotIndex.spare
-        guard !spare.isEmpty else { return [] }
+        let neighbours = staysInSite ? tree.site(of: member).map { tree.sites[$0].members } : nil
+        let choiceCount = neighbours?.count ?? spare.count
+        guard choiceCount > 0 else { return [] }
         let count = min(tree.configuration.coldBackupCount, ColdBackupsMessage.offerLimit) - 1
-        let search = ParentSearch(stripe: tree.members[member].slots.home ?? 0, slot: .unused)
+        let search = ParentSearch(
+            stripe: tree.members[member].slots.home ?? 0, slot: .unused, staysInSite: staysInSite)
         // With a separate generator, a seed gives the same tree with and without cold backups.
         var random = tree.random.split(by: UInt64(tree.tickets.serial))
         var found: [Int] = []
         for _ in 0..<drawCount where found.count < count {
-            let candidate = Int(spare[Int(random.below(UInt64(spare.count)))])
+            let position = Int(random.below(UInt64(choiceCount)))
+            let candidate = neighbours?[position] ?? Int(spare[position])
             guard candidate != tree.source, !found.contains(candidate),
                 search.accepts(candidate, for: member, in: tree),
                 needsNoHolePunching(candidate, from: member, in: tree)

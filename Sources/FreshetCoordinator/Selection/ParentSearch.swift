@@ -26,7 +26,20 @@ struct ParentSearch {
     var leastDepth = 0
     /// Prefers a backup that need not reserve a further slot. On one LAN all members rank the candidates alike, and the
     /// best parents would otherwise reserve half of their slots.
-    var spreadsBackups = false
+    var isForBackup = false
+    /// Only this member or its subtree.
+    var root: Int?
+    /// Whether the parent is in the member's site or outside it; `nil` for the side that its present parent is on.
+    var staysInSite: Bool?
+    /// A member of another site will do if nobody else has a slot.
+    var addsExports = true
+
+    /// The same search within the member's site.
+    var inSite: Self {
+        var search = self
+        search.staysInSite = true
+        return search
+    }
 
     /// A search for `member` with its subtree.
     static func moving(_ member: Int, _ stripe: Int, excluding: [Int] = [], in tree: borrowing TreeModel)
@@ -51,13 +64,29 @@ struct ParentSearch {
 
     /// The best parent for `member` in a sample of the tree; `nil` if none has a slot.
     func best(for member: Int, in tree: inout TreeModel) -> Int? {
+        if staysInSite ?? tree.hasParentInSite(member, stripe) {
+            return SiteSearch(conditions: self).best(for: member, in: &tree)
+        }
+        var found = sample(for: member, ofExports: false, in: &tree)
+        if found.isEmpty, tree.sites.sharingCount > 0 {
+            // The successors' reservations do not keep entries from the source.
+            if !isForBackup, let source = tree.source, using(.unused).accepts(source, for: member, in: tree) {
+                return source
+            }
+            if addsExports { found = sample(for: member, ofExports: true, in: &tree) }
+        }
+        return cheapest(of: found, for: member, in: tree)
+    }
+
+    private func sample(for member: Int, ofExports: Bool, in tree: inout TreeModel) -> [Int] {
+        let layer = ofExports ? tree.slotIndex.exports(of: stripe) : stripe
         var found: [Int] = []
         var levelsWithChoice = 0
         for depth in 0..<min(depthBelow, tree.configuration.depthLimit) where depth >= leastDepth {
-            guard tree.slotIndex.hasFreeSlots(stripe: stripe, depth: depth) else { continue }
+            guard tree.slotIndex.hasFreeSlots(stripe: layer, depth: depth) else { continue }
             let cell = tree.members[member].location.cell
             for candidate in tree.slotIndex.candidates(
-                near: cell, stripe: stripe, depth: depth, random: &tree.random)
+                near: cell, stripe: layer, depth: depth, random: &tree.random)
             where accepts(candidate, for: member, in: tree) {
                 found.append(candidate)
             }
@@ -68,10 +97,10 @@ struct ParentSearch {
         if found.isEmpty {
             // A member with uplink to spare may forward a second stripe (Magharei and Rejaie).
             found = tree.slotIndex.someSpare(random: &tree.random).filter {
-                accepts($0, for: member, in: tree)
+                SiteExports.isLimited($0, in: tree) == ofExports && accepts($0, for: member, in: tree)
             }
         }
-        return cheapest(of: found, for: member, in: tree)
+        return found
     }
 
     /// Puts `member` below the best parent, in the model only; false if there is none.
@@ -84,21 +113,33 @@ struct ParentSearch {
     /// True when `candidate` has a suitable slot at a suitable depth.
     func fits(_ candidate: Int, in tree: borrowing TreeModel) -> Bool {
         guard tree.isOfferable(candidate), hasSlot(candidate, in: tree),
-            tree.forest.isAttached(candidate, stripe)
+            tree.forest.isAttached(candidate, stripe), fitsDepth(candidate, in: tree),
+            SiteExports.hasBudget(candidate, in: tree)
         else { return false }
-        let depth = tree.depth(candidate, stripe)
-        guard depth >= leastDepth, depth < depthBelow, depth + 1 + height <= tree.configuration.depthLimit
-        else {
-            return false
-        }
         guard tree.members[candidate].slots.home == nil else { return true }
         let share = tree.members[candidate].slots.limit / Int32(tree.forest.stripeCount)
         return tree.forest[candidate, stripe].childCount < max(1, share)
     }
 
-    /// True when `candidate` fits, is not ruled out, can be reached by `member`, and would form no loop.
+    func fitsDepth(_ candidate: Int, in tree: borrowing TreeModel) -> Bool {
+        let depth = tree.depth(candidate, stripe)
+        return depth >= leastDepth && depth < depthBelow
+            && depth + 1 + height <= tree.configuration.depthLimit
+    }
+
+    /// True when `candidate` meets all conditions.
     func accepts(_ candidate: Int, for member: Int, in tree: borrowing TreeModel) -> Bool {
-        guard fits(candidate, in: tree), !excluded.contains(candidate),
+        if staysInSite ?? tree.hasParentInSite(member, stripe) {
+            return SiteSearch(conditions: self).accepts(candidate, for: member, in: tree)
+        }
+        return fits(candidate, in: tree) && !tree.members.shareSite(candidate, member)
+            && allows(candidate, for: member, in: tree)
+    }
+
+    /// True when `candidate` is not ruled out, can be reached by `member`, and would form no loop.
+    func allows(_ candidate: Int, for member: Int, in tree: borrowing TreeModel) -> Bool {
+        guard !excluded.contains(candidate),
+            tree.forest.isAtOrAbove(root ?? candidate, of: candidate, stripe),
             tree.members.canReach(candidate, from: member),
             !tree.forest.isAtOrAbove(member, of: candidate, stripe)
         else { return false }
@@ -109,7 +150,7 @@ struct ParentSearch {
         candidates.cheapest { cost(of: $0, for: member, in: tree) }
     }
 
-    private func hasSlot(_ candidate: Int, in tree: borrowing TreeModel) -> Bool {
+    func hasSlot(_ candidate: Int, in tree: borrowing TreeModel) -> Bool {
         switch slot {
         case .free: ReservedSlots.freeCount(of: candidate, in: tree) > 0
         case .backup: ReservedSlots.canBackUp(candidate, in: tree)
@@ -117,9 +158,9 @@ struct ParentSearch {
         }
     }
 
-    /// The delay from the source through `candidate`, with penalties, in microseconds.
-    private func cost(of candidate: Int, for member: Int, in tree: borrowing TreeModel) -> Int64 {
-        var cost = Int64(tree.forest[candidate, stripe].delay) + tree.members.hopDelay(candidate, member)
+    /// What the record of `candidate` adds to its cost, in microseconds.
+    func penalty(of candidate: Int, in tree: borrowing TreeModel) -> Int64 {
+        var cost: Int64 = 0
         if !tree.members[candidate].reputation.isStable, tree.members[candidate].role == .viewer {
             cost += 30_000
         }
@@ -129,7 +170,15 @@ struct ParentSearch {
         {
             cost += 500_000
         }
-        if spreadsBackups, ReservedSlots.wouldOverreserve(candidate, in: tree) { cost += 10_000 }
+        if isForBackup, ReservedSlots.wouldOverreserve(candidate, in: tree) { cost += 10_000 }
+        return cost
+    }
+
+    /// The delay from the source through `candidate`, with penalties, in microseconds.
+    private func cost(of candidate: Int, for member: Int, in tree: borrowing TreeModel) -> Int64 {
+        var cost = Int64(tree.forest[candidate, stripe].delay) + tree.members.hopDelay(candidate, member)
+        cost +=
+            penalty(of: candidate, in: tree) + Int64(SiteExports.copyCount(at: candidate, in: tree)) * 50_000
         // Two stripes from one parent fail together.
         for other in tree.stripes where other != stripe {
             if tree.forest.parent(member, other) == candidate, tree.members[candidate].slots.home != nil {

@@ -27,6 +27,18 @@ enum Placement {
         var search = ParentSearch.moving(member, stripe, excluding: former.map { [$0] } ?? [], in: tree)
         // The subtree of a failed parent has no stream either.
         if former != tree.source { search.avoided = search.excluded }
+        let outcome = SitePlacement.place(member, search, in: &tree)
+        if outcome == .placed || outcome == .needsOutside && placeOutside(member, search, in: &tree) {
+            return true
+        }
+        tree.orphans.add([.init(member: tree.members[member].id, stripe: stripe)], now: tree.now)
+        return false
+    }
+
+    private static func placeOutside(_ member: Int, _ search: ParentSearch, in tree: inout TreeModel) -> Bool
+    {
+        var search = search
+        let stripe = search.stripe
         if search.within(depth: tree.targetDepth).attach(member, in: &tree) { return true }
         tree.noteTooDeep(member)
         if search.attach(member, in: &tree) { return true }
@@ -37,9 +49,8 @@ enum Placement {
         (search.slot, search.avoided) = (.unused, [])
         if search.attach(member, in: &tree) { return true }
         search.excluded = []
-        if search.attach(member, in: &tree) || placeAcrossNetworks(member, search, in: &tree) { return true }
-        tree.orphans.add([.init(member: tree.members[member].id, stripe: stripe)], now: tree.now)
-        return false
+        return search.attach(member, in: &tree) || placeAcrossNetworks(member, search, in: &tree)
+            || takeSourceSlot(member, stripe, in: &tree) { _, _ in true }
     }
 
     /// Moves `member` and its subtree to another parent, and tells it.
@@ -103,7 +114,8 @@ enum Placement {
         delayBelow: Int32 = .max,
         in tree: inout TreeModel
     ) -> Bool {
-        guard tree.members[member].slots.isHome(stripe), ReservedSlots.freeCount(of: member, in: tree) > 0
+        guard tree.members[member].slots.isHome(stripe), ReservedSlots.freeCount(of: member, in: tree) > 0,
+            delayBelow == .max || tree.site(of: member) == nil
         else {
             return false
         }
@@ -112,6 +124,8 @@ enum Placement {
             let leaf = tree.slotIndex.leaves(stripe: stripe, depth: depth, random: &tree.random).cheapest {
                 leaf in
                 guard leaf != member, let parent = tree.forest.parent(leaf, stripe),
+                    !tree.hasParentInSite(leaf, stripe),
+                    delayBelow == .max || !SiteExports.isLimited(parent, in: tree),
                     !roots.contains(where: { tree.forest.isAtOrAbove($0, of: parent, stripe) }),
                     tree.members.canReach(parent, from: member), tree.members.canReach(member, from: leaf),
                     delayBelow == .max || tree.isSettled(leaf, stripe) && !tree.isNeededBridge(leaf)
@@ -137,18 +151,36 @@ enum Placement {
         guard let source = tree.source, tree.members[member].endpoint.networks.via != nil else {
             return false
         }
-        let stripe = search.stripe
-        let foreign = tree.forest.children(source, stripe).filter { tree.members.isApart($0, from: member) }
-        if foreign.isEmpty { return false }
-        for child in foreign where tree.members.canReach(source, from: member) {
-            let lower = ParentSearch.moving(child, stripe, excluding: [source], in: tree).using(.unused)
-            guard lower.attach(child, in: &tree) else { continue }
-            tree.setParent(member, stripe, to: source)
-            announce(child, stripe, displacedFrom: source, in: &tree)
+        guard
+            tree.forest.children(source, search.stripe).contains(where: {
+                tree.members.isApart($0, from: member)
+            })
+        else { return false }
+        if takeSourceSlot(member, search.stripe, in: &tree, from: { $1.members.isApart($0, from: member) }) {
             return true
         }
         tree.members[member].endpoint.networks.triesAnyNetwork = true
         defer { tree.members[member].endpoint.networks.triesAnyNetwork = false }
         return search.attach(member, in: &tree)
+    }
+
+    /// Gives `member` the slot of a child of the source that `yields`, and for which there is another parent.
+    static func takeSourceSlot(
+        _ member: Int, _ stripe: Int, in tree: inout TreeModel,
+        from yields: (Int, borrowing TreeModel) -> Bool
+    ) -> Bool {
+        guard let source = tree.source, tree.isOfferable(source), tree.members[source].slots.unusedCount >= 0,
+            tree.members.canReach(source, from: member),
+            tree.forest.height(of: member, stripe) < tree.configuration.depthLimit
+        else { return false }
+        for child in tree.forest.children(source, stripe).filter({ yields($0, tree) }).prefix(16) {
+            let lower = ParentSearch.moving(child, stripe, excluding: [source], in: tree).using(.unused)
+            guard lower.attach(child, in: &tree) else { continue }
+            tree.setParent(member, stripe, to: source)
+            tree.members[child].moves.movedAt = tree.now
+            announce(child, stripe, displacedFrom: source, in: &tree)
+            return true
+        }
+        return false
     }
 }

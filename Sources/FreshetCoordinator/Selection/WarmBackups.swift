@@ -14,10 +14,15 @@ enum WarmBackups {
         tree.setBackups(member, stripe, to: find(for: member, stripe, in: &tree))
     }
 
-    /// Looks again on each stripe where `member` has no backups, or has ones that are too deep for its subtree.
+    /// Looks again on each stripe where `member` has no backups, or has misplaced or too deep ones.
     static func improve(for member: Int, in tree: inout TreeModel) {
         var changed = StripeSet()
         for stripe in tree.stripes {
+            if SiteBackups.areMisplaced(member, stripe, in: tree) {
+                choose(for: member, stripe, in: &tree)
+                changed.insert(StripeSet(stripe))
+                continue
+            }
             let position = tree.forest[member, stripe]
             var depth = Int.max
             if position.backup0 >= 0 {
@@ -50,20 +55,18 @@ enum WarmBackups {
 
     /// All members that have `backup` get new backups.
     static func replaceEverywhere(_ backup: Int, in tree: inout TreeModel) {
-        for user in tree.members[backup].slots.backupUsers { _ = replace(backup, of: user, in: &tree) }
+        for user in tree.members[backup].slots.backupUsers { replace(backup, of: user, in: &tree) }
     }
 
     /// `backup` has given reserved slots to children. The members that it can no longer back up get new backups.
     static func replaceOverbooked(_ backup: Int, in tree: inout TreeModel) {
-        while ReservedSlots.freeCount(of: backup, in: tree) < 0,
-            let user = tree.members[backup].slots.backupFor.last
-        {
-            guard replace(backup, of: Int(user), in: &tree) else { break }
+        for user in tree.members[backup].slots.backupFor.reversed()
+        where ReservedSlots.freeCount(of: backup, in: tree) < 0 {
+            replace(backup, of: Int(user), in: &tree)
         }
     }
 
-    /// False if `member` was told nothing.
-    private static func replace(_ backup: Int, of member: Int, in tree: inout TreeModel) -> Bool {
+    private static func replace(_ backup: Int, of member: Int, in tree: inout TreeModel) {
         var changed = StripeSet()
         for stripe in tree.stripes where tree.forest[member, stripe].hasBackup(backup) {
             choose(for: member, stripe, in: &tree)
@@ -71,15 +74,21 @@ enum WarmBackups {
             if tree.forest.parent(member, stripe) != nil { changed.insert(StripeSet(stripe)) }
         }
         Signalling.assign(member, changed, in: &tree)
-        return !changed.isEmpty
     }
 
     private static func find(for member: Int, _ stripe: Int, in tree: inout TreeModel) -> [Int] {
         guard let parent = tree.forest.parent(member, stripe) else { return [] }
         var search = ParentSearch.moving(member, stripe, in: tree)
         if parent == tree.source { search.excluded = [parent] } else { search.avoided = [parent] }
-        search.spreadsBackups = true
+        search.isForBackup = true
+        SiteBackups.restrict(&search, for: member, below: parent, in: tree)
         var found: [Int] = []
+        if tree.configuration.backupCount > 0,
+            let backup = SiteBackups.parentOfEntry(for: member, stripe, in: tree)
+        {
+            found.append(backup)
+            search.excluded.append(backup)
+        }
         while found.count < min(2, tree.configuration.backupCount) {
             let standby = found.isEmpty ? standby(for: member, below: parent, search, in: tree) : nil
             guard let backup = standby ?? best(for: member, search, in: &tree) else { break }
@@ -90,6 +99,7 @@ enum WarmBackups {
     }
 
     private static func best(for member: Int, _ search: ParentSearch, in tree: inout TreeModel) -> Int? {
+        if search.staysInSite == true { return search.using(.backup).best(for: member, in: &tree) }
         guard search.height > 0 else { return search.best(for: member, in: &tree) }
         var alone = search
         alone.height = 0
@@ -125,7 +135,7 @@ enum WarmBackups {
     }
 
     /// Siblings lose their parent at the same time, so they cannot share a slot.
-    private static func backsUpSibling(
+    static func backsUpSibling(
         _ candidate: Int, of member: Int, _ stripe: Int, in tree: borrowing TreeModel
     ) -> Bool {
         guard let parent = tree.forest.parent(member, stripe), parent != tree.source else { return false }

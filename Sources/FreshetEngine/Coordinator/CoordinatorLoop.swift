@@ -223,6 +223,10 @@ final class CoordinatorLoop {
         {
             return
         }
+        guard join.site.isEmpty || SiteTable.isName(join.site) else {
+            return refuse(number, SiteTable.nameRule)
+        }
+        start.options.sites?.complete(&join, from: connection.address)
         connections[number]?.stream = stream
         if let welcome = stream.admit(join, on: number, observed: connection.address, now: now) {
             let message = ControlMessage.welcome(welcome)

@@ -15,6 +15,8 @@ public struct CoordinatorOptions: Sendable {
     package var requiresToken = false
     /// The closed channel of a service whose tree this is. Members must show a token for that name, not the stream's.
     var closedChannel: String?
+    /// The named sites of the service whose tree this is.
+    var sites: CurrentSites?
     /// What sources must show beside it; empty: a token per stream name that follows from the certificate's key, or one for
     /// all where ``streamNames`` names none.
     public var sourceToken = ""

@@ -14,6 +14,8 @@ package struct CoordinatorSummary: Sendable {
         package let byteRate: Int
         /// Members that have come from another rendition.
         package let switchCount: Int
+        /// The sites of its members.
+        package let sites: [SiteSummary]
         /// Members that get nothing.
         package private(set) var starvedCount = 0
         /// Packets that the present members have lost, and have had repaired.
@@ -22,6 +24,7 @@ package struct CoordinatorSummary: Sendable {
         init(_ stream: CoordinatedStream) {
             (name, switchCount) = (stream.name, stream.switchCount)
             (memberCount, viewerCount) = (stream.coordinator.memberCount, stream.viewerCount)
+            sites = stream.coordinator.sites
             byteRate = stream.coordinator.hasEnded ? 0 : Int(stream.coordinator.streamKilobits) * 125
             for member in stream.coordinator.members {
                 guard let record = stream.coordinator.record(of: member) else { continue }

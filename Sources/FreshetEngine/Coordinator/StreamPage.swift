@@ -54,10 +54,24 @@ enum StreamPage {
         head(stream, &writer)
         counts(stream, &writer)
         caches(stream, &writer)
+        sites(stream, &writer)
         writer.array("tree") { writer in
             for member in stream.coordinator.members {
                 guard let record = stream.coordinator.record(of: member) else { continue }
                 writer.object { write(record, of: stream, now, &$0) }
+            }
+        }
+    }
+
+    private static func sites(_ stream: CoordinatedStream, _ writer: inout JSONWriter) {
+        writer.array("sites") { writer in
+            for site in stream.coordinator.sites {
+                writer.object { writer in
+                    writer.member("name", site.id.description)
+                    writer.member("members", site.memberCount)
+                    writer.member("copiesPercent", site.copiesPercent)
+                    writer.member("congested", site.isCongested)
+                }
             }
         }
     }
@@ -121,6 +135,7 @@ enum StreamPage {
             writer.member("otherAddresses", record.endpoint.otherAddresses.map(\.description))
             writer.member("atCoordinator", record.endpoint.isAtCoordinator)
         }
+        if let site = record.site.id { writer.member("site", site.description) }
         writer.member("reach", record.endpoint.reach.rawValue)
         writer.member("connected", record.connection != nil)
         writer.member("seconds", (now - record.joined).count / 1_000_000_000)

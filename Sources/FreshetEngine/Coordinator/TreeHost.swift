@@ -101,6 +101,8 @@ final class TreeHost {
         (options.token, options.endsAdmissionWithToken) = (url.token, true)
         options.requiresToken = arguments.flag("require-token")
         options.closedChannel = runHost?.closedChannel
+        options.sites = runHost?.sites
+        options.isMonitored = runHost != nil
         options.streamNames = [url.name]
         options.seed = context.random.next()
         options.tree.stripeCount = arguments.integer("stripes") ?? 1

@@ -63,6 +63,9 @@ enum ReceiveSource {
         case .tree(let url, let arguments):
             (stream.access, stream.authentication) = (url.access, try Authenticator.Configuration(url))
             stream.timeout = arguments.duration("timeout") ?? .zero
+            let site = arguments.text("site")
+            guard site.isEmpty || SiteTable.isName(site) else { throw .usage(SiteTable.nameRule) }
+            stream.access?.site = site
         }
         return stream
     }

@@ -93,6 +93,7 @@ final class ReceiverSockets: ReceiverHost {
         let gives = arguments.flag("give")
         options.member.node.join.uplinkKilobits = UInt32(clamping: (arguments.bitRate("uplink") ?? 0) / 1000)
         options.member.node.join.role = arguments.flag("standby") ? .standby : gives ? .viewer : .relay
+        options.member.node.join.site = arguments.text("site")
         if arguments.flag("no-forward") { options.member.node.join.forwards = false }
         options.coordinator = coordinator
         options.authentication = try Authenticator.Configuration(url)

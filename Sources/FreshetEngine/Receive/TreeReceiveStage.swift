@@ -21,6 +21,9 @@ struct TreeReceivePlace: ReceivePlace {
                     "give", .flag, default: "true",
                     "pass the packets to the next stage; false: only forward them"),
                 StageParameter(
+                    "site", .text, default: "",
+                    "members that name one site share one copy of the stream; default: by address"),
+                StageParameter(
                     "uplink", .bitRate, default: "",
                     "upload bandwidth available for forwarding; applies once the stream's bit rate is known"
                 ),

@@ -19,6 +19,8 @@ package final class RunHost: Sendable {
     let publishPoint: PublishPoint?
     /// The name of the channel, if its viewers need a token. Its trees then admit only those.
     let closedChannel: String?
+    /// The service's named sites, for its trees.
+    let sites: CurrentSites?
     /// That of a cache which a stage of a tree keeps.
     let treeCacheHealth = StageHealth(.running)
     private let files = Mutex<[RecordedFile]>([])
@@ -27,8 +29,9 @@ package final class RunHost: Sendable {
     /// A host whose stream goes to `board`.
     package init(
         board: StreamBoard, fileRule: FileRule, publishPoint: PublishPoint? = nil,
-        closedChannel: String? = nil
+        closedChannel: String? = nil, sites: CurrentSites? = nil
     ) {
+        self.sites = sites
         self.closedChannel = closedChannel
         self.publishPoint = publishPoint
         self.board = board

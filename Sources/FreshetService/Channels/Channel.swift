@@ -177,7 +177,8 @@ final class Channel {
         status.routes.board.keep(definition.plan.renditions)
         let host = RunHost(
             board: status.routes.board, fileRule: definition.fileRule(of: resources.files),
-            publishPoint: status.publishPoint, closedChannel: isClosed == false ? nil : definition.name)
+            publishPoint: status.publishPoint, closedChannel: isClosed == false ? nil : definition.name,
+            sites: resources.sites)
         do {
             let keys = KeyFileWatch(definition.plan)
             let hosted = try HostedRun(

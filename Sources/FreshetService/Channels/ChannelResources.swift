@@ -24,6 +24,7 @@ final class ChannelResources {
     var defaultHook: String?
     /// The channels of the service file and the API, at the last start or reload.
     var channelCount = 0
+    let sites = CurrentSites()
     let admission = ChannelAdmission()
     let transcodes = TranscodeLimit(1)
     /// HTTP buffers grow into half of the memory that admission leaves free.

@@ -141,6 +141,7 @@ final class ChannelSet {
         let definitions = present.map(\.definition)
         hasPeers = definitions.contains(where: \.plan.hasPeers)
         resources.publishing.setChannels(definitions)
+        resources.sites.replace(by: configuration.sites.table)
         let access = AccessRules(configuration, channels: definitions, key: key)
         for channel in present { channel.setClosed(access.isClosed(channel: channel.definition.name)) }
         let named = Dictionary(uniqueKeysWithValues: present.map { ($0.definition.name, $0.handle) })

@@ -35,13 +35,7 @@ struct SiteSettings: Sendable {
         throws(PipelineError) -> SiteTable.Site
     {
         let name = member.name
-        guard (1...64).contains(name.count), !name.contains("/"), name != SiteTable.Site.otherName,
-            SafeText.escaped(name) == name
-        else {
-            throw .usage(
-                "a site's name has 1 to 64 printable characters without '/', and is not 'other'",
-                at: member.location)
-        }
+        guard SiteTable.isName(name) else { throw .usage(SiteTable.nameRule, at: member.location) }
         var settings = try Settings(member.value, of: "site \(name)")
         var site = SiteTable.Site(name: name)
         for setting in try settings.texts("subnets") {

@@ -120,6 +120,7 @@ enum ChannelMetrics {
         writeOutputs(of: channels, into: &writer)
         writePublishers(of: channels, into: &writer)
         SiteMetrics.write(channels, into: &writer)
+        TreeSiteMetrics.write(channels, into: &writer)
         RenditionReport.write(channels, into: &writer)
         for family in families {
             writer.begin("freshet_" + family.name, family.kind, help: family.help)

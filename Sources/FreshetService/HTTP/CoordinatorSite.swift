@@ -57,6 +57,7 @@ private struct CoordinatorSite {
         writer.begin(
             "freshet_stream_switches_total", .counter, help: "Members that came from another rendition.")
         for stream in summary.streams { writer.add(stream.switchCount, [("stream", stream.name)]) }
+        TreeSiteMetrics.write(summary.streams.map { ($0, []) }, into: &writer)
         guard let cluster = summary.cluster else { return }
         writer.begin("freshet_etcd_up", .gauge, help: "Whether etcd answers.")
         writer.add(cluster.hasEtcd ? 1 : 0)

@@ -36,10 +36,10 @@ struct Viewer: ~Copyable {
         }
         line.stage.random = blueprint.random(host: host, life: life)
         let configuration = blueprint.viewerConfiguration(host, random: &line.stage.random)
-        // A parent starts a child from its history.
+        // A parent starts a child from its history, which may still hold the history that the parent was started from.
         player = Player(
             scenario, host: host, flaw: plan.flaw,
-            backlog: configuration.tree?.repair.historyDuration ?? .zero)
+            backlog: (configuration.tree?.repair.historyDuration ?? .zero) * 2)
         node = StreamNode(configuration, output: output, context: &line.stage)
         for (index, path) in paths.enumerated() {
             node.setHost(blueprint.address(of: host, path: path, .control), own: [], path: index)

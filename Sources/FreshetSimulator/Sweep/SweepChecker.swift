@@ -205,7 +205,10 @@ final class SweepChecker {
         checkDepartures()
         checkBlocked()
         checkSlow()
-        if now < plan.end, let problem = uplinks.inspect(isFinal: now >= plan.end - .milliseconds(500)) {
+        let members = viewers.filter { $0.phase == .receiving }.map(\.record.host)
+        if now < plan.end,
+            let problem = uplinks.inspect(members: members, isFinal: now >= plan.end - .milliseconds(500))
+        {
             fail(.copies, -1, problem)
         }
         guard now >= plan.end - SweepChecker.finalSpan, !wasSettled else { return }

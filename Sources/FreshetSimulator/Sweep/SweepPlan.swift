@@ -168,6 +168,9 @@ struct SweepPlan {
         host < SweepPlan.firstViewer ? nil : sites[Int(segment(of: host)) - 1]
     }
 
+    /// The children of a source. Isolated viewers cannot forward to each other, so each needs a slot.
+    var sourceChildCount: Int { 3 + (0..<Int32(hostCount)).count { site(of: $0)?.kind == .isolated } }
+
     /// The bits a second of one copy, with its FEC.
     private var copyRate: Int {
         let rate =
@@ -203,7 +206,8 @@ struct SweepPlan {
         // Viewers end, and holders stay for their peers.
         scenario.duration = end - .zero + .seconds(20)
         (scenario.latency, scenario.collapses, scenario.repair.mode) = (latency, false, .off)
-        scenario.stream.carriedByteCount = SweepPacket.byteCountLimit
+        // FEC adds its own header to a whole packet.
+        scenario.stream.carriedByteCount = SweepPacket.byteCountLimit + 64
         scenario.segments = ["origin", "campus", "island"].map { name in
             var segment = SegmentPlan(name: name)
             (segment.up.delay, segment.down.delay) = (.milliseconds(4), .milliseconds(4))

@@ -52,7 +52,7 @@ final class SweepRenditionSource: SweepProcess {
     private func begin(_ run: Int) {
         stream = (run, UInt32(truncatingIfNeeded: context.random.next()) & ~1 | 2)
         next = Int64(context.random.below(65_536))
-        var tree = place.member(childCount: 3)
+        var tree = place.member(childCount: place.sweep.plan.sourceChildCount)
         tree.node.join.stream = SweepRenditionSource.rendition.tree(of: tree.node.join.stream)
         (tree.node.join.role, tree.node.join.epoch, tree.node.join.sourceToken) = (
             .source, stream.ssrc, SweepTokens.source

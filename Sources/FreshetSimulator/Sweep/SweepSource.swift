@@ -40,7 +40,7 @@ final class SweepSource: SweepProcess {
             ? SweepCoordinator(place, random: context.random.split(by: 1), now: now) : nil
         sender = plan.hasGroup ? place.groupSender(random: context.random.split(by: 2)) : nil
         (sendDeadline, admissionDeadline) = (now, now + SweepSource.admissionTimeout)
-        var tree = place.member(childCount: 3)
+        var tree = place.member(childCount: place.sweep.plan.sourceChildCount)
         (tree.node.join.role, tree.node.join.epoch, tree.node.join.sourceToken) = (
             .source, ssrc, SweepTokens.source
         )

@@ -23,6 +23,8 @@ struct TreeMap {
 
     static let metropolisCount = 24
     static let perNetwork = 8
+    /// The addresses are not private ones, since each member has an uplink of its own.
+    static let firstAddress: UInt32 = 0xF000_0000
     private(set) var spots: [Spot] = []
     /// Pairs of 2^32 that do not reach each other, and what decides which.
     private let strangers: UInt64

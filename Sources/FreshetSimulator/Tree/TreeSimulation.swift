@@ -183,13 +183,13 @@ struct TreeSimulation: ~Copyable {
         let network = UInt32(Int(index) / TreeMap.perNetwork)
         let host = UInt32(Int(index) % TreeMap.perNetwork)
         return PeerAddress(
-            v4: 0x0A00_0000 + (network << 8 | host + 1), port: UInt16(5000 + Int(life) % 60_000))
+            v4: TreeMap.firstAddress + (network << 8 | host + 1), port: UInt16(5000 + Int(life) % 60_000))
     }
 
     /// Whose address `address` is; -1 when nobody's any more.
     func host(at address: PeerAddress) -> Int32 {
         guard let v4 = address.v4 else { return -1 }
-        let number = v4 &- 0x0A00_0000
+        let number = v4 &- TreeMap.firstAddress
         let index = Int(number >> 8) * TreeMap.perNetwork + Int(number & 0xFF) - 1
         guard index >= 0, index < hostCount,
             address.port == UInt16(5000 + Int(lives[index]) % 60_000)

@@ -170,7 +170,7 @@ export class Panel {
     if (!listsViewers) this.#viewers.reset();
     await Promise.all([
       log && section("log", isInSight("log"), () => readLog(log)),
-      section("tree", isInSight("tree") || isInSight("sites") || mayAppear, readAudience),
+      section("tree", ["tree", "sites", "tree-sites"].some(isInSight) || mayAppear, readAudience),
       listsViewers && section("viewers", isInSight("viewers"), () => this.#viewers.load(viewers, isCurrent)),
     ]);
   }

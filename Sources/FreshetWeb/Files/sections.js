@@ -3,7 +3,7 @@
 import { byId, setAttribute, setBadge, setCells, setChildren, setNote, setTable } from "./elements.js";
 import { count, counted, localTime, size } from "./format.js";
 import { html, setText } from "./page.js";
-import { describeSite, withPages } from "./sites.js";
+import { describeSite, describeTreeSites, withPages } from "./sites.js";
 import { drawTree, withRenditions } from "./tree.js";
 
 /** @import { Output } from "./model.js" */
@@ -50,6 +50,7 @@ export function showLog(lines) {
  */
 export function showAudience(tree, { sites, pages } = { sites: [], pages: [] }, rate) {
   setTable(byId("sites"), sites.map(describeSite));
+  setTable(byId("tree-sites"), describeTreeSites(tree ?? {}));
   byId("tree").hidden = !tree && pages.length === 0;
   const menu = /** @type {HTMLSelectElement} */ (byId("stripe")), { stripes = 1, error } = tree ?? {};
   menu.hidden = stripes < 2;

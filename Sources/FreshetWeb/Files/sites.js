@@ -1,5 +1,5 @@
 // @ts-check
-// The dashboard's table of sites, and their pages as members of the tree drawing.
+// The dashboard's tables of sites, and their pages as members of the tree drawing.
 
 /**
  * @typedef {object} Site
@@ -15,7 +15,7 @@
  * @property {number} [delayMilliseconds]
  */
 /** @typedef {{ id: number, site: string, state: string, address?: string, parent?: number, rendition?: string }} Page */
-/** @import { Member } from "./tree.js" */
+/** @import { Member, Tree } from "./tree.js" */
 
 /** Why pages take a copy of their own. @type {Record<string, string>} */
 const REASONS = {
@@ -40,6 +40,17 @@ export function describeSite({ name, viewers, states, gatewayBytes, peerBytes, l
   const share = total > 0 ? `${Math.floor(100 * peerBytes / total)} %` : "–";
   const delay = rest.delayMilliseconds === undefined ? "–" : `${rest.delayMilliseconds} ms`;
   return [name, `${viewers}`, share, delay, `${rest.stalls}`, notes.join("; ")];
+}
+
+/**
+ * The rows of the sites of a relay tree, and of its renditions' trees.
+ * @param {Tree} tree
+ */
+export function describeTreeSites({ sites = [], renditions = [] }) {
+  const scaled = renditions.flatMap(({ rendition, sites = [] }) =>
+    sites.map((site) => ({ ...site, name: `${site.name} (${rendition})` })));
+  return [...sites, ...scaled].map(({ name, members, copiesPercent, congested }) =>
+    [name, `${members}`, (copiesPercent / 100).toFixed(1), congested ? "its uplink is congested" : ""]);
 }
 
 /**

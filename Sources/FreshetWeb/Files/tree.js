@@ -25,10 +25,12 @@ import { svg } from "./page.js";
 /**
  * @typedef {object} Tree
  * @property {Member[]} [tree]
- * @property {{ rendition: string, tree: Member[] }[]} [renditions]
+ * @property {{ rendition: string, tree: Member[], sites?: TreeSite[] }[]} [renditions]
+ * @property {TreeSite[]} [sites]
  * @property {number} [stripes]
  * @property {string} [error]
  */
+/** @typedef {{ name: string, members: number, copiesPercent: number, congested: boolean }} TreeSite */
 /** @typedef {(member: Member) => Member | undefined} ParentOf */
 /** @typedef {{ x: number, y: number }} Position */
 

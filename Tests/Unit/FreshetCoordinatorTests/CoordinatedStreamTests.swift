@@ -3,7 +3,7 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
+@testable import FreshetOverlay
 
 /// Every token is a viewer's or a source's that has expired, unless it is called fresh.
 private struct Tokens: TokenReader {

@@ -10,14 +10,15 @@ struct HolderDirectoryTests {
 
         mutating func hold(
             _ connection: UInt32, at seen: String, told: String? = nil, epoch: UInt32 = 2,
-            _ range: ClosedRange<Int64> = 100...900, isLive: Bool = true, isSource: Bool = false
+            _ range: ClosedRange<Int64> = 100...900, isLive: Bool = true, isSource: Bool = false,
+            site: SiteID? = nil
         ) {
             var message = HoldsMessage()
             message.address = PeerAddress("\(told ?? seen):7410")
             (message.key, message.isSource) = (SipKey(low: UInt64(connection), high: 0), isSource)
             message.holdings = [Holding(epoch: epoch, first: range.lowerBound, last: range.upperBound)]
             (message.holdings[0].isLive, message.holdings[0].began) = (isLive, Int64(epoch))
-            directory.admit(connection, from: PeerAddress("\(seen):1")!)
+            directory.admit(connection, from: PeerAddress("\(seen):1")!, site: site)
             directory.receive(.holds(message), from: connection)
         }
 
@@ -82,5 +83,19 @@ struct HolderDirectoryTests {
             #expect(told.map(\.highest) == [100, 300] && told.map(\.hasEnded) == [false, true])
             #expect(told.last?.first == (isNew ? 100 : nil))
         }
+    }
+
+    @Test func `peers in the site come first, and behind a full uplink nobody else is named`() throws {
+        var bench = Bench()
+        func locate(isUplinkFull: Bool) -> [UInt64]? {
+            bench.directory.receive(.locate(epoch: 0, from: 0), from: 99, isUplinkFull: isUplinkFull)
+            return bench.directory.takeOutput().last?.message.holders?.map { $0.address.low & 0xFF }
+        }
+        bench.directory.admit(99, from: try #require(PeerAddress("192.0.2.99:1")), site: .named("oslo"))
+        bench.hold(1, at: "192.0.2.1")
+        #expect(locate(isUplinkFull: true) == nil)
+        bench.hold(2, at: "192.0.2.2", 800...900, site: .named("oslo"))
+        #expect(locate(isUplinkFull: false) == [2, 1])
+        #expect(locate(isUplinkFull: true) == [2])
     }
 }

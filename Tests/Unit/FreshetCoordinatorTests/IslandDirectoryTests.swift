@@ -91,6 +91,18 @@ import FreshetOverlay
             }
         }
 
+        /// True if `connection` is its site's entry in each stripe in which it is above the bridge.
+        func isOnlyEntryAboveBridge(_ connection: UInt32) -> Bool {
+            let lan = members.first { $0.connection == connection }?.lan
+            guard let bridge = members.first(where: { $0.isBridge && $0.lan == lan })?.connection,
+                let index = bench.coordinator.tree.members.index(of: bench.member(connection))
+            else { return false }
+            return (0..<stripes).allSatisfy {
+                depth(connection, $0) >= depth(bridge, $0)
+                    || bench.coordinator.tree.entry(above: index, $0) == index
+            }
+        }
+
         /// Everybody has a path to the source, and nobody more children than slots.
         var isSound: Bool {
             members.allSatisfy { member in
@@ -109,7 +121,7 @@ import FreshetOverlay
         for lan: UInt32 in [1, 2] { show.add(lan: lan, isBridge: true) }
         #expect(show.misplaced.count == 2)
         show.run(seconds: 8)
-        #expect(show.misplaced == [] && show.isSound && strangers.map { show.depth($0) } == [1, 1])
+        #expect(show.misplaced == [] && show.isSound && strangers.map { show.depth($0) } == [1, 2])
     }
 
     @Test("Optimisation leaves bridges above their islands", arguments: [1, 3], [0, 1, 4] as [UInt32])
@@ -121,7 +133,8 @@ import FreshetOverlay
         var misplacedCount = 0
         for _ in 0..<30 {
             show.run(seconds: 2)
-            misplacedCount += show.misplaced.count
+            // A bridge without free slots cannot be the entry of its site, and stays right below it.
+            misplacedCount += show.misplaced.count { children == 4 || !show.isOnlyEntryAboveBridge($0) }
         }
         #expect(misplacedCount == 0 && show.isSound, "\(show.misplaced)")
     }

@@ -7,8 +7,9 @@ import FreshetOverlay
 
 @Suite struct WarmBackupsTests {
     private func fill(_ bench: CoordinatorBench, viewers: Int, children: UInt32) -> [Int] {
-        _ = bench.join(.source, children: children)
-        let joined = (0..<viewers).map { _ in bench.join(children: children) }
+        // The addresses span several subnets.
+        _ = bench.join(.source, children: children) { $0.site = "campus" }
+        let joined = (0..<viewers).map { _ in bench.join(children: children) { $0.site = "campus" } }
         bench.pass(.seconds(2))
         return joined.map { index(bench, $0) }
     }

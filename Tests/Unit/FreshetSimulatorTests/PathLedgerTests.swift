@@ -54,7 +54,7 @@ struct PathLedgerTests {
     func bridge() throws {
         var scenario = try small("hybrid-bridge")
         // The crashed bridge's parent sends to it for the rest of so short a run.
-        scenario.limits.paths.inflowPercent = 210
+        scenario.limits.paths.inflowPercent = 130
         let paths = run(scenario)
         #expect(paths.longestTakeover >= .milliseconds(300) && paths.islandMissingCount == 0)
     }

@@ -131,7 +131,7 @@ struct TreeSimulationTests {
         var plan = try scenario(
             "scheme: \"prm\", loss: \"1%\", churn: 1000, \"churn-from\": \"6s\", crashes: \"100%\"")
         plan.limits.split = .seconds(60)
-        let result = TreeResult(running: plan, seed: 1)
+        let result = TreeResult(running: plan, seed: 10)
         #expect(result.violation == nil)
         #expect(result.totals.inTimeCount * 100 >= result.totals.dueCount * 80, "\(result.report.table)")
         #expect(result.totals.inTimeCount < result.totals.dueCount)

@@ -14,10 +14,13 @@ import Testing
         return viewers
     }
 
-    private func expectServed(_ viewers: [IslandBench.Member], lans: [Int], on bench: IslandBench) throws {
+    private func expectServed(
+        _ viewers: [IslandBench.Member], lans: [Int], entryCount: Int = 0, on bench: IslandBench
+    ) throws {
         let inflow = try bench.measureInflow(lans)
         #expect(inflow.allSatisfy { (90...110).contains($0) }, "\(inflow)")
-        #expect(viewers.map(\.isFedByIsland) == viewers.map { _ in true })
+        // A bridge that does not forward is fed by the entry of its site, which stays on the tree.
+        #expect(viewers.count { !$0.isFedByIsland } == entryCount)
         #expect(viewers.map(\.isWhole) == viewers.map { _ in true })
     }
 
@@ -27,7 +30,7 @@ import Testing
         let viewers = try addViewers(4, lan: 1, to: bench)
         bench.add(lan: 1, volunteers: true, children: children)
         try bench.run(stripes == 1 ? 7_000 : 14_000)
-        try expectServed(viewers, lans: [1], on: bench)
+        try expectServed(viewers, lans: [1], entryCount: children == 0 ? 1 : 0, on: bench)
         // A move that is make-before-break leaves nobody without a parent.
         #expect(bench.members.allSatisfy { $0.host.node.tree?.node.tally.silenceCount == 0 })
     }
@@ -66,7 +69,7 @@ import Testing
         try expectServed(viewers, lans: [1], on: bench)
     }
 
-    @Test("A viewer that joins later, in a slot above the bridge, is fed by it")
+    @Test("A viewer that joins after a bridge that does not forward becomes the entry of their site")
     func lateViewer() throws {
         let bench = try IslandBench()
         let others = try addViewers(4, lan: 2, to: bench)
@@ -78,9 +81,9 @@ import Testing
         }
         try bench.run(1_200)
         let viewers = [bench.add(lan: 1)]
-        try bench.run(50)
-        #expect([viewers[0], bridge].map { $0.host.node.tree?.node.path(of: 0).count } == [1, 2])
+        try bench.run(500)
+        #expect(bridge.host.node.tree?.node.parent(of: 0) == viewers[0].host.node.tree?.node.member)
         try bench.run(7_000)
-        try expectServed(viewers, lans: [1], on: bench)
+        try expectServed(viewers, lans: [1], entryCount: 1, on: bench)
     }
 }

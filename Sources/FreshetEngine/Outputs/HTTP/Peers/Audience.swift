@@ -84,7 +84,7 @@ package final class Audience: Sendable {
     {
         change(at: now) { state in
             let isCounted = state.totals.count < Audience.siteLimit || state.totals[site.name] != nil
-            let name = isCounted || !site.subnets.isEmpty ? site.name : SiteTable.Site.otherName
+            let name = isCounted || !site.subnets.isEmpty ? site.name : SiteID.otherLabel
             if state.totals[name] == nil { state.totals[name] = AudienceReport.Totals() }
             state.pages[id]?.site = name
             state.pages[id]?.role = role

@@ -1,3 +1,4 @@
+internal import FreshetCoordinator
 internal import FreshetCore
 internal import FreshetMedia
 internal import FreshetNet
@@ -24,7 +25,7 @@ final class AudienceMember {
     private var terms: Terms?
     private var announcement: WebSocketMessage?
     private var mode: PeerRequest.Mode?
-    private var assigned: (site: String, role: Audience.Role, rendition: Rendition)?
+    private var assigned: (site: SiteID, role: Audience.Role, rendition: Rendition)?
     /// For all but the signals that are passed on. Those are limited for each link, and other pages cause them.
     private var requests = RateLimit(interval: .milliseconds(100), burst: 100)
     /// Each join makes another page open a link.
@@ -71,11 +72,11 @@ final class AudienceMember {
         self.id = id
         var role = role(in: mode, group: transcoding.map { group(rendition, $0) })
         var isNew: Bool {
-            assigned?.site != site.key || assigned?.role != role || assigned?.rendition != rendition
+            assigned?.site != site.id || assigned?.role != role || assigned?.rendition != rendition
         }
         if isNew, case .peer = role, !joins.take(at: now) { role = .alone(.gateway) }
         if isNew {
-            assigned = (site.key, role, rendition)
+            assigned = (site.id, role, rendition)
             audience.assign(id, site: site, role: role, rendition: rendition, at: now)
         }
         audience.advance(id, sentByteCount: sentByteCount, to: now)
@@ -92,7 +93,7 @@ final class AudienceMember {
 
     /// Pages meet only if they get the same chunks.
     private func group(_ rendition: Rendition, _ transcoding: ChunkRemuxer.Transcoding) -> String {
-        "\(site.key) \(transcoding.rawValue) \(rendition)"
+        "\(site.name) \(site.id) \(transcoding.rawValue) \(rendition)"
     }
 
     /// The next message for the page.

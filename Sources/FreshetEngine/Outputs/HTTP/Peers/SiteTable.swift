@@ -1,3 +1,6 @@
+internal import FreshetCore
+internal import Synchronization
+package import FreshetCoordinator
 package import FreshetNet
 internal import FreshetWire
 
@@ -5,9 +8,8 @@ internal import FreshetWire
 package final class SiteTable: Sendable {
     /// Viewers with short paths between them.
     package struct Site: Equatable, Sendable {
-        /// The name of the sites that are neither named nor private. Their addresses may be people's homes.
-        package static let otherName = "other"
-
+        /// Differs between sites also where the name does not.
+        package let id: SiteID
         /// What the dashboard, the API and the metrics call it.
         package let name: String
         /// The subnets that the operator has given; none for a site that is not named.
@@ -16,20 +18,24 @@ package final class SiteTable: Sendable {
         package var allowsPeers = true
         /// The URL of its own service, with a slash at the end.
         package var gateway: String?
-        /// Differs between sites also where the name does not.
-        private(set) var key: String
 
         /// A site called `name`.
-        package init(name: String) { (self.name, key) = (name, name) }
+        package init(name: String) { self.init(.named(name)) }
 
-        /// The site of an `address` that is in no named one: its private /24, its IPv6 /64, or the address alone.
-        fileprivate init(of address: PeerAddress) {
-            let isSubnet = address.isPrivate || address.high != 0
-            let low = !isSubnet ? address.low : address.isIPv4 ? address.low & ~0xFF : 0
-            let first = SocketAddress(mapped: address.high, low, port: 0).host
-            key = first + (!isSubnet ? "/" : address.isIPv4 ? "/24" : "/64")
-            name = address.isPrivate ? key : address.isLoopback ? "localhost" : Site.otherName
+        fileprivate init(_ id: SiteID) {
+            self.id = id
+            name = id.label
         }
+    }
+
+    /// What ``isName(_:)`` requires, for a person.
+    package static let nameRule =
+        "a site's name has 1 to 64 printable characters without '/', and is not 'other'"
+
+    /// True if a site may be called `text`.
+    package static func isName(_ text: String) -> Bool {
+        (1...64).contains(text.count) && !text.contains("/") && text != SiteID.otherLabel
+            && SafeText.escaped(text) == text
     }
 
     /// A table without named sites.
@@ -50,7 +56,25 @@ package final class SiteTable: Sendable {
                 best = (site, subnet.bitCount)
             }
         }
-        return best?.site ?? Site(of: address.peerAddress)
+        return best?.site ?? Site(SiteID(of: address.peerAddress))
+    }
+}
+
+/// The table that is in force in a service. A reload replaces it.
+package final class CurrentSites: Sendable {
+    private let table = Mutex(SiteTable.empty)
+
+    /// No site is named yet.
+    package init() {}
+
+    /// Puts `next` in force.
+    package func replace(by next: SiteTable) { table.withLock { $0 = next } }
+
+    /// Names the site in `join`, which comes from `observed`, unless the member has named one itself.
+    func complete(_ join: inout JoinMessage, from observed: PeerAddress) {
+        let address = observed.isLoopback ? join.addresses.first ?? observed : observed
+        let site = table.withLock { $0 }.site(of: SocketAddress(mapped: address.high, address.low, port: 0))
+        if join.site.isEmpty, case .named(let name) = site.id { join.site = name }
     }
 }
 

@@ -1,0 +1,153 @@
+import FreshetCore
+import FreshetWire
+
+/// Decides who is in which site. A member that cannot reach the others, or is far from them, is a single viewer for a
+/// while. It is then tried again by a planned move, which costs nothing if it fails.
+enum SiteMembership {
+    /// A link with a longer RTT, in microseconds, is not within one LAN.
+    private static let distantRoundTrip: Int32 = 15_000
+    /// After so many such links without a short one, the site is taken for a carrier's NAT or a VPN.
+    private static let distantLimit = 3
+    /// A failure sooner than this after an assignment is a refusal, so the parent has answered.
+    private static let answerTimeout = Nanoseconds.milliseconds(250)
+    /// A member that has had a working link in its site is separated only when its failures last so long.
+    private static let failureTimeout = Nanoseconds.seconds(20)
+
+    /// `member` has joined, or has come back.
+    static func note(_ join: JoinMessage, of member: Int, in tree: inout TreeModel) {
+        let endpoint = tree.members[member].endpoint
+        let id = join.role == .standby ? nil : SiteID(join, at: endpoint.address)
+        if join.role == .source {
+            let ids =
+                ([endpoint.address] + endpoint.otherAddresses).map(SiteID.init(of:)) + (id.map { [$0] } ?? [])
+            for id in exchange(&tree.sites.ofSource, with: ids) + ids {
+                for other in tree.sites.index(of: id).map({ tree.sites[$0].members }) ?? [] {
+                    update(other, in: &tree)
+                }
+            }
+            return
+        }
+        guard id != tree.members[member].site.id else { return }
+        move(member, to: nil, in: &tree)
+        tree.members[member].site = MemberSite()
+        tree.members[member].site.id = id
+        checkPredecessor(of: member, in: &tree)
+        admit(member, in: &tree)
+    }
+
+    /// After a restart, the only other member of a site may be the same viewer's former process.
+    private static func checkPredecessor(of member: Int, in tree: inout TreeModel) {
+        guard let id = tree.members[member].site.id, let site = tree.sites.index(of: id),
+            tree.sites[site].members.count == 1, let other = tree.sites[site].members.first,
+            tree.members[other].endpoint.address.isSameHost(as: tree.members[member].endpoint.address)
+        else { return }
+        if tree.isAlive(other) {
+            FailureDetector.probe(other, in: &tree)
+        } else {
+            move(other, to: nil, in: &tree)
+        }
+    }
+
+    private static func admit(_ member: Int, in tree: inout TreeModel) {
+        guard let id = tree.members[member].site.id else { return }
+        if let site = tree.sites.index(of: id), tree.sites[site].distantCount >= distantLimit {
+            return tree.members[member].site.separate(.distant, now: tree.now)
+        }
+        tree.members[member].site.endSeparation()
+        move(member, to: id, in: &tree)
+    }
+
+    /// Puts `member` in the site `id`, or in none.
+    static func move(_ member: Int, to id: SiteID?, in tree: inout TreeModel) {
+        let former = tree.members[member].site.index
+        tree.setSite(member, to: id)
+        update(member, in: &tree)
+        for case let site? in [former, tree.members[member].site.index] {
+            for other in tree.sites[site].members.prefix(2) { update(other, in: &tree) }
+            if tree.sites[site].members.count > 1 { tree.sites.requestReview(of: site, now: tree.now) }
+        }
+    }
+
+    private static func update(_ member: Int, in tree: inout TreeModel) {
+        let shares =
+            tree.members[member].site.index.map {
+                tree.sites[$0].members.count > 1 && !tree.sites.ofSource.contains(tree.sites[$0].id)
+            } ?? false
+        guard exchange(&tree.members[member].site.sharesUplink, with: shares) != shares else { return }
+        tree.sites.sharingCount += shares ? 1 : -1
+        guard tree.members[member].connection != nil, !tree.isLeaving(member), !tree.run.hasEnded else {
+            return
+        }
+        tree.members[member].coldBackupsGiven = nil
+        ChildLimits.update(member, in: &tree)
+        tree.reindex(member)
+        for stripe in tree.stripes
+        where shares && !tree.isRebuilding && tree.forest.parent(member, stripe) != nil {
+            Placement.announce(member, stripe, in: &tree)
+        }
+    }
+
+    /// Judges the link by which `member` receives within its site, or ends its separation.
+    static func note(_ report: ReportMessage, from member: Int, in tree: inout TreeModel) {
+        tree.members[member].site.isSubscribed = report.places.allSatisfy { $0.parent != .none }
+        if let separation = tree.members[member].site.separation, separation.until <= tree.now {
+            return admit(member, in: &tree)
+        }
+        guard let site = tree.site(of: member) else { return }
+        if tree.entry(above: member, 0) == member { tree.sites.requestReview(of: site, now: tree.now) }
+        guard let place = report.places.first,
+            let parent = tree.members.index(of: place.parent), tree.members.shareSite(parent, member)
+        else { return }
+        if report.delivery.kilobits > 0 { tree.members[member].site.failingSince = nil }
+        if place.roundTripMicroseconds > distantRoundTrip, !tree.sites[site].id.isNamed {
+            return noteDistance(of: member, from: parent, site, in: &tree)
+        }
+        if place.roundTripMicroseconds > 0 { tree.sites[site].distantCount = 0 }
+        tree.members[member].site.wasDistant = false
+        tree.members[member].site.hasPeered = true
+        tree.members[parent].site.hasPeered = true
+        tree.members[parent].site.failedChild = nil
+    }
+
+    /// A full queue makes any link long, so it takes two reports in which both receive well.
+    private static func noteDistance(of member: Int, from parent: Int, _ site: Int, in tree: inout TreeModel)
+    {
+        let areWell = tree.members[member].health.isWell && tree.members[parent].health.isWell
+        guard exchange(&tree.members[member].site.wasDistant, with: areWell), areWell else { return }
+        tree.sites[site].distantCount += 1
+        guard tree.sites[site].distantCount >= distantLimit else {
+            return separate(member, or: parent, .distant, in: &tree)
+        }
+        // One member stays, so that the site's record does.
+        for other in tree.sites[site].members.dropFirst() {
+            tree.members[other].site.separate(.distant, now: tree.now)
+            move(other, to: nil, in: &tree)
+        }
+    }
+
+    /// `member` gets nothing from `parent`. That counts if they share a site, and the parent has the stream.
+    static func noteFailure(of member: Int, below parent: Int, _ stripe: Int, in tree: inout TreeModel) {
+        guard tree.members.shareSite(parent, member), tree.isDelivering(parent, stripe),
+            tree.members[parent].site.isSubscribed
+        else { return }
+        let assignedAt = tree.members[member].moves.movedAt ?? tree.members[member].joined
+        guard tree.now - assignedAt >= answerTimeout else { return }
+        let since = tree.members[member].site.failingSince ?? tree.now
+        tree.members[member].site.failingSince = since
+        guard !tree.members[member].site.hasPeered || tree.now - since >= failureTimeout else { return }
+        separate(member, or: parent, .unreachable, in: &tree)
+    }
+
+    /// The parent is the cause if it has failed two children, and has served none in between.
+    private static func separate(
+        _ child: Int, or parent: Int, _ cause: MemberSite.Separation, in tree: inout TreeModel
+    ) {
+        let id = tree.members[child].id
+        let other = exchange(&tree.members[parent].site.failedChild, with: id) ?? id
+        let member =
+            other == id || cause == .unreachable && tree.members[parent].site.hasPeered ? child : parent
+        tree.members[child].site.wasDistant = false
+        tree.members[member].site.separate(cause, now: tree.now)
+        move(member, to: nil, in: &tree)
+    }
+}

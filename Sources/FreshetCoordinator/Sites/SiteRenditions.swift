@@ -1,0 +1,44 @@
+import FreshetWire
+
+/// How a member of a scaled rendition may step up. Its probe tests only the link to its parent, so the entry probes for
+/// the whole site.
+enum SiteRenditions: Sendable {
+    case probes
+    /// The next rendition would be a new copy on an uplink that its probe does not cross.
+    case awaitsEntry
+    /// The site has the next rendition already.
+    case inSite
+
+    /// `offers` as a member of the tree of `rendition` is told them. No release probes for an offer without a rate.
+    func adjust(_ offers: inout [RenditionOffer], above rendition: Rendition) {
+        guard let next = offers.lastIndex(where: { $0.rendition > rendition }) else { return }
+        offers[next].isInSite = self == .inSite
+        if self == .awaitsEntry { offers[next].kilobits = 0 }
+    }
+
+    /// Tells the members of `tree` of a change. `higher` is the tree of the next rendition.
+    static func update(_ tree: inout TreeModel, below higher: borrowing TreeModel) {
+        for member in tree.members.indices where tree.members[member].connection != nil {
+            let step = SiteRenditions(of: member, in: tree, below: higher)
+            if exchange(&tree.members[member].renditions, with: step) != step {
+                Signalling.sendState(to: member, in: &tree)
+            }
+        }
+    }
+
+    private init(of member: Int, in tree: borrowing TreeModel, below higher: borrowing TreeModel) {
+        self = .probes
+        guard let id = tree.members[member].site.id, tree.members[member].site.separation == nil,
+            !tree.sites.ofSource.contains(id)
+        else { return }
+        if let site = higher.sites.index(of: id), let entry = higher.sites[site].entries[0].first,
+            higher.isDelivering(entry, 0), higher.members[entry].health.isWell,
+            higher.members[entry].health.wasWell
+        {
+            self = .inSite
+        } else if let entry = tree.entry(above: member, 0), entry != member, tree.members[entry].hasResumed {
+            // An entry that has joined this tree first has a fixed rendition, and never probes.
+            self = .awaitsEntry
+        }
+    }
+}

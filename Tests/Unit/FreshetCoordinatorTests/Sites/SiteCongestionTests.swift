@@ -1,0 +1,38 @@
+import FreshetCore
+import FreshetOverlay
+import FreshetWire
+import Testing
+
+@testable import FreshetCoordinator
+
+struct SiteCongestionTests {
+    private func congest(_ report: inout ReportMessage) {
+        report.places[0].receivedPerMille = 600
+        report.congestion.isCongested = true
+    }
+
+    @Test func `loss that stays below another entry is the uplink's, and nobody is blamed`() {
+        let bench = SiteBench()
+        bench.fill(8)
+        bench.report(1...8, times: 3)
+        for _ in 0..<20 {
+            bench.report(1...8) { congest(&$1) }
+            #expect(bench.copies == [100])
+        }
+        #expect(bench.coordinator.sites[0].isCongested)
+        #expect(bench.coordinator.tally.exchangeCount == 1 && bench.coordinator.tally.convictionCount == 0)
+        #expect((1...8).allSatisfy { bench.coordinator.tree.members[$0].slots.limit == 3 })
+        bench.report(1...8, times: 3)
+        #expect(!bench.coordinator.sites[0].isCongested)
+    }
+
+    @Test func `an entry whose own link is slow becomes a leaf in its site`() {
+        let bench = SiteBench()
+        bench.fill(8)
+        bench.report(1...8, times: 6) {
+            if bench.coordinator.tree.forest.isAtOrAbove(1, of: $0, 0) { congest(&$1) }
+        }
+        #expect(!(2...8).map(bench.parent).contains(1))
+        #expect(bench.copies == [100] && !bench.coordinator.sites[0].isCongested)
+    }
+}
