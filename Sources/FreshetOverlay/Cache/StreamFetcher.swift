@@ -168,7 +168,8 @@ package struct StreamFetcher {
         noteOwn(number)
         progress.note(number, at: now)
         newest = max(newest, number)
-        if let known = last, number > known { last = nil }
+        // After a stop, the tree delivers until the member has left it.
+        if let known = last, number > known { last = isAbandoned ? number : nil }
         guard number >= window.end else {
             _ = window.insert(packet, info)
             return false

@@ -208,6 +208,16 @@ struct StreamFetcherTests {
         #expect(bench.given == RangeSet([first..<first + 100, first + 5100..<first + 5200]))
     }
 
+    @Test func `live packets that come after a stop do not keep it from completing`() {
+        let bench = FetchBench(.live(first))
+        bench.run(10)
+        bench.fetcher.abandon(now: bench.now)
+        bench.run(1)
+        bench.hasEnded = true
+        bench.run(10)
+        #expect(bench.fetcher.isComplete && bench.given == bench.whole)
+    }
+
     @Test("A start in the past is asked of a holder that reaches that far back")
     func back() {
         let bench = FetchBench(.back(.seconds(10))) { $0.isLate = true }
