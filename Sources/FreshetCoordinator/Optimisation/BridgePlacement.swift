@@ -63,12 +63,23 @@ struct BridgePlacement {
         {
             return true
         }
-        if promote(bridge, &swaps, in: &tree) { return true }
+        if promote(bridge, &swaps, in: &tree) || raiseBridgeInSite(to: depth, in: &tree) { return true }
         if tree.forest.isAtOrAbove(member, of: bridge, stripe) { return false }
         var search = searchBelowBridge(in: tree)
         // The optimiser would undo a move that makes the tree too deep.
         search.depthBelow = max(search.leastDepth + 1, tree.targetDepth - search.height)
         return move(member, search, in: &tree)
+    }
+
+    /// Gives the bridge a reserved slot in its site, or that of a child outside.
+    private func raiseBridgeInSite(to depth: Int, in tree: inout TreeModel) -> Bool {
+        let search = ParentSearch(stripe: stripe, depthBelow: depth).inSite
+        guard tree.hasParentInSite(bridge, stripe),
+            SitePlacement.attach(bridge, search, in: &tree)
+                || SitePlacement.freeSlot(for: bridge, search, in: &tree)
+        else { return false }
+        Placement.completeMove(bridge, stripe, in: &tree)
+        return true
     }
 
     /// A search for a slot for the member that is at least as deep as the bridge.
@@ -101,6 +112,8 @@ struct BridgePlacement {
         tree.setParent(promoted, stripe, to: parent)
         var search = searchBelowBridge(in: tree)
         search.staysInSite = tree.site(of: member) != nil
+        // In a small site, backups have reserved most slots.
+        if search.staysInSite == true { search.slot = .unused }
         search.addsExports = false
         var choices = ReservedSlots.reclaimableCount(of: promoted, in: tree) > 0 ? [promoted] : []
         if let free = search.best(for: member, in: &tree), tree.isSettled(free, stripe) {

@@ -39,7 +39,8 @@ enum SiteMembership {
     private static func checkPredecessor(of member: Int, in tree: inout TreeModel) {
         guard let id = tree.members[member].site.id, let site = tree.sites.index(of: id),
             tree.sites[site].members.count == 1, let other = tree.sites[site].members.first,
-            tree.members[other].endpoint.address.isSameHost(as: tree.members[member].endpoint.address)
+            tree.members[other].endpoint.address.isSameHost(as: tree.members[member].endpoint.address),
+            tree.members[other].endpoint.localAddress?.low == tree.members[member].endpoint.localAddress?.low
         else { return }
         if tree.isAlive(other) {
             FailureDetector.probe(other, in: &tree)
