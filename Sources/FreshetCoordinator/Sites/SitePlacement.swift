@@ -6,7 +6,7 @@ enum SitePlacement {
         case placed
         /// The member is to be an entry.
         case needsOutside
-        /// The site has no slot, and its uplink no room for another copy.
+        /// The site has no slot, and its uplink no capacity for another copy.
         case waits
     }
 

@@ -29,7 +29,7 @@ final class GroupFeed {
     private(set) var quality = GroupQuality()
     /// It passes its first probation as soon as the tree has reached the packets that it brings.
     var isTrusted = false
-    /// So it does every time unless it flaps: the link has no room for group and tree side by side.
+    /// So it does every time unless it flaps: the link cannot carry group and tree side by side.
     var isLinkScarce = false
     private let group: PeerAddress
     private let source: PeerAddress?

@@ -117,7 +117,7 @@ package struct RenditionSelector {
         guard isDelivering, let higher = offers.last(where: { $0.rendition > current }) else { return nil }
         // If the rendition has left the site too, this member's own link was not the cause.
         if now >= probeDeadline, !higher.isInSite { trialDeadline = min(trialDeadline, now) }
-        // A probe across the uplink would need room for a second copy, and the step needs none.
+        // A probe across the uplink would need capacity for a second copy, and the step needs none.
         if higher.isInSite, !facts.probesInSite, now >= trialDeadline {
             return .change(.up(higher.rendition))
         }
