@@ -75,8 +75,7 @@ struct BridgePlacement {
     private func raiseBridgeInSite(to depth: Int, in tree: inout TreeModel) -> Bool {
         let search = ParentSearch(stripe: stripe, depthBelow: depth).inSite
         guard tree.hasParentInSite(bridge, stripe),
-            SitePlacement.attach(bridge, search, in: &tree)
-                || SitePlacement.freeSlot(for: bridge, search, in: &tree)
+            SitePlacement.takeAnySlot(bridge, search, in: &tree)
         else { return false }
         Placement.completeMove(bridge, stripe, in: &tree)
         return true

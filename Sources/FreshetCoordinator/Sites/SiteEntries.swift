@@ -59,10 +59,7 @@ enum SiteEntries {
             guard let former = tree.forest.parent(entry, stripe) else { continue }
             var search = ParentSearch.moving(entry, stripe, in: tree).inSite
             search.root = kept
-            guard
-                SitePlacement.attach(entry, search, in: &tree)
-                    || SitePlacement.freeSlot(for: entry, search, in: &tree)
-            else { continue }
+            guard SitePlacement.takeAnySlot(entry, search, in: &tree) else { continue }
             tree.tally.regraftCount += 1
             tree.members[entry].coldBackupsGiven = nil
             Signalling.release(entry, from: former, in: &tree)

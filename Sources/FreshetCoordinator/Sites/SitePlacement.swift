@@ -37,17 +37,22 @@ enum SitePlacement {
         search.avoided = []
         if attach(member, search, in: &tree) { return .placed }
         search.excluded = []
-        if attach(member, search, in: &tree) || freeSlot(for: member, search, in: &tree) { return .placed }
+        if takeAnySlot(member, search, in: &tree) { return .placed }
         return tree.isSiteCongested(member) ? .waits : .needsOutside
     }
 
+    /// Takes a free or reserved slot in the site, or else frees one.
+    static func takeAnySlot(_ member: Int, _ search: ParentSearch, in tree: inout TreeModel) -> Bool {
+        attach(member, search, in: &tree) || freeSlot(for: member, search, in: &tree)
+    }
+
     /// Takes a free slot, or else a reserved one.
-    static func attach(_ member: Int, _ search: ParentSearch, in tree: inout TreeModel) -> Bool {
+    private static func attach(_ member: Int, _ search: ParentSearch, in tree: inout TreeModel) -> Bool {
         search.attach(member, in: &tree) || search.using(.unused).attach(member, in: &tree)
     }
 
     /// Gives `member` the slot of a child outside the site, or of a member that does not forward.
-    static func freeSlot(for member: Int, _ search: ParentSearch, in tree: inout TreeModel) -> Bool {
+    private static func freeSlot(for member: Int, _ search: ParentSearch, in tree: inout TreeModel) -> Bool {
         guard let site = tree.site(of: member) else { return false }
         let others = tree.sites[site].members.filter {
             SiteSearch(conditions: search).suits($0, for: member, in: tree)
