@@ -72,9 +72,10 @@ package final class CurrentSites: Sendable {
 
     /// Names the site in `join`, which comes from `observed`, unless the member has named one itself.
     func complete(_ join: inout JoinMessage, from observed: PeerAddress) {
+        guard join.site.isEmpty else { return }
         let address = observed.isLoopback ? join.addresses.first ?? observed : observed
         let site = table.withLock { $0 }.site(of: SocketAddress(mapped: address.high, address.low, port: 0))
-        if join.site.isEmpty, case .named(let name) = site.id { join.site = name }
+        if case .named(let name) = site.id { join.site = name }
     }
 }
 
