@@ -42,7 +42,9 @@ struct CoordinateSurveys {
         }
     }
 
+    /// Only entries survey for their site, and serve as landmarks. All its members together would fill its uplink.
     static func surveyIfDue(_ member: Int, in tree: inout TreeModel) {
+        if tree.stripes.allSatisfy({ tree.hasParentInSite(member, $0) }) { return }
         guard tree.members[member].location.isSurveyDue(isSource: member == tree.source, now: tree.now) else {
             return
         }
@@ -64,7 +66,8 @@ struct CoordinateSurveys {
         if let source = tree.source, source != member { found.append(source) }
         var others: [(roundTrip: Int32, member: Int)] = []
         for _ in 0..<sampleCount {
-            let other = Int(tree.random.below(UInt64(tree.members.indices.count)))
+            let drawn = Int(tree.random.below(UInt64(tree.members.indices.count)))
+            let other = tree.entry(above: drawn, 0) ?? drawn
             guard other != member, tree.members[other].location.suitsLandmark,
                 tree.members[other].connection != nil,
                 tree.members[other].endpoint.reach == .open, !found.contains(other)

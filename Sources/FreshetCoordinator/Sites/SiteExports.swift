@@ -40,8 +40,21 @@ enum SiteExports {
         if let limit = tree.sites[site].exportLimit, tree.now < limit.until, count >= limit.count {
             return false
         }
-        return count
-            < tree.members[member].slots.capacity(streamKilobits: tree.run.kilobits, tree.configuration)
+        var slots = tree.members[member].slots
+        if slots.measuredKilobits == 0, let entry = tree.entry(above: member, 0) {
+            slots.measuredKilobits = tree.members[entry].slots.measuredKilobits
+        }
+        return count < slots.capacity(streamKilobits: tree.run.kilobits, tree.configuration)
+    }
+
+    /// True if no parent but its present one would spare the uplinks of other sites.
+    static func areOnlyAlternative(for member: Int, _ stripe: Int, in tree: inout TreeModel) -> Bool {
+        guard tree.sites.sharingCount > 0, let parent = tree.forest.parent(member, stripe) else {
+            return false
+        }
+        var search = ParentSearch.moving(member, stripe, excluding: [parent], in: tree)
+        search.addsExports = false
+        return search.best(for: member, in: &tree) == nil
     }
 
     /// Moves `member` away from a site that feeds it, if a parent without a shared uplink has a slot.

@@ -74,4 +74,18 @@ import FreshetOverlay
         report(bench, viewer, error: 400)
         #expect(surveys(bench.take(viewer)).isEmpty)
     }
+
+    @Test func `only entries survey, and only entries are landmarks`() {
+        let bench = SiteBench(sourceSlots: 8)
+        for index: UInt32 in 0..<30 {
+            bench.join(office: 1 + index % 6) {
+                $0.coordinate = NetworkCoordinate(x: 1, y: 1, height: 500, errorPerMille: 400)
+            }
+        }
+        bench.report(1...30, times: 3)
+        let sent = bench.sent.filter { !surveys([$0.message]).isEmpty }
+        #expect(Set(sent.map(\.connection)) == Set(1...6))
+        let outer = (0...6).map { bench.coordinator.tree.members[$0].endpoint.address }
+        #expect(surveys(sent.map(\.message)).flatMap(\.landmarks).allSatisfy { outer.contains($0.address) })
+    }
 }

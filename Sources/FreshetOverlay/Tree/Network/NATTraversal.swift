@@ -36,6 +36,8 @@ struct NATTraversal {
         }
         reportAddress(in: &state)
         while let address = punches.next(now: now) { state.outbox.post(.punch(address)) }
+        // The entry measures a shared uplink for its site. The trains of a crowd would fill it.
+        if state.membership.sharesUplink, !state.isEntry { uplink.postpone(now: now) }
         if let train = uplink.next(now: now, &state.random) {
             state.outbox.post(.train(train.mirror, nonce: train.nonce, count: UplinkProbe.packetCount))
         }

@@ -37,6 +37,12 @@ struct UplinkProbe {
         deadline = now + UplinkProbe.delay
     }
 
+    /// Puts off the first train, if it is due.
+    mutating func postpone(now: Instant) {
+        guard let due = deadline, due <= now, trainsLeft == UplinkProbe.trainCount else { return }
+        deadline = now + UplinkProbe.interval
+    }
+
     /// The train that leaves at `now`, whose nonce nobody can guess; `nil` when none is due.
     mutating func next(now: Instant, _ random: inout PRNG) -> (mirror: PeerAddress, nonce: UInt64)? {
         guard let due = deadline, due <= now, let mirror else { return nil }

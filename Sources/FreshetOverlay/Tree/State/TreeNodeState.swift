@@ -51,6 +51,11 @@ struct TreeNodeState: ~Copyable {
     /// True if `link` leads to a parent or backup in this member's site.
     func isInSite(_ link: Int) -> Bool { links[checking: link]?.up?.isInSite == true }
 
+    /// True if the parent of some stripe is outside this member's site.
+    var isEntry: Bool {
+        stripes.indices.contains { stripes[$0].parent >= 0 && !isInSite(stripes[$0].parent) }
+    }
+
     /// True if `link` is the parent, the candidate or a warm backup of any stripe.
     func isUpstream(_ link: Int) -> Bool { stripes.indices.contains { stripes[$0].uses(link) } }
 

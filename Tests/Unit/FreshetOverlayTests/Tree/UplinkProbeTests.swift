@@ -113,4 +113,15 @@ import Testing
         }
         #expect(least.kilobits == 1_000_000)
     }
+
+    @Test func `a member that is not the entry of its site sends no train`() {
+        var node = node()
+        var state = StreamStateMessage()
+        state.epoch = 2
+        node.receive(.streamState(state), now: .zero)
+        var assignment = AssignMessage()
+        assignment.sharesUplink = true
+        node.receive(.regraft(assignment), now: .zero)
+        #expect(run(&node) { _, _, _, _ in }.trains.isEmpty)
+    }
 }
