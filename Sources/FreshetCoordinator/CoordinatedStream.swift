@@ -61,11 +61,18 @@ package final class CoordinatedStream {
         let credential = coordinator.credential(for: join)
         if role == .viewer { noteViewer(credential.member, on: connection) }
         followTree(now: now)
-        directory.admit(connection, from: observed, site: SiteID(join, at: observed))
+        directory.admit(
+            connection, from: observed, site: SiteID(join, at: observed).map(coordinator.tree.sites.resolve))
         var welcome = WelcomeMessage()
         (welcome.member, welcome.ticketKey, welcome.features) = (credential.member, credential.key, .cache)
         welcome.reportMilliseconds = UInt32(DirectoryClient.keepaliveInterval.count / 1_000_000)
         return welcome
+    }
+
+    /// The service's sites have changed. `site` gives that of an address.
+    package func renameSites(by site: (PeerAddress) -> SiteID, now: Instant) {
+        coordinator.tree.now = max(coordinator.tree.now, now)
+        SiteNaming.rename(by: site, in: &coordinator.tree)
     }
 
     private func noteViewer(_ member: MemberID, on connection: UInt32) {

@@ -104,7 +104,7 @@ struct Joining {
             join, observed: request.observed, reflectorNonce: nonce, now: tree.now)
         surveys.locate(member, join, in: &tree)
         tree.members[member].hasResumed = join.resuming != .none
-        SiteMembership.note(join, of: member, in: &tree)
+        SiteNaming.note(join, of: member, in: &tree)
         if tree.members[member].slots.limit == 0 { ChildLimits.assign(to: member, join, in: &tree) }
         tree.reindex(member)
         tree.members.connect(member, by: request.connection)

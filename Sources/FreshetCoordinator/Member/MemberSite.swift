@@ -8,13 +8,15 @@ package struct MemberSite: Sendable {
         case unreachable, distant
 
         /// The first wait before it is tried in its site again.
-        var retryInterval: Nanoseconds { self == .distant ? .seconds(120) : .seconds(1) }
+        var retryInterval: Nanoseconds { self == .distant ? .seconds(15) : .seconds(1) }
     }
 
     private static let doublingLimit = 8
 
     /// `nil` for the source, a standby relay, and a member on loopback.
     package internal(set) var id: SiteID?
+    /// The member has named its site itself.
+    var hasOwnName = false
     /// Its site in the ``SiteDirectory``, and its position among that site's members; `nil` while it is separate.
     var index: Int?
     var position = 0

@@ -32,6 +32,8 @@ struct SiteDirectory {
 
     /// The sites that the source is in. They have no uplink.
     var ofSource: [SiteID] = []
+    /// For a default site, the name that one of its members has given.
+    private var names: [SiteID: SiteID] = [:]
     /// How many members share an uplink.
     var sharingCount = 0
     private(set) var reviewDeadline: Instant?
@@ -49,6 +51,14 @@ struct SiteDirectory {
     }
 
     func index(of id: SiteID) -> Int? { indexOfID[id] }
+
+    /// The site of a member that names none. A neighbour's name applies while that site has members.
+    func resolve(_ id: SiteID) -> SiteID { names[id].flatMap { indexOfID[$0] == nil ? nil : $0 } ?? id }
+
+    mutating func name(_ network: SiteID, as name: SiteID, limit: Int) {
+        if names.count >= limit { names.removeAll() }
+        names[network] = name
+    }
 
     mutating func add(_ member: Int, to id: SiteID, _ members: inout MemberTable) {
         let site = indexOfID[id] ?? open(id)

@@ -13,20 +13,17 @@ enum SiteMembership {
     /// A member that has had a working link in its site is separated only when its failures last so long.
     private static let failureTimeout = Nanoseconds.seconds(20)
 
-    /// `member` has joined, or has come back.
-    static func note(_ join: JoinMessage, of member: Int, in tree: inout TreeModel) {
-        let endpoint = tree.members[member].endpoint
-        let id = join.role == .standby ? nil : SiteID(join, at: endpoint.address)
-        if join.role == .source {
-            let ids =
-                ([endpoint.address] + endpoint.otherAddresses).map(SiteID.init(of:)) + (id.map { [$0] } ?? [])
-            for id in exchange(&tree.sites.ofSource, with: ids) + ids {
-                for other in tree.sites.index(of: id).map({ tree.sites[$0].members }) ?? [] {
-                    update(other, in: &tree)
-                }
+    /// The source is in the sites `ids` from now on.
+    static func setSitesOfSource(_ ids: [SiteID], in tree: inout TreeModel) {
+        for id in exchange(&tree.sites.ofSource, with: ids) + ids {
+            for other in tree.sites.index(of: id).map({ tree.sites[$0].members }) ?? [] {
+                update(other, in: &tree)
             }
-            return
         }
+    }
+
+    /// `member` belongs to the site `id` from now on.
+    static func assign(_ member: Int, to id: SiteID?, in tree: inout TreeModel) {
         guard id != tree.members[member].site.id else { return }
         move(member, to: nil, in: &tree)
         tree.members[member].site = MemberSite()
@@ -42,7 +39,9 @@ enum SiteMembership {
             tree.members[other].endpoint.address.isSameHost(as: tree.members[member].endpoint.address),
             tree.members[other].endpoint.localAddress?.low == tree.members[member].endpoint.localAddress?.low
         else { return }
-        if tree.isAlive(other) {
+        let hasSamePort =
+            tree.members[other].endpoint.localAddress == tree.members[member].endpoint.localAddress
+        if tree.isAlive(other), tree.members[other].connection != nil, !hasSamePort {
             FailureDetector.probe(other, in: &tree)
         } else {
             move(other, to: nil, in: &tree)
@@ -145,10 +144,13 @@ enum SiteMembership {
     ) {
         let id = tree.members[child].id
         let other = exchange(&tree.members[parent].site.failedChild, with: id) ?? id
-        let member =
-            other == id || cause == .unreachable && tree.members[parent].site.hasPeered ? child : parent
+        let blamesParent = other != id && !(cause == .unreachable && tree.members[parent].site.hasPeered)
+        // A child without a stream cannot wait for another attempt, which fails too where all are isolated.
+        let separated = !blamesParent ? [child] : cause == .unreachable ? [parent, child] : [parent]
         tree.members[child].site.wasDistant = false
-        tree.members[member].site.separate(cause, now: tree.now)
-        move(member, to: nil, in: &tree)
+        for member in separated {
+            tree.members[member].site.separate(cause, now: tree.now)
+            move(member, to: nil, in: &tree)
+        }
     }
 }

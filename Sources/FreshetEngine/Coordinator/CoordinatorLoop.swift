@@ -79,6 +79,8 @@ final class CoordinatorLoop {
     /// By the name of a stream that has trees of renditions.
     private var ladders: [String: RenditionLadder] = [:]
     private var ladderDeadline = Instant.zero
+    /// The service's sites, as the trees know them.
+    private var sites = SiteTable.empty
     private var connections: [UInt32: Connection] = [:]
     /// Connections in the order of their coming that have not joined; some may have by now.
     private var unjoined: [(number: UInt32, deadline: Instant)] = []
@@ -103,6 +105,7 @@ final class CoordinatorLoop {
     /// Takes what has come and does what is due; when to call again at the latest.
     func turn(_ now: Instant) -> Instant? {
         followCluster(now)
+        followSites(now)
         var isDry = false
         for _ in 0..<CoordinatorLoop.eventsPerTurn where !isDry {
             if let event = server.next() { take(event, now) } else { isDry = true }
@@ -125,6 +128,13 @@ final class CoordinatorLoop {
             request.fulfil(from: streams, cluster: router?.state, now)
         }
         return isDry ? earliest(deadline, router?.nextDeadline) : now
+    }
+
+    /// Applies a reload of the service's sites to the members that are there.
+    private func followSites(_ now: Instant) {
+        guard let current = start.options.sites?.current, current !== sites else { return }
+        sites = current
+        for stream in streams.values { stream.renameSites(by: current.id, now: now) }
     }
 
     /// Keeps the lists of renditions current, and returns when that is due again.
@@ -226,7 +236,7 @@ final class CoordinatorLoop {
         guard join.site.isEmpty || SiteTable.isName(join.site) else {
             return refuse(number, SiteTable.nameRule)
         }
-        start.options.sites?.complete(&join, from: connection.address)
+        sites.complete(&join, from: connection.address)
         connections[number]?.stream = stream
         if let welcome = stream.admit(join, on: number, observed: connection.address, now: now) {
             let message = ControlMessage.welcome(welcome)

@@ -68,6 +68,8 @@ public struct JoinMessage: Equatable, Sendable {
     package var isSwitching = false
     /// The name of its site; empty if its address decides.
     package var site = ""
+    /// The coordinator's service has set `site`, and not the member. This is not on the wire.
+    package var isSiteAssigned = false
     /// What the member understands.
     package var features: Features = []
 

@@ -135,4 +135,37 @@ struct SiteUplinkTests {
         }
         try await coordinator.stop()
     }
+
+    @Test("A service's sites apply to its tree, also after a reload")
+    func sitesOfService() async throws {
+        let input = try await TestMedia.generated("cbr-0.8.ts")
+        let network = try await HostNetwork(Self.wiring)
+        let scratch = try Scratch()
+        func save(site name: String) throws {
+            let channel = "source: '\(input)', loop: true, tree: true, listen: '10.0.0.2:7400'"
+            let sites = "\(name): { subnets: ['10.1.0.0/16'] }"
+            try "{ listen: '127.0.0.1:8080', sites: { \(sites) }, channels: { show: { \(channel) } } }"
+                .write(toFile: scratch.file("service.json5"), atomically: true, encoding: .utf8)
+        }
+        try save(site: "london")
+        let service = try network.start("source", "serve", scratch.file("service.json5"))
+        try await wait(for: "the join URL") { service.errors.contains(/freshet:\/\/\S+\n/) }
+        let url = try #require(service.errors.firstMatch(of: /freshet:\/\/\S+/)).output
+        var show = Show(network: network, scratch: scratch, url: String(url))
+        try show.join(desks: 1...1)
+        try await waitForOutput(of: show.top()) { $0.contains("site london: members 1, copies 1.0") }
+
+        try save(site: "uk")
+        service.signal(SIGHUP)
+        try await waitForOutput(of: show.top()) { $0.contains("site uk: members 1, copies 1.0") }
+        try show.join(desks: 2...2)
+        try await waitForOutput(of: show.top()) { $0.contains("site uk: members 2, copies 1.0") }
+
+        let refused = try await network.start(
+            "d13", "record", show.url, scratch.file("x.ts"), "--site", "a/b"
+        ).end()
+        #expect(refused.status == 2 && refused.errors.contains("a site's name has"), "\(refused)")
+        for recorder in show.recorders.values { try await recorder.stop() }
+        try await service.stop(within: 20)
+    }
 }

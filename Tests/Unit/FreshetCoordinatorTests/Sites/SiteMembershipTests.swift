@@ -32,4 +32,18 @@ struct SiteMembershipTests {
         bench.report(1...8, times: 4) { $1.places[0].roundTripMicroseconds = 60_000 }
         #expect(bench.coordinator.tree.sites.sharingCount == (name.isEmpty ? 0 : 8))
     }
+
+    @Test(arguments: [false, true])
+    func `a restarted viewer shares no site with its former process`(hasClosed: Bool) {
+        let bench = SiteBench()
+        bench.fill(1)
+        var address = bench.coordinator.tree.members[1].endpoint.address
+        if hasClosed {
+            bench.coordinator.disconnected(1, now: bench.now)
+            address.port += 1
+        }
+        bench.dead = [1]
+        bench.join(office: 1) { $0.addresses = [address] }
+        #expect(bench.coordinator.tree.sites.sharingCount == 0)
+    }
 }

@@ -58,6 +58,18 @@ package final class SiteTable: Sendable {
         }
         return best?.site ?? Site(SiteID(of: address.peerAddress))
     }
+
+    func id(of address: PeerAddress) -> SiteID {
+        site(of: SocketAddress(mapped: address.high, address.low, port: 0)).id
+    }
+
+    /// Names the site in `join`, which comes from `observed`, unless the member has named one itself.
+    func complete(_ join: inout JoinMessage, from observed: PeerAddress) {
+        let address = observed.isLoopback ? join.addresses.first ?? observed : observed
+        guard join.site.isEmpty, case .named(let name) = id(of: address) else { return }
+        join.site = name
+        join.isSiteAssigned = true
+    }
 }
 
 /// The table that is in force in a service. A reload replaces it.
@@ -70,13 +82,7 @@ package final class CurrentSites: Sendable {
     /// Puts `next` in force.
     package func replace(by next: SiteTable) { table.withLock { $0 = next } }
 
-    /// Names the site in `join`, which comes from `observed`, unless the member has named one itself.
-    func complete(_ join: inout JoinMessage, from observed: PeerAddress) {
-        guard join.site.isEmpty else { return }
-        let address = observed.isLoopback ? join.addresses.first ?? observed : observed
-        let site = table.withLock { $0 }.site(of: SocketAddress(mapped: address.high, address.low, port: 0))
-        if case .named(let name) = site.id { join.site = name }
-    }
+    var current: SiteTable { table.withLock { $0 } }
 }
 
 /// What an operator has said about the pages of a channel.
