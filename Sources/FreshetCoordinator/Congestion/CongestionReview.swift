@@ -87,6 +87,11 @@ struct CongestionReview {
             let last = exchange(&tree.members[parent].health.relieved, with: (id, now)),
             last.member != id, now - last.at <= uplinkPenalty
         else { return }
+        if let other = tree.members.index(of: last.member),
+            SiteCongestion.shareLink(member, other, from: parent, in: tree)
+        {
+            return
+        }
         limitUplink(of: parent, to: Int(tree.members[parent].slots.childCount), &swaps, in: &tree)
     }
 
@@ -110,7 +115,8 @@ struct CongestionReview {
         tree.members[member].health.isWithdrawn = true
         LoadShedding.shedChildren(of: member, &swaps, in: &tree)
         for (stripe, parent) in links where (tree.forest.parent(member, stripe) ?? parent) == parent {
-            guard LoadShedding.move(member, ParentSearch(stripe: stripe, excluded: [parent]), in: &tree)
+            let search = ParentSearch(stripe: stripe, excluded: [parent], addsExports: false)
+            guard LoadShedding.move(member, search, in: &tree)
             else { continue }
             tree.members[member].health.trialMove = (tree.members[parent].id, tree.now)
         }
@@ -144,11 +150,14 @@ struct CongestionReview {
                 }
             }
         }
-        let degradedCount = Set(reports.compactMap { tree.members.index(of: $0.member) }).count {
+        let degraded = reports.compactMap { tree.members.index(of: $0.member) }.filter {
             tree.members[$0].health.wasWell
         }
+        let areSeveralDegraded = degraded.contains {
+            !SiteCongestion.shareLink($0, degraded[0], from: parent, in: tree)
+        }
         let isFull = tree.members[parent].health.isUplinkFull && carriedPerMille + starvedCount > 0
-        guard isFull || degradedCount >= 2 && wellCount == 0 else { return false }
+        guard isFull || areSeveralDegraded && wellCount == 0 else { return false }
         let fitting = min(
             wellCount + carriedPerMille * 9 / 10_000, Int(tree.members[parent].slots.childCount) - 1)
         limitUplink(of: parent, to: fitting, &swaps, in: &tree)

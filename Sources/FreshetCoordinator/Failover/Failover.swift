@@ -127,6 +127,9 @@ struct Failover {
             if SiteCongestion.explainsLoss(of: member, stripe, in: tree) { continue }
             // If the parent loses packets too, the fault is further up.
             if parent != tree.source, tree.members[parent].reception.badReportCount > 0 { continue }
+            if parent == tree.source, SiteExports.areOnlyAlternative(for: member, stripe, in: &tree) {
+                continue
+            }
             noteComplaint(about: parent, by: member, in: &tree)
             Placement.reassign(member, stripe, awayFrom: parent, in: &tree)
         }

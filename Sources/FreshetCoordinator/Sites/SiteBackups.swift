@@ -68,7 +68,10 @@ enum SiteBackups {
         let children = tree.childrenInSite(entry, stripe)
         let former = tree.members.index(of: tree.sites[site].successors[stripe])
         let best = children.reversed().cheapest { child in
-            guard tree.isDelivering(child, stripe) else { return nil }
+            // A member whose own link is slow would fail over to its backups outside again and again.
+            guard tree.isDelivering(child, stripe), !tree.members[child].health.isWithdrawn else {
+                return nil
+            }
             return (tree.members[child].slots.limit > 0 ? 0 : 4) + (tree.members[child].health.isWell ? 0 : 2)
                 + (child == former ? 0 : 1)
         }

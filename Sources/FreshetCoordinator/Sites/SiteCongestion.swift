@@ -15,6 +15,14 @@ enum SiteCongestion {
         return !tree.members[entry].health.isWell || tree.isStarving(entry, stripe)
     }
 
+    /// True if one slow link explains why two children of `parent` lose packets, and so they count as one against it.
+    static func shareLink(_ first: Int, _ second: Int, from parent: Int, in tree: borrowing TreeModel) -> Bool
+    {
+        if first == second { return true }
+        guard let id = tree.members[first].site.id, !tree.sites.ofSource.contains(id) else { return false }
+        return id == tree.members[second].site.id && id != tree.members[parent].site.id
+    }
+
     /// `member` loses packets below a parent that does not. True if that is dealt with here.
     static func review(_ member: Int, _ swaps: inout SwapSchedule, in tree: inout TreeModel) -> Bool {
         guard let site = tree.site(of: member) else { return false }

@@ -6,11 +6,15 @@ package struct SiteSummary: Sendable {
     package let id: SiteID
     /// Its members, also those that are treated as single viewers.
     package private(set) var memberCount = 0
-    /// Its uplink carries less than is sent to it.
-    package private(set) var isCongested = false
     private let stripeCount: Int
     private var enteringCount = 0
     private var hasGroup = false
+    private var hasVerdict = false
+    private var hasLossyMember = false
+    private var hasWellMember = false
+
+    /// Its uplink carries less than is sent to it. Members may pause before ``SiteCongestion`` has decided that.
+    package var isCongested: Bool { hasVerdict || hasLossyMember && !hasWellMember }
 
     /// The copies that enter it by the tree and by multicast, in percent.
     package var copiesPercent: Int { enteringCount * 100 / stripeCount + (hasGroup ? 100 : 0) }
@@ -29,8 +33,10 @@ package struct SiteSummary: Sendable {
 
     private mutating func add(_ member: Int, in tree: borrowing TreeModel) {
         memberCount += 1
-        if tree.isSiteCongested(member) { isCongested = true }
         if tree.sites.ofSource.contains(id) { return }
+        if tree.isSiteCongested(member) { hasVerdict = true }
+        if !tree.members[member].health.isWell { hasLossyMember = true }
+        if tree.members[member].health.isWell, tree.members[member].health.wasWell { hasWellMember = true }
         let path = tree.members[member].reception.paths.fed
         if path == .group { hasGroup = true }
         if path == .group || path == .island { return }

@@ -35,4 +35,22 @@ struct SiteCongestionTests {
         #expect(!(2...8).map(bench.parent).contains(1))
         #expect(bench.copies == [100] && !bench.coordinator.sites[0].isCongested)
     }
+
+    @Test func `a site is shown as congested as soon as none of its members is well`() {
+        let bench = SiteBench()
+        bench.fill(3)
+        bench.report(1...3, times: 2)
+        bench.report([3]) { congest(&$1) }
+        #expect(!bench.coordinator.sites[0].isCongested)
+        bench.report(1...3) { congest(&$1) }
+        #expect(bench.coordinator.sites[0].isCongested)
+    }
+
+    @Test func `two children behind one full uplink do not cost the source its slots`() {
+        let bench = SiteBench()
+        for _ in 0..<2 { bench.join(office: 1, slots: 0) }
+        bench.report(1...2, times: 3)
+        bench.report(1...2, times: 3) { congest(&$1) }
+        #expect(bench.coordinator.tree.members[0].slots.limit == 4)
+    }
 }
