@@ -65,6 +65,8 @@ struct DownLink {
         guard let former else { return }
         (stripes, parked, leaving) = (former.stripes, former.parked, former.leaving)
         (borrowed, stopDeadline) = (former.borrowed, former.stopDeadline)
+        // Only its budget gives a slow child its FEC stripe back.
+        budget = former.budget
     }
 
     /// The stripes that are sent.

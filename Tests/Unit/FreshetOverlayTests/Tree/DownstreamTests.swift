@@ -38,6 +38,10 @@ import Testing
         for second: Int64 in 0...12 {
             state.now = at(1_000 * second)
             if second == 1 { state.links.entries[0]?.down?.budget.noteDropped(50) }
+            // A new ticket makes the child subscribe again.
+            if second == 3 {
+                #expect(downstream.subscribe(request(5), from: Self.address(5), in: &state) == true)
+            }
             if second == 2, !keepsSlot { downstream.slots.release(StripeSet(1), of: 0, in: &state) }
             #expect(downstream.noteSent(100, to: 0, in: &state) == nil)
             #expect(state.stripes[1].children == (second == 0 || second >= 6 && keepsSlot ? [0] : []))
