@@ -29,6 +29,8 @@ final class IslandBridge {
     private var resumeDeadline: Instant?
     /// The newest packet that another bridge has sent.
     private var lastHeard: (sequence: Int64, at: Instant)?
+    /// The member stopped listening after this packet, so the group may have gone on.
+    private var outdatedSequence: Int64?
     private var newest: (sequence: Int64, timestamp: UInt32) = (.min, 0)
     private var buffer = DatagramBuffer()
     private var sentCount = 0
@@ -71,7 +73,15 @@ final class IslandBridge {
     }
 
     /// Another bridge's newest packet came at `arrival`.
-    func noteHeard(_ sequence: Int64, at arrival: Instant) { lastHeard = (sequence, arrival) }
+    func noteHeard(_ sequence: Int64, at arrival: Instant) {
+        if sequence != outdatedSequence { lastHeard = (sequence, arrival) }
+    }
+
+    /// The member will not hear whether another bridge sends.
+    func stopListening(at live: Int64) {
+        outdatedSequence = lastHeard.take()?.sequence ?? outdatedSequence
+        skip(to: live)
+    }
 
     /// Another bridge has sent, or may have. The packets before `live` are not this one's to send.
     func skip(to live: Int64) {

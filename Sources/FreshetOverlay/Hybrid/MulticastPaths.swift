@@ -283,8 +283,7 @@ final class MulticastPaths {
         guard election != nil else { return }
         stopBridging(node)
         election = nil
-        // The member will not hear whether another one sends.
-        bridge?.skip(to: liveSequence)
+        bridge?.stopListening(at: liveSequence)
         output.close(.islandControl)
     }
 
