@@ -4,6 +4,7 @@ internal import FreshetCore
 struct RepairPeer: Sendable {
     var lastHeard: Instant
     var budget: RepairBudget
+    var pacer = RetransmissionPacer()
     /// The round trip that the peer told in its last request.
     var toldRoundTrip = Nanoseconds.zero
     /// True for a peer that asks the RIST way: its round trip is ours to measure.

@@ -124,6 +124,8 @@ extension RepairSender {
         _ now: Instant
     ) {
         peers[place].noteMissed(packetCount: packetCount, now: now)
+        let roundTrip = peers[place].toldRoundTrip
+        peers[place].pacer.noteRequest(sequence, roundTrip: roundTrip, now: now)
         let copies = wholeCopies(entry.quarterCopies)
         guard entry.allowsParity, copies > 1, parity != nil else {
             // The last leaves a little before it would be too late: where losses come in bursts, others leave with it.

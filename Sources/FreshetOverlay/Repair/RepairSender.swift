@@ -237,11 +237,12 @@ public struct RepairSender: ~Copyable {
             statistics.expired += 1
             return nil
         }
-        guard spend(byteCount, place, now) else {
+        guard peers[place].pacer.hasToken(now: now), spend(byteCount, place, now) else {
             postpone(next, now)
             return nil
         }
         guard let packet = copy(next.sequence, pool) else { return nil }
+        peers[place].pacer.noteSent(next.sequence, now: now)
         next.copies -= 1
         if next.copies > 0 {
             next.due = max(next.due + next.spacing, now)
@@ -278,6 +279,12 @@ public struct RepairSender: ~Copyable {
         let limit = max(configuration.budgetFloor, Int(perSecond) * percent / 100)
         return peers[place].budget.spend(
             byteCount, mediaBytes: statistics.mediaBytes, percent: percent, limit: limit)
+    }
+
+    /// Paces the retransmissions to `peer` for a stream with `packetInterval`; with `nil`, ends that.
+    mutating func pace(_ peer: Peer, packetInterval: Nanoseconds?) {
+        guard let place = roll.firstIndex(of: peer) else { return }
+        peers[place].pacer.packetInterval = packetInterval.map { min($0, Nanoseconds(meanInterval)) }
     }
 
     private mutating func postpone(_ repair: QueuedRepair, _ now: Instant) {

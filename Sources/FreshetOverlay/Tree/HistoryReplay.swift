@@ -28,6 +28,8 @@ struct HistoryReplay {
         var pace = Pace.fast
         /// The RTP timestamp of the first packet that it was sent, and when that was.
         var start: (timestamp: UInt32, time: Instant)?
+        /// Until then it does not end while this member catches up itself, which would pass that burst on.
+        var holdDeadline = Instant.zero
         var lastSent = Instant.zero
         var lastTimestamp: UInt32 = 0
         /// How much longer it may wait for retransmissions. On a lossy path it would otherwise never catch up.
@@ -71,13 +73,15 @@ struct HistoryReplay {
     static let interval = Nanoseconds.milliseconds(2)
     /// Packets a child is sent at once, at least and at most.
     static let burst = 4...32
+    /// A member has caught up within this time.
+    private static let holdInterval = Nanoseconds.seconds(2)
 
     private(set) var jobs: [Job] = []
     /// When the next packets are due; `nil` when nobody catches up.
     private(set) var deadline: Instant?
     private var began = Instant.zero
     private var beganAt: Int64 = 0
-    private var packetInterval = Nanoseconds.milliseconds(5)
+    private(set) var packetInterval = Nanoseconds.milliseconds(5)
     /// Packets that a child is sent at once now.
     private(set) var perTurn = HistoryReplay.burst.lowerBound
 
@@ -105,7 +109,9 @@ struct HistoryReplay {
             jobs[index].next = min(jobs[index].next, next)
             return
         }
-        jobs.append(Job(link: link, stripes: stripes, first: next, next: next, pace: pace))
+        var job = Job(link: link, stripes: stripes, first: next, next: next, pace: pace)
+        if pace == .rising { job.holdDeadline = now + HistoryReplay.holdInterval }
+        jobs.append(job)
         deadline = min(deadline ?? now, now)
     }
 
@@ -161,9 +167,9 @@ struct HistoryReplay {
     }
 
     /// Sends what is due: `packet` hands out the one with a number that is kept, `stripe` says where it belongs. Gives
-    /// true when a child has caught up: it is to be forwarded to from now on.
+    /// true when a child has caught up: it is to be forwarded to from now on. `isBehind`: this member has not.
     mutating func run(
-        _ history: borrowing RepairSender, stripeCount: Int, now: Instant,
+        _ history: borrowing RepairSender, stripeCount: Int, isBehind: Bool = false, now: Instant,
         _ send: (borrowing Packet, UInt16) -> Bool
     ) -> Bool {
         guard let due = deadline, due <= now else { return false }
@@ -172,12 +178,16 @@ struct HistoryReplay {
         for index in jobs.indices {
             if advance(index, history, stripeCount, now, send) { hasEnded = true }
         }
+        let formerCount = jobs.count
         if hasEnded {
             let highest = history.keptNumbers?.upperBound
-            jobs.removeAll { job in highest.map { job.next > $0 } ?? true }
+            jobs.removeAll { job in
+                if isBehind, job.pace != .fast, now < job.holdDeadline { return false }
+                return highest.map { job.next > $0 } ?? true
+            }
         }
         if jobs.isEmpty { deadline = nil }
-        return hasEnded
+        return jobs.count < formerCount
     }
 
     /// Sends job `index` its share; true when it has caught up.

@@ -57,6 +57,8 @@ public struct HopRepair: ~Copyable {
     private let random: PRNG
     private let isSource: Bool
     private var throttle = RepairThrottle.Setting()
+    /// Many packets are missing, so an entry sends NACKs to its parent only.
+    private var isInBurst = false
 
     /// The repair of a stream of one stripe, of which nothing has come.
     public init(_ configuration: Configuration, isSource: Bool, random: inout PRNG) {
@@ -167,10 +169,12 @@ public struct HopRepair: ~Copyable {
         for stripe in stripes { receivers[stripe].throttle.setting = setting }
     }
 
-    /// Within a burst of loss, requests each packet once and waits longer. Further copies would fill a shared uplink.
+    /// Within a burst of loss, requests each packet once and from the parent, and waits longer. Further copies would fill
+    /// a shared uplink.
     mutating func limitBursts() {
         var setting = throttle
-        if stripes.reduce(0, { $0 + receivers[$1].openHoleCount }) > Self.burstCount {
+        isInBurst = stripes.reduce(0) { $0 + receivers[$1].openHoleCount } > Self.burstCount
+        if isInBurst {
             let delay = throttle.isActive ? asking.latency / 3 : min(Self.burstDelay, asking.latency / 4)
             setting.queueDelay = max(setting.queueDelay, delay)
         }
@@ -221,7 +225,9 @@ public struct HopRepair: ~Copyable {
         for stripe in stripes {
             while let byteCount = receivers[stripe].nextTransmit(into: &bytes, now: now) {
                 let detour = receivers[stripe].requestDetour
-                guard let link = node.repairLink(stripe: stripe, detour: Int(detour ?? 0)) else { continue }
+                let skipsBackups = isInBurst && node.sharesUplink && node.state.isEntry
+                guard let link = node.repairLink(stripe: stripe, detour: skipsBackups ? 0 : Int(detour ?? 0))
+                else { continue }
                 return Transmit(byteCount: byteCount, link: link, isRequest: detour != nil)
             }
         }

@@ -30,6 +30,11 @@ struct TreeForwarder {
         }
     }
 
+    /// The stream's packet interval, if the link to `child` is paced.
+    func pacingInterval(for child: MemberID) -> Nanoseconds? {
+        paced.contains(child) ? replay.packetInterval : nil
+    }
+
     /// Forwards a new packet.
     @inline(__always)
     mutating func forward(
@@ -58,7 +63,10 @@ struct TreeForwarder {
         let keyframe = isOpening ? .min : start.sequence ?? oldest ?? .min
         let pace: HistoryReplay.Pace =
             isScaled && first == nil ? .slow : paced.contains(child) ? .rising : .fast
-        replay.begin(UInt16(link), stripes, from: first ?? keyframe, pace: pace, now: now)
+        // All the history would load an uplink for seconds, and still leave a gap.
+        let isOutOfReach = pace == .rising && first ?? .max < oldest ?? .min
+        replay.begin(
+            UInt16(link), stripes, from: isOutOfReach ? keyframe : first ?? keyframe, pace: pace, now: now)
     }
 
     /// `link` is closed.
@@ -94,7 +102,10 @@ struct TreeForwarder {
         guard let due = replay.deadline, due <= now else { return }
         // What waits for the other children is in the history too. It goes first, so that nobody gets it twice.
         output.flush(now: now)
-        let hasCaughtUp = replay.run(history, stripeCount: node.stripeCount, now: now) {
+        let isStarving = node.stripes.indices.contains { node.stripes[$0].isStarving }
+        let isBehind =
+            !node.isSource && (isStarving || node.highestSequence ?? .min < node.parentSequence ?? .min)
+        let hasCaughtUp = replay.run(history, stripeCount: node.stripeCount, isBehind: isBehind, now: now) {
             node.send($0.bytes, on: Int($1), by: output)
         }
         if hasCaughtUp { haveChildrenChanged = true }

@@ -154,7 +154,8 @@ package struct TreePath: ~Copyable {
     /// Limits NACKs as `congestion` says, and tells the coordinator of a change.
     mutating func follow(_ congestion: inout CongestionMonitor, now: Instant) {
         // The tree is slower than a group, and that is no queue. But a full link makes a member leave its group too.
-        if session.renditions.isEmpty || !congestion.overload.isSuspected {
+        // Until a group is taken, the link carries two copies, so its overload says nothing.
+        if session.renditions.isEmpty || !congestion.overload.isSuspected || multicast?.takenFeed != nil {
             pathChangeCount = multicast?.changeCount ?? 0
             // An island's bridge is at most as deep as its members.
             let (depth, path) = (node.path(of: 0).count, multicast?.takenFeed?.path)
@@ -237,6 +238,8 @@ package struct TreePath: ~Copyable {
         case .rejected: if !ending.isKnown, !isLeaving { context.counters.add(.malformed) }
         case .neighbour(let link):
             repair.read(packet.bytes, from: link, node: node, arrival: packet.info.arrival, now: now)
+            let interval = forwarder.pacingInterval(for: node.member(of: link) ?? .none)
+            repair.sender.pace(Peer(UInt32(link)), packetInterval: interval)
         }
         handleEvents(context: &context)
     }

@@ -340,4 +340,20 @@ import Testing
         #expect(sender.nextDeadlineInFlow == RepairBench.instant(29))
         sender.reset()
     }
+
+    @Test(arguments: [false, true])
+    func `retransmissions across an uplink are paced once it has dropped some`(crossesUplink: Bool) {
+        var sender = RepairBench.sender()
+        RepairBench.feed(&sender, 1000...1099, pool: pool, from: RepairBench.instant(0))
+        var counts: [Int] = []
+        for round: UInt8 in 0...1 {
+            let now = RepairBench.instant(100) + .milliseconds(200) * Int64(round)
+            let entries = (0..<5).map { entry($0 * 17, mask: .max, round: round) }
+            sender.read(RepairBench.request(1000, entries).span.bytes, from: Peer(1), now: now)
+            sender.pace(Peer(1), packetInterval: crossesUplink ? .milliseconds(1) : nil)
+            counts.append(RepairBench.repairs(&sender, pool: pool, now).count)
+        }
+        #expect(counts == [85, crossesUplink ? 51 : 85])
+        sender.reset()
+    }
 }

@@ -1,0 +1,37 @@
+import FreshetCore
+
+/// Limits the retransmissions that cross a site's uplink to half the stream's rate, once the uplink has dropped some. It
+/// goes by time and not by the media sent, so that the end of a stream is repaired too.
+struct RetransmissionPacer: Sendable {
+    /// So many lost retransmissions within a second start the limit, which then holds for the interval.
+    private static let lossLimit = 4
+    private static let holdInterval = Nanoseconds.seconds(10)
+    private static let burstSpan = Nanoseconds.milliseconds(100)
+
+    /// The time between two packets of the stream; `nil` where no uplink is crossed.
+    var packetInterval: Nanoseconds?
+    /// The last retransmissions. A full queue drops the end of a burst.
+    private var recent = InlineArray<16, (sequence: Int64, sentAt: Instant)>(repeating: (.min, .zero))
+    private var losses = (count: 0, since: Instant.zero)
+    private var limitDeadline = Instant.zero
+    private var tokenDeadline = Instant.zero
+
+    /// True if one more packet may leave.
+    func hasToken(now: Instant) -> Bool { now >= limitDeadline || now >= tokenDeadline }
+
+    mutating func noteSent(_ sequence: Int64, now: Instant) {
+        guard let packetInterval else { return }
+        recent[Int(sequence & 15)] = (sequence, now)
+        guard now < limitDeadline else { return }
+        tokenDeadline = max(tokenDeadline, now - Self.burstSpan) + packetInterval * 2
+    }
+
+    /// A NACK for `sequence` has come. One that has crossed the retransmission shows no loss.
+    mutating func noteRequest(_ sequence: Int64, roundTrip: Nanoseconds, now: Instant) {
+        let last = recent[Int(sequence & 15)]
+        guard last.sequence == sequence, now - last.sentAt > roundTrip + .milliseconds(20) else { return }
+        if now - losses.since > .seconds(1) { losses = (0, now) }
+        losses.count += 1
+        if losses.count >= Self.lossLimit { limitDeadline = now + Self.holdInterval }
+    }
+}
