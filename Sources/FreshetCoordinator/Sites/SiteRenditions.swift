@@ -1,3 +1,4 @@
+import FreshetCore
 import FreshetWire
 
 /// How a member of a scaled rendition may step up. Its probe tests only the link to its parent, so the entry probes for
@@ -6,14 +7,19 @@ enum SiteRenditions: Sendable {
     case probes
     /// The next rendition would be a new copy on an uplink that its probe does not cross.
     case awaitsEntry
+    /// The next rendition enters the site, but it is not known whether the uplink carries it.
+    case onTrial
     /// The site has the next rendition already.
     case inSite
+
+    /// A new entry has shown within this time whether it receives well.
+    private static let trialInterval = Nanoseconds.seconds(8)
 
     /// `offers` as a member of the tree of `rendition` is told them. No release probes for an offer without a rate.
     func adjust(_ offers: inout [RenditionOffer], above rendition: Rendition) {
         guard let next = offers.lastIndex(where: { $0.rendition > rendition }) else { return }
-        offers[next].isInSite = self == .inSite
-        if self == .awaitsEntry { offers[next].kilobits = 0 }
+        offers[next].isInSite = self == .inSite || self == .onTrial
+        if self == .awaitsEntry || self == .onTrial { offers[next].kilobits = 0 }
     }
 
     /// Tells the members of `tree` of a change. `higher` is the tree of the next rendition.
@@ -31,11 +37,14 @@ enum SiteRenditions: Sendable {
         guard let id = tree.members[member].site.id, tree.members[member].site.separation == nil,
             !tree.sites.ofSource.contains(id)
         else { return }
-        if let site = higher.sites.index(of: id), let entry = higher.sites[site].entries[0].first,
-            higher.isDelivering(entry, 0), higher.members[entry].health.isWell,
-            higher.members[entry].health.wasWell
+        if let site = higher.sites.index(of: id),
+            let entry = higher.sites[site].entries[0].first(where: {
+                higher.isDelivering($0, 0) && !higher.members[$0].health.isWithdrawn
+            })
         {
-            self = .inSite
+            let health = higher.members[entry].health
+            let isNew = !health.wasWell && higher.now - higher.members[entry].joined < Self.trialInterval
+            self = isNew || health.isCongested ? .onTrial : .inSite
         } else if let entry = tree.entry(above: member, 0), entry != member, tree.members[entry].hasResumed {
             // An entry that has joined this tree first has a fixed rendition, and never probes.
             self = .awaitsEntry

@@ -137,8 +137,8 @@ package struct StreamFetcher {
     }
     /// Everything has been given out or skipped.
     package var isComplete: Bool { last.map { window.next > $0 } ?? false }
-    /// Every packet that has come has been given out, the tree's newest among them.
-    package var isCaughtUp: Bool { own != nil && window.next > newest }
+    /// Every packet that has come has been given out, and the tree has reached the newest of them.
+    package var isCaughtUp: Bool { own?.upperBound == newest && window.next > newest }
     /// A request is open.
     package var isBusy: Bool { open != nil }
 

@@ -14,6 +14,8 @@ package struct OutageDetector {
     /// How long no datagram may come; and the same once the end has been announced.
     private static let datagramTimeout = Nanoseconds.seconds(2)
     private static let endTimeout = Nanoseconds.milliseconds(500)
+    /// The same for a newcomer to a site. Where members are isolated, it gets a parent outside only after those inside.
+    private static let siteTimeout = Nanoseconds.seconds(5)
     /// How long no media may come while other datagrams do.
     private static let mediaTimeout = Nanoseconds.seconds(8)
 
@@ -23,6 +25,7 @@ package struct OutageDetector {
     private(set) var since = Instant.zero
     private var epoch: UInt32 = 0
     private var highest: Int64?
+    private var hasSharedUplink = false
 
     /// A detector for a member that joins.
     package init() {}
@@ -41,7 +44,10 @@ package struct OutageDetector {
             return highest ?? -1 < tree.run.newest ?? -1 && quiet >= OutageDetector.endTimeout ? .noUDP : nil
         }
         if position == nil, let known = tree.announced { position = max(known, highest ?? known) }
-        if tree.hasParentOffer, quiet >= OutageDetector.datagramTimeout { return .noUDP }
+        if tree.sharesUplink { hasSharedUplink = true }
+        let timeout =
+            hasSharedUplink && highest == nil ? OutageDetector.siteTimeout : OutageDetector.datagramTimeout
+        if tree.hasParentOffer, quiet >= timeout { return .noUDP }
         let hasGoneOn = tree.announced ?? -1 > position ?? .max
         return now - since >= OutageDetector.mediaTimeout && (hasGoneOn || !tree.hasParentOffer)
             ? .noMedia : nil

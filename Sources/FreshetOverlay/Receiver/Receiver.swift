@@ -136,7 +136,8 @@ package struct Receiver: ~Copyable {
     )
         throws(StageError) -> Bool
     {
-        guard peers.feed == nil, configuration.gives else {
+        // A receiver that has failed to get the past must not give out the present while it leaves.
+        guard peers.feed == nil, configuration.gives, failure == nil || configuration.fetch.from == nil else {
             return try mergeNode(isLeaving: isLeaving, context: &context)
         }
         let former = output.count
@@ -341,6 +342,7 @@ package struct Receiver: ~Copyable {
             context.counters.add(change.target < state.rendition ? .switchesDown : .switchesUp)
         case .probe(let kilobits):
             node?.withNode { $0.tree?.padding?.startProbe(kilobits: kilobits, now: now) }
+        case .cancelProbe: node?.withNode { $0.tree?.padding?.cancelProbe() }
         case .cutAtKeyframe: renditions.cutAtKeyframe()
         case .open:
             ledger?.closeAll(isStopped: true, context: &context)
@@ -355,7 +357,11 @@ package struct Receiver: ~Copyable {
                 epoch, from: ledger?.resumption(of: epoch) ?? .back(now - outage.since), now: now)
         case .rejoin(let reason):
             let run = reason == .nextStream ? nil : ledger?.latest ?? node?.withNode { $0.status.tree?.run }
-            let rejoin = Rejoin(reason, epoch: run?.hasEnded == false ? run?.epoch ?? 0 : 0)
+            var rejoin = Rejoin(reason, epoch: run?.hasEnded == false ? run?.epoch ?? 0 : 0)
+            if reason == .probe, rejoin.epoch != 0, case .at(let next)? = ledger?.resumption(of: rejoin.epoch)
+            {
+                rejoin.firstMissing = next
+            }
             node?.withNode { $0.rejoin(rejoin, context: &context) }
             (hasLeft, outage) = (false, OutageDetector())
         case .returnToTree: context.report(.notice("the tree delivers again: leaving the peer's cache"))

@@ -100,6 +100,8 @@ package struct ReceiverState {
         case change(RenditionSelector.Change)
         /// Probe whether the link carries so many more kilobits a second.
         case probe(kilobits: Int)
+        /// Stop requesting padding.
+        case cancelProbe
         /// Give no packets behind the beginning of the next keyframe.
         case cutAtKeyframe
         case cancelCut
@@ -291,6 +293,7 @@ package struct ReceiverState {
             return .cutAtKeyframe
         case .change(let step): return change(step)
         case .probe(let kilobits): return .probe(kilobits: kilobits)
+        case .cancelProbe: return .cancelProbe
         case .missing(let offered): return end(.noRendition(offered))
         case nil:
             guard let trialTime, now - trialTime < ReceiverState.trialSpan else { return nil }

@@ -24,6 +24,8 @@ final class PaddingExchange {
         probe = DownlinkProbe(packetsPerSecond: kilobits * 125 / PaddingMessage.answerByteCount, now: now)
     }
 
+    func cancelProbe() { probe = nil }
+
     /// Sends the request that is due.
     func advance(_ node: borrowing TreeNode, now: Instant) {
         guard let count = probe?.advance(to: now), count > 0, let link = node.stripes.first?.parent,

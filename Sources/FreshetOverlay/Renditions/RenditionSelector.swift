@@ -66,6 +66,7 @@ package struct RenditionSelector {
         case change(Change)
         /// Probe for so many more kilobits a second.
         case probe(kilobits: Int)
+        case cancelProbe
         /// The rendition that the user has named is not among these.
         case missing([Rendition])
     }
@@ -118,10 +119,13 @@ package struct RenditionSelector {
         // If the rendition has left the site too, this member's own link was not the cause.
         if now >= probeDeadline, !higher.isInSite { trialDeadline = min(trialDeadline, now) }
         // A probe across the uplink would need capacity for a second copy, and the step needs none.
-        if higher.isInSite, !facts.probesInSite, now >= trialDeadline {
+        if higher.isInSite, higher.kilobits > 0, !facts.probesInSite, now >= trialDeadline {
             return .change(.up(higher.rendition))
         }
-        if probed == nil, now >= probeDeadline, higher.kilobits > 0 {
+        guard higher.kilobits > 0, facts.probesInSite || !higher.isInSite else {
+            return probed.take().map { _ in .cancelProbe }
+        }
+        if probed == nil, now >= probeDeadline {
             probed = higher.rendition
             return .probe(kilobits: RenditionSelector.need(higher) - own.kilobits)
         }

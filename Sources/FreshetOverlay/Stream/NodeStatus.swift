@@ -33,6 +33,8 @@ package struct TreeStatus {
     package var lastDatagramAt: Instant?
     /// The coordinator has named a parent.
     package var hasParentOffer = false
+    /// Its site has other members.
+    package var sharesUplink = false
     /// The stream's renditions; `nil` without a coordinator.
     package var renditions: [RenditionOffer]?
     /// What its last probe of the downlink has found.
@@ -53,6 +55,7 @@ package struct TreeStatus {
         (credential, lastDatagramAt) = (path.node.credential, path.lastDatagramAt)
         (highest, announced) = (path.node.highestSequence, path.node.knownSequence)
         hasParentOffer = path.node.hasBeenOfferedParent
+        sharesUplink = path.node.sharesUplink
         probesInSite = path.node.state.isInSite(path.node.stripes[0].parent)
         renditions = path.node.isConnected && path.isAdmitted ? path.session.renditions : nil
         (probe, isWhole) = (path.padding?.probe?.outcome, path.repair.isWhole)
@@ -75,6 +78,8 @@ package struct Rejoin: Equatable {
     package let reason: Reason
     /// The run that it is in; 0 for none.
     package let epoch: UInt32
+    /// The first packet of that run which no cache has delivered.
+    var firstMissing: Int64?
 
     /// A return for `reason`, to the run `epoch`.
     package init(_ reason: Reason, epoch: UInt32) { (self.reason, self.epoch) = (reason, epoch) }

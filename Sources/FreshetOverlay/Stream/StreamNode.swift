@@ -426,6 +426,7 @@ package struct StreamNode: ~Copyable {
         let isNeeded = rejoin.reason == .pause && tree?.node.sharesUplink == true
         let forwards = next.node.join.forwards && (!rejoin.isLeaf || isNeeded)
         next.node = former
+        next.node.firstMissing = rejoin.firstMissing
         tree?.node.credential?.prove(in: &next.node.join)
         (next.node.join.epoch, next.node.join.forwards) = (rejoin.epoch, forwards)
         (next.awaitsStream, next.isProbe) = (rejoin.epoch == 0, rejoin.reason == .probe)

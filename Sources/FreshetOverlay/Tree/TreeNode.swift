@@ -377,7 +377,10 @@ public struct TreeNode: ~Copyable {
     }
     var congestion: CongestionReport {
         get { reports.congestion }
-        set { reports.setCongestion(newValue, now: state.now) }
+        set {
+            reports.setCongestion(newValue, now: state.now)
+            state.membership.isCongested = newValue.isCongested
+        }
     }
     /// A site follows the path of its entry, so a change there is reported at once.
     mutating func noteFeedPath(_ path: FeedPath, now: Instant) {

@@ -8,6 +8,8 @@ public struct TreeNodeConfiguration: Sendable {
     /// The coordinator's host as the member reaches it, whose mirrors it asks where it is when seen from outside; `nil`
     /// asks nobody.
     public var coordinator: PeerAddress?
+    /// For a member that has the run ``JoinMessage/epoch`` by another path: the first packet that it lacks.
+    package var firstMissing: Int64?
     /// A stripe is silent after so long without a packet or a pulse…
     public var silenceLimit: Nanoseconds = .milliseconds(100)
     /// …or after so many of its usual gaps, whichever is longer.

@@ -63,7 +63,9 @@ enum Assignments {
         if candidate != link { subscriptions.cancelCandidate(of: stripe, in: &state) }
         // The offered parent may have failed too, so a starving member does not wait long.
         let timeout = state.configuration.activationTimeout * (isStarving ? 3 : 8) / 2
-        state.stripes[stripe].setCandidate(link, until: state.now + timeout)
+        // In a site, backups change often. That must not prolong the wait for a parent that cannot be reached.
+        let isWaiting = candidate == link && state.isInSite(link) && state.stripes[stripe].parent < 0
+        if !isWaiting { state.stripes[stripe].setCandidate(link, until: state.now + timeout) }
         subscriptions.request(stripe, from: link, fromKeyframe: fromKeyframe, in: &state)
     }
 }

@@ -54,12 +54,21 @@ struct ParentFailover {
             state.outbox.reportMove(of: stripe, from: state.parent(of: stripe), to: .none, reason: .silence)
         }
         state.stripes[stripe].liveness.forgetStarvation()
-        guard candidate >= 0, state.links[candidate]?.up?.accepted.has(stripe) == true else {
+        let movesInside = Self.movesInside(stripe, in: state)
+        guard candidate >= 0, movesInside || state.links[candidate]?.up?.accepted.has(stripe) == true else {
             return tryNextBackup(stripe, reason: .silence, in: &state)
         }
         state.stripes[stripe].moveReason = .silence
         state.stripes[stripe].beginStarvation(now: state.now)
+        if movesInside { return }
         state.stripes[stripe].candidateDeadline = state.now + Self.timeout(of: candidate, in: state)
+    }
+
+    /// True while the coordinator moves an entry into its site. Whatever the old parent does, that move goes on.
+    private static func movesInside(_ stripe: Int, in state: borrowing TreeNodeState) -> Bool {
+        let candidate = state.stripes[stripe].candidate
+        return state.isInSite(candidate) && !state.isInSite(state.stripes[stripe].parent)
+            && !state.stripes[stripe].backups.warm.contains(candidate)
     }
 
     /// The parent of `stripe` works again, so no backup is needed.
@@ -67,7 +76,7 @@ struct ParentFailover {
         state.stripes[stripe].endStarvation()
         state.stripes[stripe].outage = nil
         guard state.stripes[stripe].moveReason == .silence else { return }
-        subscriptions.cancelCandidate(of: stripe, in: &state)
+        if !Self.movesInside(stripe, in: state) { subscriptions.cancelCandidate(of: stripe, in: &state) }
         state.stripes[stripe].moveReason = nil
         state.stripes[stripe].backups.rewindWarm()
     }

@@ -35,22 +35,46 @@ struct Subscriptions {
         let highest =
             stripe < state.stripeCount
             ? state.stripes[stripe].reception.highest : state.received.window.highest
+        let resumes =
+            state.received.window.highest == nil && state.position.epoch == state.configuration.join.epoch
+        let resumption = resumes ? state.configuration.firstMissing : nil
         let start =
             highest.map { $0 &+ 1 }
-            ?? state.received.startOfLateStripe(stripeCount: state.stripeCount, now: state.now)
+            ?? resumption ?? state.received.startOfLateStripe(stripeCount: state.stripeCount, now: state.now)
         let isReady =
-            state.links.entries[link]?.up?.want(stripe, from: start, fromKeyframe: fromKeyframe) == true
+            state.links.entries[link]?.up?.want(
+                stripe, from: start, fromKeyframe: fromKeyframe && resumption == nil) == true
         if isReady, !isBatching { sendRequest(on: link, in: &state) }
     }
 
     /// Sends the next message of the handshake, and schedules its retry.
     func sendRequest(on link: Int, in state: inout TreeNodeState) {
+        if let start = Self.firstNeeded(from: link, in: state) {
+            state.links.entries[link]?.up?.skip(to: start)
+        }
         let interval = state.configuration.retryInterval
         guard let address = state.links[link]?.requestAddress,
             let request = state.links.entries[link]?.up?.nextRequest(retryInterval: interval, now: state.now)
         else { return }
         state.send(request, to: address)
         state.checkLinks(by: state.links[link]?.up?.retryDeadline)
+    }
+
+    /// Where a request to `link` starts at the earliest. One that is repeated, or renews a ticket, would otherwise make a
+    /// parent that has stopped sending replay all its history.
+    private static func firstNeeded(from link: Int, in state: borrowing TreeNodeState) -> Int64? {
+        guard let wanted = state.links[link]?.up?.wanted, var last = state.received.window.highest else {
+            return nil
+        }
+        // The member's link has no capacity for history, which would only load the uplink.
+        if state.membership.sharesUplink, state.membership.isCongested {
+            return max(last, state.position.atParent ?? last) &+ 1
+        }
+        for stripe in 0..<state.stripeCount where wanted.has(stripe) {
+            guard let highest = state.stripes[stripe].reception.highest else { return nil }
+            last = min(last, highest)
+        }
+        return last &+ 1
     }
 
     mutating func leave(_ stripes: StripeSet, on link: Int, keepsSlot: Bool, in state: inout TreeNodeState) {

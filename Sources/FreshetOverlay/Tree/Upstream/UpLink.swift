@@ -63,6 +63,12 @@ struct UpLink {
 
     mutating func forgetAcceptance(of stripe: Int) { accepted.remove(StripeSet(stripe)) }
 
+    /// The packets before `sequence` are not wanted any more.
+    mutating func skip(to sequence: Int64) {
+        fromSequence = max(fromSequence, sequence)
+        fromKeyframe = false
+    }
+
     mutating func forgetSequence() { fromSequence = 0 }
 
     /// The request to send now; `nil` if all is agreed. Sets ``retryDeadline``.

@@ -22,6 +22,7 @@ struct SiteRenditionsTests {
         }
         #expect(offered().map(\.kilobits) == [1000, 0])
         higher.fill(1)
+        #expect(offered().map(\.kilobits) == [0, 0], "a probe would disturb the new entry")
         higher.report([1], times: 2)
         #expect(offered().allSatisfy { $0.kilobits == 1000 && $0.isInSite })
     }

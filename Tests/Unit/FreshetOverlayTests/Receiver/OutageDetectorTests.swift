@@ -44,4 +44,14 @@ struct OutageDetectorTests {
             watch { tree, now in (tree.announced, tree.lastDatagramAt) = (now.nanoseconds, now) })
         #expect(found == (.noMedia, 8))
     }
+
+    @Test(
+        "A newcomer to a site has time to try parents inside and outside", arguments: [nil, 1000] as [Int64?])
+    func inSite(highest: Int64?) throws {
+        let found = watch { tree, _ in
+            tree.highest = highest
+            tree.sharesUplink = true
+        }
+        #expect(try #require(found) == (.noUDP, highest == nil ? 5 : 2))
+    }
 }

@@ -192,6 +192,19 @@ struct ReceiverStateTests {
         #expect(bench.run(61) == [] && bench.overload(2600).count == 2 && bench.probe(.passed) == 4)
     }
 
+    @Test("No probe crosses an uplink that carries the higher rendition already")
+    func probeInSite() {
+        let bench = ladder(.auto)
+        _ = bench.overload(2600)
+        bench.facts.renditions.offers?[0].isInSite = true
+        #expect(bench.run(10) == [])
+        bench.facts.renditions.probesInSite = true
+        #expect(bench.run(1) == [.probe(kilobits: 3000)])
+        bench.facts.renditions.probesInSite = false
+        #expect(bench.run(10) == [.cancelProbe])
+        #expect(bench.run(9.5) == [.cutAtKeyframe])
+    }
+
     @Test("A rendition that is not sent is left for another, or is a failure if the user has named it")
     func missingRendition() {
         let (adapting, pinned) = (ladder(.auto), ladder(.fixed(middle)))
