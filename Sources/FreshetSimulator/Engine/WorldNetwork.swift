@@ -171,7 +171,8 @@ extension World where Node: ~Copyable {
         if net.segments[Int(index)].isDownCut || isBlocked { return lose(cargo, for: count) }
         if let sweep = blueprint.sweep {
             if cargo.receiver < 0, !sweep.hasGroupMember(on: index) { return }
-            sweep.checker.uplinks.note(cargo.packet.bytes, into: index)
+            sweep.checker.uplinks.note(
+                cargo.packet.bytes, into: index, isMulticast: cargo.receiver < 0, now: now)
         } else if count > 1, scenario.segments[net.segments[Int(index)].plan].down.rate > 0 {
             line.checkers.paths.offered(index, Int(cargo.wireByteCount), now: now)
         }

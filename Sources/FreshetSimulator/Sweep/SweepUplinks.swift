@@ -27,7 +27,8 @@ struct SweepUplinks {
     }
 
     /// `datagram` is offered to the link into `segment`.
-    mutating func note(_ datagram: RawSpan, into segment: Int32) {
+    mutating func note(_ datagram: RawSpan, into segment: Int32, isMulticast: Bool, now: Instant) {
+        if isMulticast, hasUnreachableHost(on: segment, now: now) { return }
         guard segment > 0, let run = SweepPacket.identity(of: datagram)?.run, run != SweepRenditionSource.run,
             datagram.uint8(at: 1) & 0x7F == RTPHeader.transportStreamPayloadType
         else { return }
@@ -36,6 +37,14 @@ struct SweepUplinks {
         counts[site][last].all += 1
         // A retransmission has an odd SSRC.
         if datagram.uint8(at: 11) & 1 == 0 { counts[site][last].originals += 1 }
+    }
+
+    /// A host that is frozen or cut off cannot leave its group, so no rule of a site keeps that copy out.
+    private func hasUnreachableHost(on segment: Int32, now: Instant) -> Bool {
+        plan.faults.contains {
+            ($0.kind == .freeze || $0.kind == .cut) && $0.span.contains(now)
+                && plan.segment(of: $0.host) == segment
+        }
     }
 
     /// Begins the next interval. Returns what is wrong with the window that ends here. `members` are the hosts that are

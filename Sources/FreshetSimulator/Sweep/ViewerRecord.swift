@@ -65,7 +65,8 @@ final class ViewerRecord {
             // A source's word on its beginning may have been delayed by a fault.
             let mayBeOwed = run.beganAt > startedAt - .seconds(20)
             guard let part = parts.first(where: { $0.run == index }) else {
-                if mayBeOwed { most += run.last - run.first + 1 }
+                // A source that starts in a pause has announced a first packet, and sent none.
+                if mayBeOwed { most += max(1, run.last - run.first + 1) }
                 continue
             }
             let (head, tail) = (part.lowest - run.first, run.last - part.highest)
