@@ -116,8 +116,7 @@ import Testing
 
     @Test func `a member that is not the entry of its site sends no train`() {
         var node = node()
-        var state = StreamStateMessage()
-        state.epoch = 2
+        let state = StreamStateMessage(epoch: 2, hasEnded: false, highestSequence: 0, era: 0)
         node.receive(.streamState(state), now: .zero)
         var assignment = AssignMessage()
         assignment.sharesUplink = true
