@@ -67,6 +67,8 @@ package struct StreamFetcher {
     private static let listingTimeout = Nanoseconds.seconds(3)
     /// How often the list is renewed in any case: the coordinator may be gone when it is needed.
     private static let listInterval = Nanoseconds.seconds(5)
+    /// How long a request is held back for a new list.
+    private static let listAnswerTimeout = Nanoseconds.milliseconds(300)
     /// So long a silent coordinator and failing peers are taken for this member's own outage.
     private static let outageTimeout = Nanoseconds.seconds(30)
     /// Requests end at multiples of this, so that a slow reader causes few of them.
@@ -394,6 +396,11 @@ package struct StreamFetcher {
             return
         }
         if holder?.isSource == true { locate(every: .seconds(1), now: now) }
+        // The peer lacks the next packet, and the viewer stalls until a new list lets the source be asked.
+        if isFollowing, !allowsSource, !ranges.contains(window.next), missing.contains(window.next) {
+            locate(every: .seconds(1), now: now)
+            if unansweredSince.map({ now - $0 < StreamFetcher.listAnswerTimeout }) == true { return }
+        }
         var request = FeedRequest(epoch: epoch)
         request.ranges = RangeSet(ranges.ranges.prefix(FeedRequest.rangeLimit))
         if holder != nil, isFollowing, last == nil {
