@@ -40,7 +40,14 @@ step-races-build() { Tests/System/Scripts/races --build; }
 step-example() { Tests/System/Scripts/example; }
 step-fuzz() { scripts/fuzz --seconds 5; }
 step-api() { Tests/System/Scripts/api; }
-step-sweep() { scripts/soak fault-sweep --seeds 1..140; }
+# The single seeds have rare combinations: two renditions on one uplink, isolated viewers, slow entries, and returns from TCP.
+step-sweep() {
+    local seed
+    scripts/soak fault-sweep --seeds 1..140 || return
+    for seed in 232 596 613 697 840 1127 1300 1427 1717 1875 1938; do
+        scripts/soak fault-sweep --seeds "$seed..$seed" || return
+    done
+}
 step-web() {
     DENO_NO_UPDATE_CHECK=1 DENO_DIR=$PWD/.build/deno .build/tools/bin/deno test --no-check --no-config Tests/System/Web
 }
