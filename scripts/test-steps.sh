@@ -44,6 +44,7 @@ step-api() { Tests/System/Scripts/api; }
 step-sweep() {
     local seed
     scripts/soak fault-sweep --seeds 1..140 || return
+    scripts/soak slow-uplink --seeds 1..10 || return
     for seed in 232 596 613 697 840 1127 1300 1427 1717 1875 1938; do
         scripts/soak fault-sweep --seeds "$seed..$seed" || return
     done

@@ -24,13 +24,14 @@ enum LoadShedding {
         for stripe in tree.stripes {
             let elsewhere = ParentSearch(stripe: stripe, avoided: [member])
             let left = tree.forest.children(member, stripe).filter { !move($0, elsewhere, in: &tree) }
-            // Nobody outside this subtree has a slot, so the child with the most replaces the member.
-            guard let parent = tree.forest.parent(member, stripe),
-                let successor = left.filter({
-                    tree.isOfferable($0) && tree.site(of: $0) == tree.site(of: member)
-                        && tree.members.canReach(parent, from: $0)
+            // Nobody outside this subtree has a slot, so the child with the most replaces the member; if possible one in its site.
+            guard let parent = tree.forest.parent(member, stripe) else { continue }
+            let able = left.filter { tree.isOfferable($0) && tree.members.canReach(parent, from: $0) }
+            let inSite = able.filter { tree.members.shareSite($0, member) }
+            guard
+                let successor = (inSite.isEmpty ? able : inSite).max(by: {
+                    tree.members[$0].slots.unusedCount < tree.members[$1].slots.unusedCount
                 })
-                .max(by: { tree.members[$0].slots.unusedCount < tree.members[$1].slots.unusedCount })
             else { continue }
             for detached in left + [member] { tree.setParent(detached, stripe, to: nil) }
             tree.setParent(successor, stripe, to: parent)

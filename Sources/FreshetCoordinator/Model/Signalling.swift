@@ -168,7 +168,8 @@ enum Signalling {
 
     /// True if the link crosses the uplink of a site, or of a network in which more members are likely.
     private static func needsPacing(from parent: Int, to child: Int, in tree: borrowing TreeModel) -> Bool {
-        if tree.members.shareSite(parent, child) { return false }
+        // A member that is treated as a single viewer is still behind the same uplink.
+        if tree.members[parent].site.id == tree.members[child].site.id { return false }
         if tree.site(of: child) != nil || SiteExports.isLimited(parent, in: tree) { return true }
         if tree.members[child].site.separation?.cause == .unreachable { return true }
         // A member joins a group only when it has caught up.

@@ -51,6 +51,30 @@ enum Placement {
         search.excluded = []
         return search.attach(member, in: &tree) || placeAcrossNetworks(member, search, in: &tree)
             || takeSourceSlot(member, stripe, in: &tree) { _, _ in true }
+            || replaceSuspendedLeaf(by: member, stripe, in: &tree)
+    }
+
+    /// A relay with a slow uplink may be suspended and hold the source's last slot, while its former subtree starves.
+    /// `member`, the root of that subtree, takes the slot, and the relay moves below it.
+    private static func replaceSuspendedLeaf(by member: Int, _ stripe: Int, in tree: inout TreeModel) -> Bool
+    {
+        guard let source = tree.source, tree.isOfferable(source), tree.members.canReach(source, from: member),
+            (1..<tree.configuration.depthLimit).contains(tree.forest.height(of: member, stripe)),
+            let leaf = tree.forest.children(source, stripe).first(where: {
+                tree.isSuspended($0) && tree.isAlive($0) && tree.members[$0].health.uplinkLimit != nil
+                    && tree.forest[$0, stripe].childCount == 0
+            })
+        else { return false }
+        tree.setParent(member, stripe, to: source)
+        var search = ParentSearch(stripe: stripe, slot: .unused, root: member)
+        search.staysInSite = tree.members.shareSite(member, leaf)
+        guard search.attach(leaf, in: &tree) else {
+            tree.setParent(member, stripe, to: nil)
+            return false
+        }
+        tree.members[leaf].moves.movedAt = tree.now
+        announce(leaf, stripe, displacedFrom: source, in: &tree)
+        return true
     }
 
     /// Moves `member` and its subtree to another parent, and tells it.

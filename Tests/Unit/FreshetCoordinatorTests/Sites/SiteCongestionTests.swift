@@ -53,4 +53,16 @@ struct SiteCongestionTests {
         bench.report(1...2, times: 3) { congest(&$1) }
         #expect(bench.coordinator.tree.members[0].slots.limit == 4)
     }
+
+    @Test func `an entry replaces a slow single viewer that holds the source's only slot`() {
+        let bench = SiteBench(sourceSlots: 1)
+        bench.join(office: 2)
+        bench.fill(3)
+        bench.report(1...4, times: 3)
+        bench.report(1...4, times: 3) { member, report in
+            guard bench.parent(1) == 0 else { return }
+            if member == 1 { report.congestion.isUplinkFull = true } else { congest(&report) }
+        }
+        #expect(bench.parent(2) == 0 && bench.coordinator.tally.successionCount == 1)
+    }
 }
