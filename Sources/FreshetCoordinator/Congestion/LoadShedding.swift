@@ -24,7 +24,8 @@ enum LoadShedding {
         for stripe in tree.stripes {
             let elsewhere = ParentSearch(stripe: stripe, avoided: [member])
             let left = tree.forest.children(member, stripe).filter { !move($0, elsewhere, in: &tree) }
-            // Nobody outside this subtree has a slot, so the child with the most replaces the member; if possible one in its site.
+            // Nobody outside this subtree has a slot, so the child with the most replaces the member.
+            // One in its site comes first.
             guard let parent = tree.forest.parent(member, stripe) else { continue }
             let able = left.filter { tree.isOfferable($0) && tree.members.canReach(parent, from: $0) }
             let inSite = able.filter { tree.members.shareSite($0, member) }
