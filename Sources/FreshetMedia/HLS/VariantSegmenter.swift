@@ -1,5 +1,5 @@
 import CFFmpeg
-import FreshetCore
+package import FreshetCore
 import FreshetThreads
 
 /// Makes the HLS segments of a rendition: the source's cuts and audio, with the rendition's video.
@@ -8,14 +8,13 @@ import FreshetThreads
 package final class VariantSegmenter: @unchecked Sendable {
     // Safe to share: all state is accessed with the condition locked.
 
-    /// After so long, a cut is written with the video that there is: the encoder has left frames out.
-    private static let timeout = Nanoseconds.seconds(2)
     /// Video further ahead of a cut is from before a jump of the source's clock.
     private static let longestLead: Int64 = 30_000_000
     /// Timestamps wrap after so many ticks of 90 kHz. Each reader counts those periods from its own start.
     private static let period: Int64 = 1 << 33
 
     private let condition = Condition()
+    private let timeout: Nanoseconds
     private let deliver: (HLSSegment) -> Void
     private var muxer: SegmentMuxer?
     private var cuts: [(cut: SegmentCut, deadline: Int64)] = []
@@ -23,11 +22,17 @@ package final class VariantSegmenter: @unchecked Sendable {
     private var videoByteCount = 0
     /// The video of the last segment; `nil` before the first.
     private var track: MediaTrack?
+    /// The decoding time of the last picture that was written since a discontinuity, in microseconds.
+    private var lastDecodeTime: Int64?
     private var hasVideoEnded = false
     private var failure: StageError?
 
     /// A segmenter that passes each segment to `deliver`, on either thread.
-    package init(deliver: @escaping (HLSSegment) -> Void) { self.deliver = deliver }
+    /// - Parameter timeout: After so long, a cut is written with the video that there is.
+    package init(timeout: Nanoseconds = .seconds(2), deliver: @escaping (HLSSegment) -> Void) {
+        self.timeout = timeout
+        self.deliver = deliver
+    }
 
     /// The output that takes the video from the rendition's `ring`. It throws what fails on either thread.
     package func makeOutput(of ring: FrameRing) -> LiveOutput {
@@ -55,7 +60,7 @@ package final class VariantSegmenter: @unchecked Sendable {
         let hasVideo = cut.format.tracks[0].isVideo
         if hasVideo { cut.frames.removeAll { $0.track == 0 } }
         condition.withLock {
-            cuts.append((cut, SilenceTimeout.now() + (hasVideo ? VariantSegmenter.timeout.count : 0)))
+            cuts.append((cut, SilenceTimeout.now() + (hasVideo ? timeout.count : 0)))
             writeReady()
         }
     }
@@ -79,16 +84,29 @@ package final class VariantSegmenter: @unchecked Sendable {
 
     private func writeReady() {
         while let (cut, deadline) = cuts.first {
-            let range = videoRange(of: cut)
+            var range = videoRange(of: cut)
             guard range.upperBound < video.count || hasVideoEnded || SilenceTimeout.now() >= deadline else {
                 return
             }
+            if cut.isDiscontinuous { lastDecodeTime = nil }
+            range = firstLatePicture(before: range.lowerBound, of: cut)..<range.upperBound
             let frames = Array(video[range])
             // What is not this cut's may be from after a jump of the clock.
             if !range.isEmpty { removeVideo(range.upperBound) }
             cuts.removeFirst()
             do throws(StageError) { try write(cut, video: frames) } catch { failure = error }
         }
+    }
+
+    /// Where the pictures in front of `index` begin that have missed their own cut. Later pictures depend on them.
+    /// A transcoder holds the last ones before a pause until the video resumes.
+    private func firstLatePicture(before index: Int, of cut: SegmentCut) -> Int {
+        guard let lastDecodeTime, cut.keyframeTime == nil else { return index }
+        let other = video[..<index].lastIndex { frame in
+            let time = frame.track.microseconds(frame.sample.packet.pointee.dts + shift(of: frame, to: cut))
+            return time <= lastDecodeTime || time >= cut.times.lowerBound
+        }
+        return other.map { $0 + 1 } ?? 0
     }
 
     /// The ticks that take a frame of the rendition to the times of `cut`.
@@ -145,6 +163,7 @@ package final class VariantSegmenter: @unchecked Sendable {
             for frame in pictures {
                 next.ffmpeg.move(
                     frame.sample.packet, in: next.timeBase, by: shift(of: frame, to: cut), next.timeBase)
+                lastDecodeTime = next.microseconds(frame.sample.packet.pointee.dts)
             }
             cut.format = MediaFormat(
                 [.init(track: next)] + source.format.entries.dropFirst(), source.format.medium)

@@ -45,4 +45,34 @@ import Testing
         #expect(try Contents(own).audio == Contents(original).audio)
         #expect(try Probe.lines(own, "stream=codec_name", streams: "m:language:deu") == ["aac"])
     }
+
+    @Test func `pictures that miss their cut are written in the next one`() throws {
+        let clips = try Clips()
+        let stream = try Clips.read(clips.show("a.ts", seconds: 16, "-b:v 300k -g 500 -force_key_frames 2"))
+        let scaler = RenditionScaler(try RenditionPlan.list("60p:50k"), try FFmpeg.load())
+        for packet in TransportEdits.packets(stream) { try scaler.take(packet.span.bytes) }
+        try scaler.finish()
+        let video = scaler.encoders[0].muxer.output
+
+        var scaled: [UInt8] = []
+        let variant = VariantSegmenter(timeout: .zero) { scaled += $0.bytes }
+        let rendition = try LiveBench()
+        rendition.outputs = [variant.makeOutput(of: rendition.ring)]
+        let source = try LiveBench()
+        source.outputs = [
+            try .hls(of: source.ring, variants: { [variant] }, deliver: { _ in }, report: { _ in })
+        ]
+        let videoSplit = video.count / 188 / 4 * 188
+        let sourceSplit = stream.count / 188 * 3 / 4 * 188
+        try rendition.play(Array(video[..<videoSplit]))
+        try source.play(Array(stream[..<sourceSplit]))
+        try rendition.play(Array(video[videoSplit...]))
+        try rendition.finish()
+        try source.play(Array(stream[sourceSplit...]))
+        try source.finish()
+
+        let written = try Probe.lines(clips.write("scaled.ts", scaled), "frame=pts", streams: "v")
+        let encoded = try Probe.lines(clips.write("video.ts", video), "frame=pts", streams: "v")
+        #expect(written.count > 300 && written.count == encoded.count)
+    }
 }
