@@ -72,6 +72,8 @@ struct ServeSRTPublisherTests {
         let first = try service.publish(to: url)
         try await service.grows("read.ts")
         try await service.expectRefusal(url, "is still sending")
+        // Otherwise the state may still be the `waiting` from before this publisher.
+        try await service.served.channel("a", is: "running")
         first.signal(SIGKILL)
         try await service.served.channel("a", is: "waiting")
         let second = try service.publish(to: url)
