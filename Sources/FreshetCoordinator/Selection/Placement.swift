@@ -58,8 +58,7 @@ enum Placement {
     /// `member`, the root of that subtree, takes the slot, and the relay moves below it.
     private static func replaceSuspendedLeaf(by member: Int, _ stripe: Int, in tree: inout TreeModel) -> Bool
     {
-        guard let source = tree.source, tree.isOfferable(source), tree.members.canReach(source, from: member),
-            (1..<tree.configuration.depthLimit).contains(tree.forest.height(of: member, stripe)),
+        guard let source = source(for: member, stripe, in: tree), tree.forest.height(of: member, stripe) > 0,
             let leaf = tree.forest.children(source, stripe).first(where: {
                 tree.isSuspended($0) && tree.isAlive($0) && tree.members[$0].health.uplinkLimit != nil
                     && tree.forest[$0, stripe].childCount == 0
@@ -193,9 +192,7 @@ enum Placement {
         _ member: Int, _ stripe: Int, in tree: inout TreeModel,
         from yields: (Int, borrowing TreeModel) -> Bool
     ) -> Bool {
-        guard let source = tree.source, tree.isOfferable(source), tree.members[source].slots.unusedCount >= 0,
-            tree.members.canReach(source, from: member),
-            tree.forest.height(of: member, stripe) < tree.configuration.depthLimit
+        guard let source = source(for: member, stripe, in: tree), tree.members[source].slots.unusedCount >= 0
         else { return false }
         for child in tree.forest.children(source, stripe).filter({ yields($0, tree) }).prefix(16) {
             let lower = ParentSearch.moving(child, stripe, excluding: [source], in: tree).using(.unused)
@@ -206,5 +203,13 @@ enum Placement {
             return true
         }
         return false
+    }
+
+    /// The source, if it could be the parent of `member` and its subtree.
+    private static func source(for member: Int, _ stripe: Int, in tree: borrowing TreeModel) -> Int? {
+        guard let source = tree.source, tree.isOfferable(source), tree.members.canReach(source, from: member),
+            tree.forest.height(of: member, stripe) < tree.configuration.depthLimit
+        else { return nil }
+        return source
     }
 }

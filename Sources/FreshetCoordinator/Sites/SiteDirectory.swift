@@ -52,6 +52,8 @@ struct SiteDirectory {
 
     func index(of id: SiteID) -> Int? { indexOfID[id] }
 
+    func members(of id: SiteID) -> [Int] { indexOfID[id].map { records[$0].members } ?? [] }
+
     /// The site of a member that names none. A neighbour's name applies while that site has members.
     func resolve(_ id: SiteID) -> SiteID { names[id].flatMap { indexOfID[$0] == nil ? nil : $0 } ?? id }
 

@@ -16,7 +16,7 @@ enum SiteMembership {
     /// The source is in the sites `ids` from now on.
     static func setSitesOfSource(_ ids: [SiteID], in tree: inout TreeModel) {
         for id in exchange(&tree.sites.ofSource, with: ids) + ids {
-            for other in tree.sites.index(of: id).map({ tree.sites[$0].members }) ?? [] {
+            for other in tree.sites.members(of: id) {
                 update(other, in: &tree)
             }
         }

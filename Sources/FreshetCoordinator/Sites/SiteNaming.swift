@@ -17,7 +17,7 @@ enum SiteNaming {
             tree.sites.resolve(network) == network
         else { return }
         tree.sites.name(network, as: id, limit: tree.configuration.memberLimit)
-        for neighbour in tree.sites.index(of: network).map({ tree.sites[$0].members }) ?? [] {
+        for neighbour in tree.sites.members(of: network) {
             SiteMembership.assign(neighbour, to: id, in: &tree)
         }
     }

@@ -6,10 +6,15 @@ extension RepairSender {
 
     /// An RTCP datagram came from `peer`: requests, round trip requests and answers. A peer that `isParked` gets the
     /// stream by multicast: what it requests and is missing here too is sent when it comes.
-    public mutating func read(_ control: RawSpan, from peer: Peer, isParked: Bool = false, now: Instant) {
+    /// - Parameter pacingInterval: The time between packets to a peer behind a shared uplink.
+    public mutating func read(
+        _ control: RawSpan, from peer: Peer, isParked: Bool = false, pacingInterval: Nanoseconds? = nil,
+        now: Instant
+    ) {
         guard var packets = CompoundPacket(parsing: control, allowsReducedSize: true) else { return }
         let place = place(of: peer, now)
         peers[place].isParked = isParked
+        peers[place].pacer.packetInterval = pacingInterval.map { min($0, Nanoseconds(meanInterval)) }
         while let packet = packets.next() {
             if let request = RepairRequest(packet) {
                 take(request, packet, place, now)

@@ -281,12 +281,6 @@ public struct RepairSender: ~Copyable {
             byteCount, mediaBytes: statistics.mediaBytes, percent: percent, limit: limit)
     }
 
-    /// Paces the retransmissions to `peer` for a stream with `packetInterval`; with `nil`, ends that.
-    mutating func pace(_ peer: Peer, packetInterval: Nanoseconds?) {
-        guard let place = roll.firstIndex(of: peer) else { return }
-        peers[place].pacer.packetInterval = packetInterval.map { min($0, Nanoseconds(meanInterval)) }
-    }
-
     private mutating func postpone(_ repair: QueuedRepair, _ now: Instant) {
         var later = repair
         later.due = now + .milliseconds(2)

@@ -138,7 +138,8 @@ public struct HopRepair: ~Copyable {
 
     /// RTCP that is not the tree's own came on `link` at `arrival`.
     public mutating func read(
-        _ control: RawSpan, from link: Int, node: borrowing TreeNode, arrival: Instant, now: Instant
+        _ control: RawSpan, from link: Int, node: borrowing TreeNode, pacingInterval: Nanoseconds? = nil,
+        arrival: Instant, now: Instant
     ) {
         for stripe in stripes where node.repairLink(stripe: stripe, detour: 0) == link && node.isAbove(link) {
             // A parked parent may be ahead of the group: its heartbeat shows no loss.
@@ -149,7 +150,9 @@ public struct HopRepair: ~Copyable {
         }
         guard node.isBelow(link) else { return }
         lastAsked = now
-        sender.read(control, from: Peer(UInt32(link)), isParked: node.hasParkedChild(at: link), now: now)
+        sender.read(
+            control, from: Peer(UInt32(link)), isParked: node.hasParkedChild(at: link),
+            pacingInterval: pacingInterval, now: now)
     }
 
     /// Does what an event of `node` means for repair; most mean nothing.

@@ -376,11 +376,8 @@ public struct TreeNode: ~Copyable {
         @inline(__always) _modify { yield &reports.delivery }
     }
     var congestion: CongestionReport {
-        get { reports.congestion }
-        set {
-            reports.setCongestion(newValue, now: state.now)
-            state.membership.isCongested = newValue.isCongested
-        }
+        get { state.congestion }
+        set { reports.setCongestion(newValue, in: &state) }
     }
     /// A site follows the path of its entry, so a change there is reported at once.
     mutating func noteFeedPath(_ path: FeedPath, now: Instant) {

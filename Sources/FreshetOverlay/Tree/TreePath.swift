@@ -237,9 +237,10 @@ package struct TreePath: ~Copyable {
         case .consumed: break
         case .rejected: if !ending.isKnown, !isLeaving { context.counters.add(.malformed) }
         case .neighbour(let link):
-            repair.read(packet.bytes, from: link, node: node, arrival: packet.info.arrival, now: now)
             let interval = forwarder.pacingInterval(for: node.member(of: link) ?? .none)
-            repair.sender.pace(Peer(UInt32(link)), packetInterval: interval)
+            repair.read(
+                packet.bytes, from: link, node: node, pacingInterval: interval, arrival: packet.info.arrival,
+                now: now)
         }
         handleEvents(context: &context)
     }

@@ -6,7 +6,6 @@ struct TreeReports {
     private static let slowChildLimit = 64
 
     private(set) var deadline: Instant?
-    private(set) var congestion = CongestionReport()
     var delivery = DeliveryReport()
     private var interval = Nanoseconds.seconds(2)
     private var slowChildren: [MemberID] = []
@@ -21,9 +20,9 @@ struct TreeReports {
     mutating func stop() { deadline = nil }
 
     /// A change is reported at once.
-    mutating func setCongestion(_ report: CongestionReport, now: Instant) {
-        if report != congestion { hasten(to: now) }
-        congestion = report
+    mutating func setCongestion(_ report: CongestionReport, in state: inout TreeNodeState) {
+        if report != state.congestion { hasten(to: state.now) }
+        state.congestion = report
     }
 
     mutating func noteNewCoordinate(now: Instant) { hasten(to: now + interval / 4) }
@@ -69,7 +68,9 @@ struct TreeReports {
         message.coordinate = coordinate
         message.highestSequence = state.advertisedSequence
         message.uplinkKilobits = uplinkKilobits
-        (message.slowChildren, message.delivery, message.congestion) = (slowChildren, delivery, congestion)
+        message.slowChildren = slowChildren
+        message.delivery = delivery
+        message.congestion = state.congestion
         slowChildren = []
         (delivery.lostCount, delivery.damagedCount, delivery.repairedCount) = (0, 0, 0)
         state.outbox.report(.report(message))

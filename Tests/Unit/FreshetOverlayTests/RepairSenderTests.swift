@@ -349,8 +349,9 @@ import Testing
         for round: UInt8 in 0...1 {
             let now = RepairBench.instant(100) + .milliseconds(200) * Int64(round)
             let entries = (0..<5).map { entry($0 * 17, mask: .max, round: round) }
-            sender.read(RepairBench.request(1000, entries).span.bytes, from: Peer(1), now: now)
-            sender.pace(Peer(1), packetInterval: crossesUplink ? .milliseconds(1) : nil)
+            sender.read(
+                RepairBench.request(1000, entries).span.bytes, from: Peer(1),
+                pacingInterval: crossesUplink ? .milliseconds(1) : nil, now: now)
             counts.append(RepairBench.repairs(&sender, pool: pool, now).count)
         }
         #expect(counts == [85, crossesUplink ? 51 : 85])

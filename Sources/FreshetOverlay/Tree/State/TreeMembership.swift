@@ -15,8 +15,6 @@ struct TreeMembership {
     var routers: [String] = []
     /// Other members are behind the same uplink.
     var sharesUplink = false
-    /// The member reports that its path carries less than the stream.
-    var isCongested = false
     /// The entry of its site takes the stream from the tree, so the source's group would be a second copy.
     var avoidsGroup = false
 

@@ -19,6 +19,7 @@ struct TreeNodeState: ~Copyable {
     var linkDeadline: Instant?
     var position = StreamPosition()
     var membership = TreeMembership()
+    var congestion = CongestionReport()
     var receivedFEC = ReceivedWindow(packetCount: 1_024)
     var configuration: TreeNodeConfiguration
     var random: PRNG

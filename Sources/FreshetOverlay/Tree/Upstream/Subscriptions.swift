@@ -67,7 +67,7 @@ struct Subscriptions {
             return nil
         }
         // The member's link has no capacity for history, which would only load the uplink.
-        if state.membership.sharesUplink, state.membership.isCongested {
+        if state.membership.sharesUplink, state.congestion.isCongested {
             return max(last, state.position.atParent ?? last) &+ 1
         }
         for stripe in 0..<state.stripeCount where wanted.has(stripe) {
