@@ -1,6 +1,7 @@
 #!/bin/sh
 # embed.sh OUTPUT FILE...: writes the Swift type PackageResources, which has the bytes of each UTF-8 text FILE.
 # "tree-half.json5" is its member tree_half_json5, and an entry of its dictionary byName.
+# Folders are dropped from the names, and so also from the imports of JavaScript modules.
 set -eu
 
 member() { printf %s "${1##*/}" | tr -c 'A-Za-z0-9' _; }
@@ -10,7 +11,7 @@ shift
 echo 'enum PackageResources {'
 for file in "$@"; do
     printf 'static let %s = bytes(########"""\n' "$(member "$file")"
-    cat "$file"
+    sed '/^import /s,"\.\./[a-z]*/,"./,' "$file"
     printf '\n"""########)\n'
 done
 echo 'static let byName: [String: [UInt8]] = ['

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { describeChannel } from "../../../Sources/FreshetWeb/Files/channels.js";
+import { describeChannel } from "../../../Sources/FreshetWeb/Files/dashboard/channels.js";
 
 const CHANNEL = { name: "news", trouble: "", error: "", http: true, clients: 0, bytesOut: 0, statistics: {} };
 const describe = (more) => describeChannel({ ...CHANNEL, ...more }, "https://example.com/tv/?token=secret#news");

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { ChunkOrder, parseChunk } from "../../../Sources/FreshetWeb/Files/chunk.js";
+import { ChunkOrder, parseChunk } from "../../../Sources/FreshetWeb/Files/player/chunk.js";
 
 // BrowserMessageTests has the same bytes.
 const VECTOR = "01 01 00000007 00000002 00000000001e8480 00000000004c4b40 00000002 aabb cc";

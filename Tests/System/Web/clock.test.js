@@ -1,5 +1,5 @@
 import { equal } from "node:assert/strict";
-import { ClockOffset } from "../../../Sources/FreshetWeb/Files/clock.js";
+import { ClockOffset } from "../../../Sources/FreshetWeb/Files/player/clock.js";
 
 Deno.test("the quickest of the recent answers gives the offset", () => {
   const clock = new ClockOffset();

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { Codecs } from "../../../Sources/FreshetWeb/Files/codecs.js";
+import { Codecs } from "../../../Sources/FreshetWeb/Files/player/codecs.js";
 
 const video = (codec) => ({ kind: "video", name: "", codec }), audio = (codec) => ({ kind: "audio", name: "", codec });
 const browser = () => new Codecs((type) => /^video\/mp4; codecs="avc1|^audio\/mp4; codecs="mp4a/.test(type));

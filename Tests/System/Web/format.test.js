@@ -1,5 +1,5 @@
 import { deepEqual } from "node:assert/strict";
-import { bitRate, localTime, percent, size } from "../../../Sources/FreshetWeb/Files/format.js";
+import { bitRate, localTime, percent, size } from "../../../Sources/FreshetWeb/Files/dashboard/format.js";
 
 Deno.test("numbers are short, and a small loss is not written as none", () => {
   deepEqual([0, 0.00001, 0.04, 0.0999, 1].map(percent), ["0 %", "<0.1 %", "4.0 %", "10 %", "100 %"]);

@@ -1,6 +1,6 @@
 // The choice between two gateways, with sockets and a clock that the test drives.
 import { deepEqual } from "node:assert/strict";
-import { Gateways } from "../../../Sources/FreshetWeb/Files/gateways.js";
+import { Gateways } from "../../../Sources/FreshetWeb/Files/player/gateways.js";
 
 const STATUSES = { refused: { type: "status", state: "unavailable", refused: true } };
 

@@ -1,5 +1,5 @@
 import { deepEqual } from "node:assert/strict";
-import { Health } from "../../../Sources/FreshetWeb/Files/health.js";
+import { Health } from "../../../Sources/FreshetWeb/Files/dashboard/health.js";
 
 Deno.test("a counter is marked for ten seconds after it has grown", () => {
   const health = new Health(), tones = (crc, now) => health.describe({ pat: 0, crc }, now).map((fact) => fact[2]);

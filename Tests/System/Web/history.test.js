@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { axisTop, CounterSeries, Series } from "../../../Sources/FreshetWeb/Files/history.js";
+import { axisTop, CounterSeries, Series } from "../../../Sources/FreshetWeb/Files/dashboard/history.js";
 
 Deno.test("a series keeps a minute, and does not join points across a gap", () => {
   const series = new Series();

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { Poller } from "../../../Sources/FreshetWeb/Files/poller.js";
+import { Poller } from "../../../Sources/FreshetWeb/Files/dashboard/poller.js";
 
 Deno.test("a hidden page asks nothing, drops the answers that are under way, and asks again when it is shown", async () => {
   const page = Object.assign(new EventTarget(), { hidden: true }), turns = [], answer = Promise.withResolvers();

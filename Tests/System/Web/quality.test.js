@@ -1,6 +1,6 @@
 // A page behind one link, with a model of the gateway, in virtual time.
 import { deepEqual, equal, ok, throws } from "node:assert/strict";
-import { parseQuality, Quality } from "../../../Sources/FreshetWeb/Files/quality.js";
+import { parseQuality, Quality } from "../../../Sources/FreshetWeb/Files/player/quality.js";
 
 const renditions = [{ name: "source", rate: 4000 }, { name: "720p", rate: 2000 }, { name: "360p", rate: 600 }];
 const FRAME = 0.04;

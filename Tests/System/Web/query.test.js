@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { describePage, FIRST_QUERY, lastOffset, overviewPath, sortedBy } from "../../../Sources/FreshetWeb/Files/query.js";
+import { describePage, FIRST_QUERY, lastOffset, overviewPath, sortedBy } from "../../../Sources/FreshetWeb/Files/dashboard/query.js";
 
 Deno.test("clicks on a heading sort, reverse, and put trouble first again", () => {
   let query = { ...FIRST_QUERY, offset: 200 };

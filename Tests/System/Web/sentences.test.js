@@ -1,5 +1,5 @@
 import { equal, match } from "node:assert/strict";
-import { sentence } from "../../../Sources/FreshetWeb/Files/sentences.js";
+import { sentence } from "../../../Sources/FreshetWeb/Files/player/sentences.js";
 
 const say = (state, facts = {}) =>
   sentence({ status: state && { state, reason: "it is busy" }, isConnected: true, undecodable: [], hasMedia: true, ...facts });

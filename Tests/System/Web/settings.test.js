@@ -1,5 +1,5 @@
 import { deepEqual, equal, throws } from "node:assert/strict";
-import { checkName, fieldsOf, patchBetween, settingsOf } from "../../../Sources/FreshetWeb/Files/settings.js";
+import { checkName, fieldsOf, patchBetween, settingsOf } from "../../../Sources/FreshetWeb/Files/dashboard/settings.js";
 
 const patchAfter = (settings, edits) => {
   const fields = fieldsOf(settings);

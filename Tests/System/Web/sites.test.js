@@ -1,5 +1,5 @@
 import { deepEqual } from "node:assert/strict";
-import { describeSite, describeTreeSites, withPages } from "../../../Sources/FreshetWeb/Files/sites.js";
+import { describeSite, describeTreeSites, withPages } from "../../../Sources/FreshetWeb/Files/dashboard/sites.js";
 
 Deno.test("a site's row has its share, and why pages take their own copy", () => {
   const site = { name: "berlin", viewers: 9, gatewayBytes: 250, peerBytes: 749, localBytes: 0, stalls: 2, forgeries: 0 };

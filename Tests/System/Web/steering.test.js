@@ -1,7 +1,7 @@
 // The targets and the steering together, with a model of a video element in virtual time.
 import { equal, ok, throws } from "node:assert/strict";
-import { Steering } from "../../../Sources/FreshetWeb/Files/steering.js";
-import { AdaptiveTarget, FixedTarget, parseDelay } from "../../../Sources/FreshetWeb/Files/target.js";
+import { Steering } from "../../../Sources/FreshetWeb/Files/player/steering.js";
+import { AdaptiveTarget, FixedTarget, parseDelay } from "../../../Sources/FreshetWeb/Files/player/target.js";
 
 const FRAME = 0.04, TICK = 0.005;
 

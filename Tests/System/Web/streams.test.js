@@ -1,6 +1,6 @@
 import { deepEqual } from "node:assert/strict";
-import { FIRST_QUERY } from "../../../Sources/FreshetWeb/Files/query.js";
-import { overviewOf } from "../../../Sources/FreshetWeb/Files/streams.js";
+import { FIRST_QUERY } from "../../../Sources/FreshetWeb/Files/dashboard/query.js";
+import { overviewOf } from "../../../Sources/FreshetWeb/Files/dashboard/streams.js";
 
 const stream = (name, more) => ({ name, ended: false, epoch: 1, rate: 1000, viewers: 1, starvedMembers: 0, ...more });
 const STREAMS = [stream("Show 10"), stream("Show 9", { ended: true }), stream("talk", { starvedMembers: 2, viewers: 5 })];

@@ -1,6 +1,6 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { parseChunk } from "../../../Sources/FreshetWeb/Files/chunk.js";
-import { ChunkReceiver, ChunkSender } from "../../../Sources/FreshetWeb/Files/transfer.js";
+import { parseChunk } from "../../../Sources/FreshetWeb/Files/player/chunk.js";
+import { ChunkReceiver, ChunkSender } from "../../../Sources/FreshetWeb/Files/peers/transfer.js";
 
 const keys = () => crypto.subtle.generateKey("Ed25519", false, ["sign", "verify"]);
 const gateway = await keys();

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { choose, describeMember } from "../../../Sources/FreshetWeb/Files/tree.js";
+import { choose, describeMember } from "../../../Sources/FreshetWeb/Files/dashboard/tree.js";
 
 Deno.test("the member where damage begins is drawn, also below many others in trouble", () => {
   const members = Array.from({ length: 600 }, (_, member) => ({ member, role: "viewer", damaged: member < 500 }));

@@ -1,6 +1,6 @@
 // A chain of pages below one root, with a model of the gateway, in virtual time.
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { Upstream } from "../../../Sources/FreshetWeb/Files/upstream.js";
+import { Upstream } from "../../../Sources/FreshetWeb/Files/peers/upstream.js";
 
 const FRAME = 0.04, TICK = 0.002, ROUND_TRIP = 0.02;
 

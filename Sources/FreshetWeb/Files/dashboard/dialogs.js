@@ -2,7 +2,7 @@
 // The dialogs that add, edit, restart and remove a channel, and the one that asks for the token.
 import { channelPath, messageOf, request, statusOf, token } from "./api.js";
 import { byId, setNote } from "./elements.js";
-import { setText } from "./page.js";
+import { setText } from "../player/page.js";
 import { checkName, fieldsOf, patchBetween, settingsOf } from "./settings.js";
 
 /** @import { Detail } from "./model.js" */

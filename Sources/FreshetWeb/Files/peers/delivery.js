@@ -1,13 +1,13 @@
 // @ts-check
 // Brings a channel's chunks to a page, from a gateway or a parent, and passes them on to its children.
-import { Gateways } from "./gateways.js";
+import { Gateways } from "../player/gateways.js";
 import { Peers } from "./peers.js";
 import { Upstream } from "./upstream.js";
 
-/** @import { Chunk } from "./chunk.js" */
-/** @import { Run } from "./feed.js" */
-/** @import { Gateway, QualityMessage } from "./gateways.js" */
-/** @import { Status } from "./sentences.js" */
+/** @import { Chunk } from "../player/chunk.js" */
+/** @import { Run } from "../player/feed.js" */
+/** @import { Gateway, QualityMessage } from "../player/gateways.js" */
+/** @import { Status } from "../player/sentences.js" */
 
 /**
  * @typedef {object} DeliveryListener

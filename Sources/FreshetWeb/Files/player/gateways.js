@@ -4,7 +4,7 @@ import { Feed } from "./feed.js";
 
 /** @import { Chunk } from "./chunk.js" */
 /** @import { Run } from "./feed.js" */
-/** @import { Instruction } from "./peers.js" */
+/** @import { Instruction } from "../peers/peers.js" */
 /** @import { Status } from "./sentences.js" */
 /** @typedef {{ gateway: string | null, key: string | null, stun: string }} Site */
 /** @typedef {{ type: "padding" } | { type: "switch", rendition: string, shift: number }} QualityMessage */

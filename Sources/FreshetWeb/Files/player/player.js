@@ -4,7 +4,7 @@ import { Source } from "./buffers.js";
 import { ChunkOrder } from "./chunk.js";
 import { Codecs } from "./codecs.js";
 import { Controls } from "./controls.js";
-import { Delivery } from "./delivery.js";
+import { Delivery } from "../peers/delivery.js";
 import { Playback } from "./playback.js";
 import { parseQuality, Quality } from "./quality.js";
 import { sentence } from "./sentences.js";

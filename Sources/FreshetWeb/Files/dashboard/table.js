@@ -4,7 +4,7 @@ import { setAttribute, setBadge, setChildren, setNote } from "./elements.js";
 import { count, percent } from "./format.js";
 import { Series } from "./history.js";
 import { fragmentOf } from "./model.js";
-import { html, setText } from "./page.js";
+import { html, setText } from "../player/page.js";
 import { drawSparkline, newSparkline } from "./plots.js";
 
 /** @import { Row } from "./model.js" */

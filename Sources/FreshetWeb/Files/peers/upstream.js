@@ -1,7 +1,7 @@
 // @ts-check
 // Merges the chunks of the gateway and of a parent, and decides when the gateway must send. Times are in seconds.
 
-/** @import { Chunk } from "./chunk.js" */
+/** @import { Chunk } from "../player/chunk.js" */
 
 /**
  * @typedef {object} UpstreamListener

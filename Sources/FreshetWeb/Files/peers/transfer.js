@@ -1,8 +1,8 @@
 // @ts-check
 // Chunks on a data channel: cut into messages by the parent, and joined and verified by the child.
-import { parseChunk, SIGNATURE_SIZE } from "./chunk.js";
+import { parseChunk, SIGNATURE_SIZE } from "../player/chunk.js";
 
-/** @import { Chunk } from "./chunk.js" */
+/** @import { Chunk } from "../player/chunk.js" */
 /** @typedef {"unreachable" | "slow" | "closed" | "forged"} LinkFailure */
 
 /** The most bytes of a message. Its first is 1 if more of the chunk follow, and else 0. */

@@ -1,6 +1,6 @@
 // @ts-check
 // Updates the dashboard's elements in place, so that focus, selected text and scroll positions stay.
-import { html, setText } from "./page.js";
+import { html, setText } from "../player/page.js";
 
 /** @typedef {[term: string, value: string | number | undefined, tone?: string]} Fact */
 

@@ -3,7 +3,7 @@
 import { Link } from "./link.js";
 import { ChunkReceiver, ChunkSender } from "./transfer.js";
 
-/** @import { Chunk } from "./chunk.js" */
+/** @import { Chunk } from "../player/chunk.js" */
 /** @import { Signal } from "./link.js" */
 /** @import { LinkFailure } from "./transfer.js" */
 /** @typedef {{ type: string, link: number, depth?: number } & Signal} Instruction */

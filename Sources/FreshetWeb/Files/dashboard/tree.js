@@ -1,7 +1,7 @@
 // @ts-check
 // Draws who feeds whom in one stripe of a relay tree. A dashed line is a parked parent.
 import { bitRate } from "./format.js";
-import { svg } from "./page.js";
+import { svg } from "../player/page.js";
 
 /**
  * @typedef {object} Member

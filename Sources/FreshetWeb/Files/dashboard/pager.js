@@ -1,6 +1,6 @@
 // @ts-check
 // The buttons that turn the pages of a table.
-import { html, setText } from "./page.js";
+import { html, setText } from "../player/page.js";
 import { describePage } from "./query.js";
 
 export class Pager {

@@ -1,7 +1,7 @@
 // @ts-check
 // The player in the dashboard's panel.
 import { byId } from "./elements.js";
-import { Player } from "./player.js";
+import { Player } from "../player/player.js";
 
 /** @import { Detail } from "./model.js" */
 

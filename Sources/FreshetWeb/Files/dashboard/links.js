@@ -1,7 +1,7 @@
 // @ts-check
 // A channel's links, each with a button that copies it.
 import { byId, setChildren } from "./elements.js";
-import { html, setText } from "./page.js";
+import { html, setText } from "../player/page.js";
 
 /** @typedef {{ label: string, url: string, error?: string }} Link */
 

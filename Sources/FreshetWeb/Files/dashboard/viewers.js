@@ -3,7 +3,7 @@
 import { messageOf, request, statusOf } from "./api.js";
 import { byId, setCells, setChildren, setNote } from "./elements.js";
 import { localTime, size } from "./format.js";
-import { html } from "./page.js";
+import { html } from "../player/page.js";
 import { Pager } from "./pager.js";
 import { lastOffset } from "./query.js";
 

@@ -3,7 +3,7 @@
 import { messageOf, statusOf } from "./api.js";
 import { byId, setAttribute, setChildren, setFacts, setNote } from "./elements.js";
 import { bitRate, count, counted } from "./format.js";
-import { html, setText } from "./page.js";
+import { html, setText } from "../player/page.js";
 import { Pager } from "./pager.js";
 import { Poller } from "./poller.js";
 import { FIRST_QUERY, lastOffset, PAGE_SIZE, sortedBy } from "./query.js";

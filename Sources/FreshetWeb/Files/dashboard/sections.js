@@ -2,7 +2,7 @@
 // Draws the panel's outputs, log, sites and tree.
 import { byId, setAttribute, setBadge, setCells, setChildren, setNote, setTable } from "./elements.js";
 import { count, counted, localTime, size } from "./format.js";
-import { html, setText } from "./page.js";
+import { html, setText } from "../player/page.js";
 import { describeSite, describeTreeSites, withPages } from "./sites.js";
 import { drawTree, withRenditions } from "./tree.js";
 

@@ -4,7 +4,7 @@ import { messageOf, request, statusOf } from "./api.js";
 import { byId, setBadge, setChildren, setFacts, setNote, setTable } from "./elements.js";
 import { Health } from "./health.js";
 import { showLinks } from "./links.js";
-import { html, setText } from "./page.js";
+import { html, setText } from "../player/page.js";
 import { Plots } from "./plots.js";
 import { Poller } from "./poller.js";
 import { Preview } from "./preview.js";

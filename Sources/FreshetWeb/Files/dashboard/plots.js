@@ -2,7 +2,7 @@
 // Plots of the last minute of a channel's rate, loss and repair.
 import { bitRate, count } from "./format.js";
 import { axisTop, CounterSeries, Series, SPAN_SECONDS } from "./history.js";
-import { html, setText, svg } from "./page.js";
+import { html, setText, svg } from "../player/page.js";
 
 /** @import { Point } from "./history.js" */
 /** @typedef {{ seconds: number, rate: number, lost: number, repaired: number }} Totals */
