@@ -40,7 +40,8 @@ let package = Package(
 
         // Builds the pipelines, scenarios and pages in a target's folder into the program.
         .plugin(
-            name: "EmbedFiles", capability: .buildTool(), path: "Sources/EmbedFiles", exclude: ["embed.sh"]),
+            name: "EmbedFiles", capability: .buildTool(), path: "Sources/EmbedFiles",
+            exclude: ["bundle.sh", "embed.sh"]),
 
         // Pure modules: bytes, packets and instants; no clock, socket, thread, file or randomness of their own.
         .target(name: "FreshetCore", dependencies: ["CPrefetch"], swiftSettings: common),
@@ -158,6 +159,10 @@ package.targets += [
     support("TestPackets", "FreshetCore", "FreshetWire"),
     // Two ends and two bad links in virtual time, for the repair tests and for `repair-grid`.
     support("RepairLoop", "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay"),
+    // The gateway's decisions, as a child process of the office sweep.
+    .executableTarget(
+        name: "office-gateway", dependencies: ["FreshetCore", "FreshetWire", "FreshetCoordinator"],
+        path: "Tests/Support/OfficeGateway", swiftSettings: common),
     // Virtual time for code with real sockets. The linker puts it between the test program and the host's clocks.
     .target(
         name: "VirtualTime", dependencies: ["FreshetCore", "FreshetNet", "CLinux"],

@@ -10,14 +10,19 @@ import PackagePlugin
     func createBuildCommands(context: PluginContext, target: any Target) throws -> [Command] {
         let files = target.sourceModule?.sourceFiles.map(\.url) ?? []
         let inputs = files.filter { Self.extensions.contains($0.pathExtension) }
-        let script = context.package.directoryURL.appending(path: "Sources/EmbedFiles/embed.sh")
-        let output = context.pluginWorkDirectoryURL.appending(path: "PackageResources.swift")
-        return [
-            .buildCommand(
-                displayName: "Embedding the files of \(target.name)", executable: .init(filePath: "/bin/sh"),
-                arguments: [script.path, output.path] + inputs.map(\.path).sorted(),
-                inputFiles: [script] + inputs,
+        func command(_ name: String, writing type: String, from paths: [String]) -> Command {
+            let script = context.package.directoryURL.appending(path: "Sources/EmbedFiles/\(name)")
+            let output = context.pluginWorkDirectoryURL.appending(path: "\(type).swift")
+            return .buildCommand(
+                displayName: "Writing \(type) of \(target.name)", executable: .init(filePath: "/bin/sh"),
+                arguments: [script.path, output.path] + paths, inputFiles: [script] + inputs,
                 outputFiles: [output])
-        ]
+        }
+        let embedding = command("embed.sh", writing: "PackageResources", from: inputs.map(\.path).sorted())
+        let viewer = ["watch.js", "player.css"].compactMap { name in
+            inputs.first { $0.lastPathComponent == name }?.path
+        }
+        return [embedding]
+            + (viewer.isEmpty ? [] : [command("bundle.sh", writing: "ViewerBundle", from: viewer)])
     }
 }

@@ -14,22 +14,29 @@ package struct WebFile: Sendable {
     package let type: String
     /// Its bytes.
     package let body: [UInt8]
+    /// The same, compressed by gzip.
+    package private(set) var gzipBody: [UInt8]?
+    /// True when its path changes with its content, so that browsers may keep it.
+    package private(set) var isImmutable = false
 
     /// The `Content-Security-Policy` to send with it: a page runs its own server's scripts and no others.
     package static let policy =
         "default-src 'self'; img-src 'self' data:; media-src 'self' blob:; base-uri 'none'; form-action 'none'"
 
-    /// The script or style at `path`.
-    private static func asset(at path: String) -> [UInt8]? {
-        let folder = "/assets/"
-        guard path.hasPrefix(folder), path.hasSuffix(".js") || path.hasSuffix(".css") else { return nil }
-        return PackageResources.byName[String(path.dropFirst(folder.count))]
-    }
-
     /// The file at `path` of a server that shows `page`; `nil` when there is none.
     package init?(path: String, page: Page) {
-        if let asset = WebFile.asset(at: path) {
-            type = "text/\(path.hasSuffix(".css") ? "css" : "javascript"); charset=utf-8"
+        if path.hasPrefix("/assets/"), path.hasSuffix(".js") || path.hasSuffix(".css") {
+            let name = String(path.dropFirst("/assets/".count))
+            let isStyle = name.hasSuffix(".css")
+            type = "text/\(isStyle ? "css" : "javascript"); charset=utf-8"
+            if name.hasPrefix("viewer-") {
+                body = isStyle ? ViewerBundle.style : ViewerBundle.script
+                gzipBody = isStyle ? ViewerBundle.styleGzip : ViewerBundle.scriptGzip
+                // A page from just before an upgrade gets the present version, and must not keep that under its name.
+                isImmutable = name.hasPrefix("viewer-\(ViewerBundle.version).")
+                return
+            }
+            guard let asset = PackageResources.byName[name] else { return nil }
             body = asset
             return
         }
@@ -41,7 +48,7 @@ package struct WebFile: Sendable {
 
     /// The viewer's page, for a path from which `root` leads to `/`.
     package static func viewer(root: String) -> WebFile {
-        WebFile(page: PackageResources.watch_html, filling: root)
+        WebFile(page: PackageResources.watch_html, filling: "\(root)assets/viewer-\(ViewerBundle.version)")
     }
 
     /// A page that says `sentence` in place of the viewer's page. That is HTML, and must not come from a user.

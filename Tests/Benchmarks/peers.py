@@ -30,7 +30,7 @@ LIGHT = """import("/assets/delivery.js").then(({ Delivery }) => {
   page.delivery = new Delivery(() => `${location.origin}/show/live`, true, {
     connected: () => page.delivery.request({ type: "play" }), disconnected: ignore, status: ignore, run: ignore,
     chunk: ({ gatewayTime: time }) => time && page.delays.push(performance.now() - 1000 * page.delivery.toLocal(time)),
-    report: () => ({ stalls: 0 }),
+    quality: ignore, report: () => ({ stalls: 0 }),
   });
   (window.light ??= []).push(page);
 })"""

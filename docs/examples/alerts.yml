@@ -72,3 +72,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "This host drops packets of channel {{ $labels.channel }} ({{ $labels.cause }})."
+
+      - alert: FreshetSiteUplinkFull
+        expr: freshet_site_uplink_full == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The uplink of site {{ $labels.site }} is too small for the viewers of channel {{ $labels.channel }}."

@@ -14,6 +14,10 @@ struct PageConduct {
     var failedChildCount = 0
     /// It has sent a child a chunk that the gateway had not signed, or one chunk twice.
     var hasForged = false
+    /// One of its links has opened.
+    var hasLinked = false
+    /// The gateway has missed its last report.
+    var isSilent = false
     private var faultCount = 0
     private var lastFault = Instant.zero
     private var leafDeadline: Instant?
@@ -25,6 +29,18 @@ struct PageConduct {
 
     /// True when it may have children.
     var mayForward: Bool { leafDeadline == nil && !hasForged }
+
+    var reliability: SiteForest.Reliability {
+        if isSilent || failedAttemptCount > 0 { return .doubtful }
+        return hasLinked && failedChildCount == 0 ? .proven : .unknown
+    }
+
+    /// Ends its suspensions, and allows one more attempt at a link.
+    mutating func allowRetry() {
+        leafDeadline = nil
+        absenceDeadline = nil
+        failedAttemptCount = min(failedAttemptCount, PageConduct.attemptLimit - 1)
+    }
 
     /// Counts a complaint of this page. False when it complains so often that the fault is more likely its own.
     mutating func isBelieved(at now: Instant) -> Bool { complaints.take(at: now) }

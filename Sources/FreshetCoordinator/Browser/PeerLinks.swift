@@ -15,31 +15,36 @@ struct PeerLinks {
         let parent: PageID
         let child: PageID
         let depth: Int
+        /// When it was made, or its last description passed.
+        var changedAt: Instant
         var isOpen = false
         var fromParent = Signals()
         var fromChild = Signals()
     }
 
     private var links: [LinkID: Link] = [:]
-    private var nextID = 1
+    private var nextID: LinkID
     /// The deadlines of the newest links, in their order. Those before `expiredCount` have passed.
-    private var deadlines: [Instant] = []
+    private var deadlines: [(link: LinkID, time: Instant)] = []
     private var expiredCount = 0
 
+    init(firstID: LinkID) { nextID = firstID }
+
     /// The link `id`; `nil` once it is closed.
-    subscript(id: LinkID) -> Link? { links[id] }
+    subscript(id: LinkID) -> Link? {
+        get { links[id] }
+        set { links[id] = newValue }
+    }
 
     /// Adds `link`, which must open by `deadline`.
     mutating func add(_ link: Link, deadline: Instant) -> LinkID {
+        // A restored link has kept its number.
+        while links[nextID] != nil { nextID += 1 }
         links[nextID] = link
-        deadlines.append(deadline)
+        deadlines.append((nextID, deadline))
         nextID += 1
         return nextID - 1
     }
-
-    mutating func markOpen(_ id: LinkID) { links[id]?.isOpen = true }
-
-    mutating func remove(_ id: LinkID) -> Link? { links.removeValue(forKey: id) }
 
     /// The other end of link `id`, if `page` is one end and has not sent too many such signals.
     mutating func route(_ kind: BrowserDirector.Signal, on id: LinkID, from page: PageID) -> PageID? {
@@ -68,8 +73,8 @@ struct PeerLinks {
             deadlines.removeFirst(expiredCount)
             expiredCount = 0
         }
-        while expiredCount < deadlines.count, deadlines[expiredCount] <= now {
-            let link = links[nextID - deadlines.count + expiredCount]
+        while expiredCount < deadlines.count, deadlines[expiredCount].time <= now {
+            let link = links[deadlines[expiredCount].link]
             expiredCount += 1
             if link?.isOpen == false { return link }
         }

@@ -5,9 +5,13 @@
 struct SiteForest {
     typealias PageID = BrowserDirector.PageID
 
+    /// How likely a new link to a page is to open. The best comes first.
+    enum Reliability: Int { case proven, unknown, doubtful }
+
     /// A page and its position.
     struct Node {
         let forwards: Bool
+        fileprivate(set) var reliability = Reliability.proven
         fileprivate(set) var parent: PageID?
         fileprivate(set) var children: [PageID] = []
         /// 0 for a root.
@@ -28,10 +32,35 @@ struct SiteForest {
     }
 
     /// Adds `page`. A lower number is an older page.
-    mutating func add(_ page: PageID, forwards: Bool) {
-        nodes[page] = Node(forwards: forwards)
+    mutating func add(_ page: PageID, forwards: Bool, reliability: Reliability) {
+        nodes[page] = Node(forwards: forwards, reliability: reliability)
         place(page)
         placeWaiting()
+    }
+
+    /// Adds `page` below `parent`. False if that has no slot.
+    mutating func restore(_ page: PageID, forwards: Bool, below parent: PageID) -> Bool {
+        guard SiteForest.hasSlot(self[parent]) else { return false }
+        nodes[page] = Node(forwards: forwards)
+        attach(page, to: parent)
+        return true
+    }
+
+    /// Adds `page` as a root whose tree is about to return. ``merge()`` must follow.
+    mutating func restoreRoot(_ page: PageID) {
+        nodes[page] = Node(forwards: true)
+        roots.insert(page, at: 0)
+    }
+
+    /// Moves the pages of the smaller trees into the free slots of the larger ones.
+    mutating func merge() {
+        roots = roots.map { (-members(of: $0).count, $0) }.sorted(by: <).map(\.1)
+        for root in roots where roots.contains(root) { fill(root) }
+        placeWaiting()
+    }
+
+    mutating func setReliability(_ reliability: Reliability, of page: PageID) {
+        nodes[page]?.reliability = reliability
     }
 
     /// Removes `page`, if it is there.
@@ -63,7 +92,7 @@ struct SiteForest {
     }
 
     /// `top` and all below it, level by level.
-    private func members(of top: PageID) -> [PageID] {
+    func members(of top: PageID) -> [PageID] {
         var (members, index) = ([top], 0)
         while index < members.count {
             members += self[members[index]].children
@@ -72,18 +101,23 @@ struct SiteForest {
         return members
     }
 
-    /// The member of the tree of `root` with the lowest rank; those without one do not count. The oldest wins a tie.
+    /// The most reliable member of the tree of `root` with the lowest rank; those without a rank do not count. The oldest
+    /// wins a tie.
     private func best(in root: PageID, by rank: (Node) -> Int?) -> PageID? {
-        members(of: root).compactMap { page in rank(self[page]).map { ($0, page) } }.min(by: <)?.1
+        members(of: root).compactMap { page in
+            let node = self[page]
+            return rank(node).map { (node.reliability.rawValue, $0, page) }
+        }.min(by: <)?.2
+    }
+
+    private static func hasSlot(_ node: Node) -> Bool {
+        node.forwards && node.children.count < BrowserDirector.childLimit
+            && node.depth < BrowserDirector.depthLimit
     }
 
     /// A page with a free slot: near the root for a child that `forwards`, and far from it for one that does not.
     private func parent(in root: PageID, forChildThat forwards: Bool) -> PageID? {
-        best(in: root) { node in
-            let isFree =
-                node.children.count < BrowserDirector.childLimit && node.depth < BrowserDirector.depthLimit
-            return node.forwards && isFree ? (forwards ? node.depth : -node.depth) : nil
-        }
+        best(in: root) { SiteForest.hasSlot($0) ? (forwards ? $0.depth : -$0.depth) : nil }
     }
 
     private func substitute(for leaving: Node, in root: PageID) -> PageID? {

@@ -3,7 +3,7 @@ internal import FreshetNet
 internal import FreshetTrust
 package import FreshetWire
 
-/// Checks the tokens of `freshet token` outside a coordinator, with the key that a coordinator would use.
+/// Makes and checks the tokens of `freshet token` outside a coordinator, with the key that a coordinator would use.
 package struct ScopedTokenKey: Sendable {
     private let key: [UInt8]
     private let sodium: Sodium
@@ -26,5 +26,10 @@ package struct ScopedTokenKey: Sendable {
         guard let token = ScopedToken(parsing: text), token.isAuthentic(stream: stream, key: key, sodium)
         else { return nil }
         return (token.role, token.expiry)
+    }
+
+    /// A viewer's token for `stream` that is valid until the Unix second `expiry`.
+    package func viewerToken(stream: String, expiry: Int64) -> String {
+        ScopedToken(stream: stream, role: .viewer, expiry: expiry, key: key, sodium).text
     }
 }

@@ -104,6 +104,7 @@ final class HTTPDispatcher {
         request.host = target.authority ?? String(cString: raw.host)
         request.authorization = String(cString: raw.authorization)
         request.ifNoneMatch = String(cString: raw.if_none_match)
+        request.acceptEncoding = String(cString: raw.accept_encoding)
         request.body =
             raw.is_body_refused
             ? nil : Array(UnsafeBufferPointer(start: raw.body, count: raw.body_byte_count))

@@ -32,6 +32,8 @@ package struct HTTPRequest: Sendable {
     package var authorization = ""
     /// The `If-None-Match` header; empty without one.
     package var ifNoneMatch = ""
+    /// The `Accept-Encoding` header; empty without one.
+    package var acceptEncoding = ""
     /// The body; `nil` when it is over 64 KiB.
     package var body: [UInt8]? = []
 
@@ -45,6 +47,14 @@ package struct HTTPRequest: Sendable {
 
     /// True for GET and HEAD.
     package var isReading: Bool { method == .get || method == .head }
+
+    /// True when `Accept-Encoding` names gzip with a weight above zero (RFC 9110 /// The token of `Auth12.5.3).
+    package var acceptsGzip: Bool {
+        acceptEncoding.lowercased().filter { !$0.isWhitespace }.split(separator: ",").contains { coding in
+            coding == "gzip"
+                || coding.hasPrefix("gzip;q=") && Double(coding.dropFirst("gzip;q=".count)) ?? 0 > 0
+        }
+    }
 
     /// The token of `Authorization: Bearer`; `nil` without that header.
     package var bearerToken: String? {

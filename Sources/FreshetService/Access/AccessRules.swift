@@ -66,6 +66,11 @@ struct AccessRules: Sendable {
         }
     }
 
+    /// A token that opens the outputs of the channel `name` until the Unix second `expiry`; `nil` if they need none.
+    func viewerToken(for name: String, expiry: Int64) -> String? {
+        isClosed(channel: name) ? key?.viewerToken(stream: name, expiry: expiry) : nil
+    }
+
     /// True when one of `tokens` was made for the channel `name`, whatever its role and expiry.
     func isAuthentic(_ tokens: [String], for name: String) -> Bool {
         tokens.contains { key?.claims(of: $0, stream: name) != nil }

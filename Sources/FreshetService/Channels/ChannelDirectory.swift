@@ -1,3 +1,4 @@
+import FreshetEngine
 import FreshetCore
 import FreshetNet
 import Synchronization
@@ -50,6 +51,7 @@ final class ChannelDirectory: Sendable {
     let wakeup: Wakeup
     let contents: Mutex<Contents>
     let refusals = RefusalCounts()
+    let siteRegistry = SiteRegistry()
     private let publicationCount = Atomic(0)
     private let requests = Mutex<[Request]>([])
 

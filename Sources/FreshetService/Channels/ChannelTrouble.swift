@@ -7,6 +7,8 @@ enum ChannelTrouble: Comparable {
     case damage(Int)
     /// It has lost this share of its packets in the last ten seconds.
     case loss(Double)
+    /// The uplinks of so many sites are full, among them that of `first`.
+    case fullUplink(count: Int, first: String)
     /// An output has failed, or the backup plays.
     case degraded
     case sourceLost
@@ -35,6 +37,11 @@ enum ChannelTrouble: Comparable {
                 return nil
             }
         case .running:
+            let sites = status.routes.audience.fullSites
+            if let first = sites.first {
+                self = .fullUplink(count: sites.count, first: first)
+                return
+            }
             if status.recent.lostCount >= ChannelTrouble.leastLostCount {
                 self = .loss(status.recent.lossShare)
                 return
@@ -59,6 +66,9 @@ enum ChannelTrouble: Comparable {
         case .degraded:
             let output = status.outputs.first { $0.state == .failed }
             return output.map { "output \($0.id) has failed" } ?? "the source is away; the backup plays"
+        case .fullUplink(1, let site): return "the uplink of site \(site) is full"
+        case .fullUplink(let count, let site):
+            return "the uplinks of site \(site) and \(count - 1) more are full"
         case .damage:
             return "TS errors in the last 10 s: \(status.recent.health.text(of: \.isDamage) ?? "")"
         case .loss(let share):

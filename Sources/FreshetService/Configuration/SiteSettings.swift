@@ -50,6 +50,7 @@ struct SiteSettings: Sendable {
             site.subnets.append(subnet)
         }
         site.allowsPeers = try settings.value("peers", as: .flag) != .flag(false)
+        if case .bitRate(let rate)? = try settings.value("uplink", as: .bitRate) { site.uplink = rate }
         site.gateway = try settings.value("gateway") { text throws(StageError) in
             try gatewayURL(text, isSecure: isSecure)
         }

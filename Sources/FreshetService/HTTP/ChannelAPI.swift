@@ -6,6 +6,9 @@ import FreshetWire
 /// The JSON API under `/api`, which `openapi.json` describes. Changes, settings, viewers, whole URLs and the closed
 /// channels in its lists need its token. ``AccessGate`` decides who may read at all.
 struct ChannelAPI {
+    /// The same as the default of `freshet token`.
+    private static let linkLifetimeSeconds: Int64 = 86_400
+
     let directory: ChannelDirectory
 
     /// The response to `request`; `nil` when its path is not under `/api`.
@@ -77,6 +80,7 @@ struct ChannelAPI {
                 .get: { refusal(of: request) ?? settings(of: name) },
                 .delete: { ask(.edit(name, .revert), about: name) },
             ]
+        case ["link"]: return [.get: { refusal(of: request) ?? link(to: name) }]
         case ["restart"]: return [.post: { ask(.restart(name), about: name) }]
         case ["viewers"]: return [.get: viewers]
         default:
@@ -126,6 +130,21 @@ struct ChannelAPI {
     private func sites(of name: String, hasToken: Bool) -> HTTPAnswer {
         withStatus(of: name) { channel in
             ChannelAPI.object { channel.routes.audience.report.write(into: &$0, showsAddresses: hasToken) }
+        }
+    }
+
+    /// Without `public-url`, the link is relative to the service's root.
+    private func link(to name: String) -> HTTPAnswer {
+        withStatus(of: name) { _ in
+            let expiry = WallTime.now.nanoseconds / 1_000_000_000 + ChannelAPI.linkLifetimeSeconds
+            let token = directory.access.viewerToken(for: name, expiry: expiry)
+            let page = (directory.configuration.publicURL ?? "") + PercentText.encode(name) + "/"
+            return ChannelAPI.object { writer in
+                writer.member("url", page + (token.map { "?token=\($0)" } ?? ""))
+                if token != nil {
+                    writer.member("expires", WallTime(nanoseconds: expiry * 1_000_000_000).text)
+                }
+            }
         }
     }
 

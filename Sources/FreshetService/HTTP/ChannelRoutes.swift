@@ -87,6 +87,7 @@ struct ChannelRoutes {
     private func live(_ handle: ChannelHandle, _ routes: StreamRoutes, for request: HTTPRequest) -> HTTPAnswer
     {
         if request.isWebSocket { directory.demand(handle) }
+        if request.query["status"] != nil { directory.demand(handle, atLeast: ChannelRoutes.hlsLinger) }
         let port = "\(server.port)"
         return routes.live(request) { [directory] in
             let status = handle.status
@@ -96,7 +97,8 @@ struct ChannelRoutes {
                 title: definition.title.isEmpty ? definition.name : definition.title,
                 hasEnded: status.state == .ended,
                 peers: PeerSettings(
-                    isOn: definition.plan.hasPeers, sites: sites.table, stun: sites.stun ?? port))
+                    isOn: definition.plan.hasPeers, sites: sites.table, stun: sites.stun ?? port,
+                    registry: directory.siteRegistry))
         }
     }
 

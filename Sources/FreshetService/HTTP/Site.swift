@@ -61,7 +61,7 @@ package final class Site: HTTPHandler {
                 writer.member("ok", isWell)
             }
             return .json(status: isWell ? 200 : 503, writer.bytes)
-        default: return .file(request.path, of: page)
+        default: return .file(for: request, of: page)
         }
     }
 }

@@ -1,3 +1,4 @@
+import FreshetCoordinator
 import FreshetEngine
 
 /// The metrics of the pages in each site.
@@ -11,7 +12,7 @@ enum SiteMetrics {
         }
         writer.begin("freshet_site_viewers", .gauge, help: "Pages, by where they get the stream and why.")
         for (site, labels) in sites {
-            for state in AudienceReport.State.allCases {
+            for state in PageState.allCases {
                 writer.add(site.counts[state] ?? 0, labels + [("state", state.rawValue)])
             }
         }
@@ -32,6 +33,14 @@ enum SiteMetrics {
         for (site, labels) in sites { writer.add(site.fallbackCount, labels) }
         writer.begin("freshet_site_stalls_total", .counter, help: "Stalls of playback.")
         for (site, labels) in sites { writer.add(site.totals.stalls, labels) }
+        writer.begin(
+            "freshet_site_stalled_seconds_total", .counter,
+            help: "Time that pages have stood still while the stream ran.")
+        for (site, labels) in sites { writer.add(Double(site.totals.stalledMilliseconds) / 1000, labels) }
+        writer.begin(
+            "freshet_site_uplink_full", .gauge,
+            help: "1 while the site's uplink does not carry what its pages need.")
+        for (site, labels) in sites { writer.add(site.isUplinkFull ? 1 : 0, labels) }
         writer.begin(
             "freshet_site_forgeries_total", .counter, help: "Reports of an altered or replayed chunk.")
         for (site, labels) in sites { writer.add(site.totals.forgeries, labels) }

@@ -18,12 +18,12 @@ enum {
 /// The headers that are kept. All others are only counted.
 enum field {
     HOST, AUTHORIZATION, FORWARDED_FOR, FORWARDED_PROTO, EXPECT, TRANSFER_ENCODING, UPGRADE, WEBSOCKET_KEY,
-    WEBSOCKET_VERSION, IF_NONE_MATCH, FIELD_COUNT
+    WEBSOCKET_VERSION, IF_NONE_MATCH, ACCEPT_ENCODING, FIELD_COUNT
 };
 
 static const char *const field_names[FIELD_COUNT] = {
     "host", "authorization", "x-forwarded-for", "x-forwarded-proto", "expect", "transfer-encoding", "upgrade",
-    "sec-websocket-key", "sec-websocket-version", "if-none-match"};
+    "sec-websocket-key", "sec-websocket-version", "if-none-match", "accept-encoding"};
 
 struct request {
     http_parser parser;
@@ -198,6 +198,7 @@ static void answer(struct connection *connection) {
         .forwarded_for = value_of(request, FORWARDED_FOR),
         .forwarded_proto = value_of(request, FORWARDED_PROTO),
         .if_none_match = value_of(request, IF_NONE_MATCH),
+        .accept_encoding = value_of(request, ACCEPT_ENCODING),
         .body = (const uint8_t *)chttp_buffer_text(&request->body),
         .body_byte_count = request->body.count,
         .is_body_refused = request->is_body_refused,

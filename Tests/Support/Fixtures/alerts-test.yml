@@ -75,6 +75,8 @@ tests:
       - {series: 'freshet_dropped_packets_total{channel="b",cause="queue"}', values: "0 9x19"}
       - {series: 'freshet_ts_errors_total{channel="dish",indicator="transport"}', values: "0+3x20"}
       - {series: 'freshet_ts_errors_total{channel="hls",indicator="pat"}', values: "0+50x20"}
+      - {series: 'freshet_site_uplink_full{channel="a",site="oslo"}', values: "1x20"}
+      - {series: 'freshet_site_uplink_full{channel="a",site="rome"}', values: "1 0x19"}
     alert_rule_test:
       - eval_time: 10m
         alertname: FreshetStreamDamaged
@@ -93,3 +95,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, channel: a, cause: kernel}
             exp_annotations: {summary: "This host drops packets of channel a (kernel)."}
+      - eval_time: 10m
+        alertname: FreshetSiteUplinkFull
+        exp_alerts:
+          - exp_labels: {severity: warning, channel: a, site: oslo}
+            exp_annotations: {summary: "The uplink of site oslo is too small for the viewers of channel a."}

@@ -9,7 +9,7 @@ const FRAME = 0.04;
  * Plays for `seconds` on a link of `speed(time)` kbit/s, on which nothing arrives while `isAway(time)`. The gateway
  * changes the rendition each second, and then drops its backlog. Returns the changes, and the longest delay of the last half.
  */
-function run(seconds, speed, { isAway = () => false, hasParent = false, shared = [], choice = "auto" } = {}) {
+function run(seconds, speed, { isAway = () => false, hasLinks = false, shared = [], choice = "auto" } = {}) {
   let now = 0, free = 0, sent = "source", wanted = sent, queue = [], longest = 0;
   const changes = [];
   const send = (size, action) => queue.push({ time: free = Math.max(free, now) + size / 125 / speed(now), action });
@@ -29,7 +29,7 @@ function run(seconds, speed, { isAway = () => false, hasParent = false, shared =
     if (tick % 4 === 0) {
       send(size, () => {
         if (now > seconds / 2) longest = Math.max(longest, now - gatewayTime);
-        quality.noteChunk({ gatewayTime, size, hasParent }, now);
+        quality.noteChunk({ gatewayTime, size, hasLinks }, now);
       });
     }
     while (queue[0]?.time <= now && !isAway(now)) queue.shift().action();
@@ -53,9 +53,9 @@ Deno.test("an outage, or a page that was suspended, causes no change", () => {
   deepEqual(run(30, () => 10000, { isAway: (time) => time > 10 && time < 14 }).names, []);
 });
 
-Deno.test("a page with a parent follows its site up, and waits longer after each step that has not lasted", () => {
-  deepEqual(run(12, (time) => time < 5 ? 1000 : 10000, { hasParent: true, shared: ["source"] }).names, ["360p", "source"]);
-  const { changes } = run(200, () => 3000, { hasParent: true, shared: ["source"] });
+Deno.test("a page follows its site up, and waits longer after each step that has not lasted", () => {
+  deepEqual(run(12, (time) => time < 5 ? 1000 : 10000, { shared: ["source"] }).names, ["360p", "source"]);
+  const { changes } = run(200, () => 3000, { shared: ["source"] });
   const ups = changes.filter(([name]) => name === "source").map(([, time]) => time);
   ok(ups.length === 3 && ups[2] - ups[1] > ups[1] - ups[0] + 25, `${changes}`);
 });
@@ -69,4 +69,8 @@ Deno.test("a link names a quality that the gateway accepts", () => {
   deepEqual([null, "360P", "source"].map(parseQuality), ["auto", "360p", "source"]);
   for (const text of ["", "361p", "best", "0360p"]) throws(() => parseQuality(text), /quality in this link/);
   equal(new Quality(() => {}).request.rendition, "source");
+});
+
+Deno.test("a page with links leaves the step down to the gateway", () => {
+  deepEqual(run(20, () => 1000, { hasLinks: true }).names, []);
 });

@@ -10,6 +10,8 @@ Deno.test("each reason for no picture has a sentence", () => {
   equal(say("live", { undecodable }), "");
   match(say(undefined), /^Connecting/);
   match(say("live", { hasMedia: false }), /^Starting/);
+  match(say("live", { isFrozen: true }), /has stopped/);
+  match(say("live", { isFrozen: true, isUplinkFull: true }), /is full/);
   match(say("waiting"), /has not begun/);
   match(say("waiting", { hasPlayed: true }), /has paused or ended/);
   match(say("away"), /has paused or ended/);

@@ -115,3 +115,10 @@ Deno.test("a delay is in milliseconds, within limits", () => {
   equal(parseDelay("800ms"), 0.8);
   for (const text of ["", "0.8", "99", "30001", "soon"]) throws(() => parseDelay(text), /from 100 to 30000/);
 });
+
+Deno.test("where a change of the rate interrupts playback, only a seek steers", () => {
+  const decide = (target) =>
+    new Steering(false).decide({ now: 1, position: 5, target, margin: 0.1, tolerance: 0.03, ranges: [[0, 9]], isAudible: true });
+  ok([4.6, 4.9, 5.1, 5.5].map(decide).every(({ rate, seek }) => rate === 1 && seek === undefined));
+  ok(decide(7).seek === 7);
+});

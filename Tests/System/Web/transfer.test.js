@@ -16,7 +16,7 @@ async function chunk(number, size = 100, { run = 7, key = gateway.privateKey, fl
 
 function messages(...chunks) {
   const sent = [], sender = new ChunkSender({ bufferedAmount: 0, send: (message) => sent.push(message) });
-  for (const each of chunks) sender.send(each, 0);
+  for (const each of chunks) sender.send([each], 0);
   return sent;
 }
 
@@ -53,13 +53,26 @@ Deno.test("a replay, another key and text are forgeries", async () => {
   }
   deepEqual(await received(messages(await chunk(0, 100, { key: (await keys()).privateKey }))), ["forged"]);
   deepEqual(await received(["text"]), ["forged"]);
-  deepEqual(await received(Array(200).fill(new Uint8Array(65_536).fill(1))), ["slow"]);
+  deepEqual(await received(Array(800).fill(new Uint8Array(65_536).fill(1))), ["slow"]);
 });
 
 Deno.test("a parent sends no chunk twice or unsigned, and gives up a child whose queue stays", async () => {
-  const chunks = await Promise.all([0, 1, 2].map((number) => chunk(number)));
+  const chunks = await Promise.all([0, 1, 2].map((number) => chunk(number, 2000)));
   equal(messages(chunks[1], chunks[0], chunks[1], await chunk(5, 100, { flags: 0 })).length, 1);
+  const channel = { bufferedAmount: 70, send: ({ length }) => channel.bufferedAmount += length };
+  const sender = new ChunkSender(channel);
+  deepEqual(chunks.map((each, index) => sender.send([each], 100 + 2 * index)), [true, true, false]);
+});
+
+Deno.test("a long backlog is sent as the channel drains, and a child that catches up is kept", async () => {
+  const chunks = await Promise.all([0, 1, 2, 3, 4].map((number) => chunk(number, 1 << 20)));
+  let sentSize = 0;
   const channel = { bufferedAmount: 0, send: ({ length }) => channel.bufferedAmount += length };
   const sender = new ChunkSender(channel);
-  deepEqual(chunks.map((each, index) => sender.send(each, 100 + 2 * index)), [true, true, false]);
+  for (let turn = 0; turn < 5; turn++) {
+    ok(sender.send(turn === 0 ? chunks : [], 100 + 2 * turn) && channel.bufferedAmount < 2 << 20);
+    sentSize += channel.bufferedAmount;
+    channel.bufferedAmount = 0;
+  }
+  ok(sentSize > 5 << 20);
 });

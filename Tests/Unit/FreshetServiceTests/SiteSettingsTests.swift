@@ -11,6 +11,7 @@ import Testing
         ("sites: { a: { subnets: '10.1/16' } }", "not '10.1/16'"),
         ("sites: { a: { subnet: '10.1.0.0/16' } }", "did you mean subnets?"),
         ("sites: ['a']", "must be an object"),
+        ("sites: { a: { subnets: '10.1.0.0/16', uplink: 'fast' } }", "a bit rate"),
         ("sites: { other: { subnets: '10.1.0.0/16' } }", "is not 'other'"),
         (
             "sites: { a: { subnets: '10.1.0.0/16' }, b: { subnets: '10.1.2.3/16' } }",

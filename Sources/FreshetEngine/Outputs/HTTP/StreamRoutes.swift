@@ -135,6 +135,9 @@ package final class StreamRoutes: Sendable {
         }
         // A page cannot see why its WebSocket was refused, so it asks again without the upgrade.
         if let refusal = refusal(of: request.client) { return .sentence(503, refusal) }
+        if !request.isWebSocket, request.query["status"] != nil, let programme = programme() {
+            return .json(BrowserMessage.status(BrowserStatus(programme, board, at: MonotonicClock.now)).bytes)
+        }
         guard request.isWebSocket else {
             return .sentence(426, "live is a WebSocket; open the page, or stream.ts in a player")
                 .with(header: "upgrade", "websocket")

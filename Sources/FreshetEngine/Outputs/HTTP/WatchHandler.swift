@@ -10,6 +10,7 @@ final class WatchHandler: HTTPHandler {
     private let clientLimit: Int
     private let servesMP4: Bool
     private let hasPeers: Bool
+    private let registry = SiteRegistry()
     private let start = MonotonicClock.now
 
     init(_ board: StreamBoard, clientLimit: Int, servesMP4: Bool, hasPeers: Bool) {
@@ -24,11 +25,11 @@ final class WatchHandler: HTTPHandler {
     private func route(_ request: HTTPRequest) -> HTTPAnswer {
         guard request.isReading else { return .methods("GET, HEAD, OPTIONS", for: request) }
         routes.releaseIdle()
-        if let file = HTTPAnswer.file(request.path, of: .watch) { return file }
+        if let file = HTTPAnswer.file(for: request, of: .watch) { return file }
         switch String(request.path.dropFirst()) {
         case "stats.json": return .json(statistics)
         case "live":
-            let peers = PeerSettings(isOn: hasPeers, stun: "\(routes.board.waker.port)")
+            let peers = PeerSettings(isOn: hasPeers, stun: "\(routes.board.waker.port)", registry: registry)
             return routes.live(request) { [board = routes.board] in
                 let hasEnded = !board.isOpen.load(ordering: .relaxed)
                 return Programme(title: "", hasEnded: hasEnded, isClosing: hasEnded, peers: peers)

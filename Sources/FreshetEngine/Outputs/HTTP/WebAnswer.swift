@@ -2,9 +2,17 @@ package import FreshetNet
 package import FreshetWeb
 
 extension HTTPAnswer {
-    /// The built-in page, script or style at `path` of a server that shows `page`; `nil` when there is none.
-    package static func file(_ path: String, of page: WebFile.Page) -> HTTPAnswer? {
-        WebFile(path: path, page: page).map { file($0) }
+    /// The built-in page, script or style for `request` at a server that shows `page`; `nil` when there is none.
+    package static func file(for request: HTTPRequest, of page: WebFile.Page) -> HTTPAnswer? {
+        guard let found = WebFile(path: request.path, page: page) else { return nil }
+        var answer = file(found)
+        if found.isImmutable {
+            answer = answer.with(header: "cache-control", "public, max-age=31536000, immutable")
+        }
+        guard let compressed = found.gzipBody else { return answer }
+        answer = answer.with(header: "vary", "accept-encoding")
+        return request.acceptsGzip
+            ? answer.with(body: .bytes(compressed)).with(header: "content-encoding", "gzip") : answer
     }
 
     /// A built-in page, script or style. A page may also connect to the service at the URL `gateway`.

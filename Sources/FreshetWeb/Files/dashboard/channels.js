@@ -24,6 +24,7 @@ import { overviewPath } from "./query.js";
  * @property {string} access
  * @property {boolean} onDemand
  * @property {boolean} http
+ * @property {boolean} peers
  * @property {boolean} tree
  * @property {string} [join]
  * @property {Output[]} outputs
@@ -117,12 +118,14 @@ export function describeChannel(channel, base) {
     outputs: channel.outputs,
     viewerCount: channel.clients,
     isPlayable: http,
+    hasPeers: channel.peers,
     isOnDemand: channel.onDemand,
     isClosed: channel.access === "token",
     isEditable: !FIXED_ORIGINS[channel.origin],
     paths: {
       log: `${path}/log`,
       tree: channel.tree ? `${path}/tree` : undefined,
+      link: http ? `${path}/link` : undefined,
       sites: http ? `${path}/sites` : undefined,
       viewers: http ? `${path}/viewers` : undefined,
     },

@@ -1,11 +1,15 @@
 // @ts-check
 // A channel's links, each with a button that copies it.
-import { byId, setChildren } from "./elements.js";
+import { byId, setChildren, setNote } from "./elements.js";
+import { localTime } from "./format.js";
 import { html, setText } from "../player/page.js";
 
 /** @typedef {{ label: string, url: string, error?: string }} Link */
+/** @typedef {{ url: string, expires?: string }} ViewersLink The link to send out, as the service has made it. */
 
 const NOTICE_MILLISECONDS = 2000;
+/** A link with a token is made again when less than this is left of its day. */
+const RENEWAL_MILLISECONDS = 12 * 3600 * 1000;
 
 /**
  * Copies the text of `element`. If the browser refuses, the text stays selected.
@@ -34,13 +38,25 @@ function newRow({ label }) {
 }
 
 /**
- * @param {Link[]} links
+ * @param {ViewersLink | undefined} link
  * @param {boolean} isClosed
  */
-export function showLinks(links, isClosed) {
+export function isOutdated(link, isClosed) {
+  return link?.expires ? !isClosed || Date.parse(link.expires) - Date.now() < RENEWAL_MILLISECONDS : isClosed;
+}
+
+/**
+ * @param {Link[]} links
+ * @param {boolean} isClosed
+ * @param {ViewersLink} [viewers] It takes the place of the page's link.
+ */
+export function showLinks(links, isClosed, viewers) {
   byId("links").hidden = links.length === 0;
-  byId("closed").hidden = !isClosed;
-  setChildren(byId("link-rows"), links, ({ label }) => label, newRow, (row, { url, error }) => {
+  byId("closed").hidden = !isClosed || Boolean(viewers?.expires);
+  setNote(byId("expiry"), viewers?.expires ? `The page's link has a viewer's token until ${localTime(viewers.expires)}.` : "");
+  const shown = links.map((link) =>
+    viewers && link.label === "Page" ? { ...link, url: new URL(viewers.url, location.href).href } : link);
+  setChildren(byId("link-rows"), shown, ({ label }) => label, newRow, (row, { url, error }) => {
     setText(row.cells[1].children[0], error || url);
     row.cells[1].classList.toggle("warning", Boolean(error));
     row.cells[2].children[0].toggleAttribute("hidden", Boolean(error));

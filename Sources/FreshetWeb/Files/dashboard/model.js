@@ -50,13 +50,14 @@
  * @property {string} trouble
  * @property {Totals} totals
  * @property {Fact[]} facts
- * @property {{ tree?: string, sites?: string, viewers?: string, log?: string }} paths Where the API has more.
+ * @property {{ tree?: string, sites?: string, link?: string, viewers?: string, log?: string }} paths Where the API has more.
  * @property {Link[]} [links]
  * @property {string[][]} [tracks]
  * @property {string[][]} [renditions]
  * @property {Record<string, number>} [health]
  * @property {Output[]} [outputs]
  * @property {number} [viewerCount]
+ * @property {boolean} [hasPeers]
  * @property {boolean} [isPlayable]
  * @property {boolean} [isOnDemand]
  * @property {boolean} [isClosed]

@@ -3,7 +3,7 @@
 import { messageOf, request, statusOf } from "./api.js";
 import { byId, setBadge, setChildren, setFacts, setNote, setTable } from "./elements.js";
 import { Health } from "./health.js";
-import { showLinks } from "./links.js";
+import { isOutdated, showLinks } from "./links.js";
 import { html, setText } from "../player/page.js";
 import { Plots } from "./plots.js";
 import { Poller } from "./poller.js";
@@ -12,6 +12,7 @@ import { showAudience, showLog, showOutputs } from "./sections.js";
 import { Viewers } from "./viewers.js";
 
 /** @import { Point } from "./history.js" */
+/** @import { ViewersLink } from "./links.js" */
 /** @import { Backend, Detail } from "./model.js" */
 /** @import { Audience, Line } from "./sections.js" */
 /** @import { Tree } from "./tree.js" */
@@ -36,6 +37,8 @@ export class Panel {
   #health = new Health();
   /** Each section is read once, also out of sight, to learn its size. @type {Set<string>} */
   #read = new Set();
+  /** @type {ViewersLink | undefined} */
+  #link;
 
   /** @param {Backend} backend */
   constructor(backend) {
@@ -127,11 +130,14 @@ export class Panel {
     byId("health").hidden = !detail.health;
     setFacts(byId("indicators"), this.#health.describe(detail.health ?? {}, performance.now() / 1000));
     showOutputs(detail.outputs ?? []);
-    showLinks(detail.links ?? [], detail.isClosed ?? false);
+    showLinks(detail.links ?? [], detail.isClosed ?? false, this.#link);
+    const following = byId(detail.hasPeers ? "live" : "tree-sites");
+    if (byId("sites").nextElementSibling !== following) following.before(byId("sites"));
   }
 
   #clearSections() {
     this.#read.clear();
+    this.#link = undefined;
     this.#viewers.reset();
     showAudience(undefined, undefined, 0);
     byId("log").hidden = true;
@@ -143,7 +149,7 @@ export class Panel {
    * @param {Detail} detail
    * @param {() => boolean} isCurrent
    */
-  async #readSections({ paths: { log, viewers, tree, sites }, viewerCount, totals }, isCurrent) {
+  async #readSections({ paths: { log, viewers, tree, sites, link }, viewerCount, totals, links = [], isClosed = false }, isCurrent) {
     if (!byId("sections").offsetParent) return;
     /** @type {(id: string, isWanted: unknown, read: () => Promise<void>) => Promise<void>} */
     const section = async (id, isWanted, read) => {
@@ -155,6 +161,11 @@ export class Panel {
       /** @type {{ lines: Line[] }} */
       const { lines } = await request(path);
       if (isCurrent()) showLog(lines);
+    };
+    const readLink = async (/** @type {string} */ path) => {
+      /** @type {ViewersLink} */
+      const made = await request(path);
+      if (isCurrent()) showLinks(links, isClosed, this.#link = made);
     };
     const readAudience = async () => {
       /** @type {[Tree | undefined, Audience | undefined]} */
@@ -169,6 +180,7 @@ export class Panel {
     const listsViewers = viewers && this.#isAuthorized;
     if (!listsViewers) this.#viewers.reset();
     await Promise.all([
+      link && this.#isAuthorized && section("links", isOutdated(this.#link, isClosed), () => readLink(link)),
       log && section("log", isInSight("log"), () => readLog(log)),
       section("tree", ["tree", "sites", "tree-sites"].some(isInSight) || mayAppear, readAudience),
       listsViewers && section("viewers", isInSight("viewers"), () => this.#viewers.load(viewers, isCurrent)),

@@ -49,7 +49,7 @@ export function showLog(lines) {
  * @param {number} rate In kbit/s.
  */
 export function showAudience(tree, { sites, pages } = { sites: [], pages: [] }, rate) {
-  setTable(byId("sites"), sites.map(describeSite));
+  setTable(byId("sites"), [...sites].sort((a, b) => Number(b.uplinkFull) - Number(a.uplinkFull)).map(describeSite));
   setTable(byId("tree-sites"), describeTreeSites(tree ?? {}));
   byId("tree").hidden = !tree && pages.length === 0;
   const menu = /** @type {HTMLSelectElement} */ (byId("stripe")), { stripes = 1, error } = tree ?? {};

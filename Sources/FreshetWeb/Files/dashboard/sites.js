@@ -11,6 +11,9 @@
  * @property {number} peerBytes
  * @property {number} localBytes
  * @property {number} stalls
+ * @property {number} stalledMilliseconds
+ * @property {boolean} uplinkFull
+ * @property {number} [localNetworkDenied]
  * @property {number} forgeries
  * @property {number} [delayMilliseconds]
  */
@@ -19,6 +22,7 @@
 
 /** Why pages take a copy of their own. @type {Record<string, string>} */
 const REASONS = {
+  waiting: "waiting for the uplink",
   unreachable: "cannot reach other pages: UDP may be blocked",
   insecure: "loaded without HTTPS",
   unsupported: "in a browser without WebRTC or Ed25519",
@@ -33,13 +37,16 @@ const REASONS = {
 export function describeSite({ name, viewers, states, gatewayBytes, peerBytes, localBytes, ...rest }) {
   const total = gatewayBytes + peerBytes + localBytes;
   const notes = Object.entries(REASONS).filter(([state]) => states[state] > 0).map(([state, why]) => `${states[state]} ${why}`);
+  if (rest.localNetworkDenied) notes.unshift(`${rest.localNetworkDenied} without the permission for local network access`);
   if (rest.fallbacks > 0) notes.unshift(`${rest.fallbacks} cannot use the site's gateway`);
   if (states.local > 0) notes.unshift(`${states.local} on the site's gateway`);
+  if (rest.uplinkFull) notes.unshift("its uplink is full");
   if (states.gateway > 0 && states.gateway === viewers) notes.push("nobody else at the same address or in the subnet");
   if (rest.forgeries > 0) notes.push(`${rest.forgeries} reported for altered chunks`);
   const share = total > 0 ? `${Math.floor(100 * peerBytes / total)} %` : "–";
   const delay = rest.delayMilliseconds === undefined ? "–" : `${rest.delayMilliseconds} ms`;
-  return [name, `${viewers}`, share, delay, `${rest.stalls}`, notes.join("; ")];
+  const stalled = rest.stalledMilliseconds >= 1000 ? ` (${Math.round(rest.stalledMilliseconds / 1000)} s)` : "";
+  return [name, `${viewers}`, share, delay, rest.stalls + stalled, notes.join("; ")];
 }
 
 /**

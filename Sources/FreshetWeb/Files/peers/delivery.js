@@ -1,34 +1,36 @@
 // @ts-check
 // Brings a channel's chunks to a page, from a gateway or a parent, and passes them on to its children.
+import { now } from "../player/clock.js";
 import { Gateways } from "../player/gateways.js";
+import { Backlog } from "./backlog.js";
+import { Liveness } from "./liveness.js";
 import { Peers } from "./peers.js";
+import { Reports } from "./reports.js";
 import { Upstream } from "./upstream.js";
 
 /** @import { Chunk } from "../player/chunk.js" */
-/** @import { Run } from "../player/feed.js" */
+/** @import { Disconnection, Run } from "../player/feed.js" */
 /** @import { Gateway, QualityMessage } from "../player/gateways.js" */
 /** @import { Status } from "../player/sentences.js" */
+/** @import { PlaybackReport } from "./reports.js" */
 
 /**
  * @typedef {object} DeliveryListener
  * @property {() => void} connected It must ask for chunks.
- * @property {(refusal: string) => void} disconnected
+ * @property {(disconnection: Disconnection) => void} disconnected
  * @property {(status: Status) => void} status
  * @property {(run: Run) => void} run
  * @property {(chunk: Chunk) => void} chunk
  * @property {(message: QualityMessage) => void} quality
- * @property {() => { stalls: number, delay?: number }} report Its stalls since the last call, and its delay in seconds.
+ * @property {() => PlaybackReport} report
  */
 
-const REPORT_SECONDS = 2;
-/** Seconds for the browser's own work when the gateway fills in. */
-const FILL_SLACK = 0.06;
+/** Seconds for the browser's own work when a parent is replaced, and for each further level to pass the chunks on. */
+const REPLACEMENT_SLACK = 0.06, LEVEL_SLACK = 0.03;
 /** A longer round trip to the gateway, in seconds, is a queue that passes. */
 const ROUND_TRIP_LIMIT = 0.3;
-/** A page does not begin at a parent's chunk that is older, in seconds: it may be a replay. */
-const AGE_LIMIT = 3;
-
-const now = () => performance.now() / 1000;
+/** The seconds of reserve behind an uplink that has been full. The gateway's probes and new links fit in them. */
+const LIMITED_RESERVE = 1;
 
 /** @param {string} text In Base64URL. */
 function importKey(text) {
@@ -37,25 +39,21 @@ function importKey(text) {
 }
 
 export class Delivery {
+  backlog = new Backlog();
   #gateways;
   #upstream;
+  #reports;
   #listener;
   /** @type {Peers | undefined} */
   #peers;
-  /** What `#peers` was made for. */
-  #terms = "";
   /** What each gateway has been told, by the `site` message that it answered. @type {WeakMap<object, string>} */
   #modes = new WeakMap();
   /** @type {boolean | undefined} */
   #consents;
   #isSupported = "RTCPeerConnection" in globalThis;
-  /** How late a parent may be; undefined until one is assigned. @type {number | undefined} */
-  #timeout;
-  #counts = { peerBytes: 0, localBytes: 0 };
-  #reportTime = now();
-  #reporting = setInterval(() => this.#report(), REPORT_SECONDS * 500);
-  /** @type {ReturnType<typeof setTimeout> | undefined} */
-  #timer;
+  /** The messages before a run's initialisation segments. @type {{ change?: QualityMessage, run?: Run }} */
+  #description = {};
+  #ticking = setInterval(() => this.#tick(), 1000);
 
   /**
    * @param {(gateway?: string) => string | undefined} url Gives the feed's URL at the link's gateway, or at a site's.
@@ -65,23 +63,29 @@ export class Delivery {
   constructor(url, consents, listener) {
     this.#listener = listener;
     this.#consents = consents;
-    const request = (/** @type {object} */ message) => this.#gateways.active?.feed.send(message);
+    this.#reports = new Reports(() => listener.report());
     this.#upstream = new Upstream({
-      request,
+      request: (message) => this.#gateways.active?.feed.send(message),
       chunk: (chunk, isFromParent) => this.#pass(chunk, isFromParent),
-      parentIsLate: () => this.#peers?.reportLateParent(),
+      age: (chunk) => this.age(chunk),
     });
     this.#gateways = new Gateways(url, {
-      connected: () => listener.connected(),
-      disconnected: (refusal) => {
-        this.#share();
-        listener.disconnected(refusal);
+      connected: () => {
+        this.#description = {};
+        this.#peers?.noteConnected();
+        listener.connected();
+      },
+      disconnected: (disconnection) => {
+        if (disconnection.refusal) this.#peers?.close();
+        else this.#peers?.noteDisconnected();
+        listener.disconnected(disconnection);
       },
       site: () => this.#share(),
+      uplink: () => this.#report(),
       status: (status) => listener.status(status),
-      run: (run) => listener.run(run),
+      run: (run) => this.#description.change ? this.#description.run = run : listener.run(run),
       chunk: (chunk) => this.#takeFromGateway(chunk),
-      quality: (message) => listener.quality(message),
+      quality: (message) => message.type === "switch" ? this.#description = { change: message } : listener.quality(message),
       instruction: (instruction) => this.#peers?.take(instruction),
     });
   }
@@ -91,10 +95,26 @@ export class Delivery {
     return this.#consents !== undefined && Boolean(this.#gateways.active?.site?.key) && !this.#obstacle;
   }
 
-  /** How many seconds a chunk may come later than usual, when the gateway fills in for a parent. */
+  /** How the site's uplink copes. */
+  get uplink() {
+    return this.#gateways.active?.uplink ?? "open";
+  }
+
+  get isResponsive() {
+    return this.#gateways.active?.feed.isResponsive ?? false;
+  }
+
+  /** True while the page has a parent or children, or is about to. */
+  get hasLinks() {
+    return this.#peers?.hasLinks ?? false;
+  }
+
+  /** How many seconds a chunk may come later than usual, when a parent is replaced. */
   get reserve() {
-    if (!this.#peers || this.#timeout === undefined) return 0;
-    return this.#timeout + this.#roundTrip + FILL_SLACK;
+    if (this.uplink !== "open") return LIMITED_RESERVE;
+    if (!this.#peers?.depth) return 0;
+    const roundTrip = Math.min(this.#peers.feed.clock.roundTrip ?? 0, ROUND_TRIP_LIMIT);
+    return Liveness.TIMEOUT + roundTrip + REPLACEMENT_SLACK + (this.#peers.depth - 1) * LEVEL_SLACK;
   }
 
   /**
@@ -105,15 +125,18 @@ export class Delivery {
     return this.#gateways.active?.feed.clock.toLocal(gatewayTime);
   }
 
+  /**
+   * How many seconds ago the gateway had `chunk`; 0 while that is not known.
+   * @param {Chunk} chunk
+   */
+  age({ gatewayTime }) {
+    return now() - (this.toLocal(gatewayTime) ?? now());
+  }
+
   /** @param {boolean} consents */
   setConsent(consents) {
     this.#consents = consents;
     this.#share();
-  }
-
-  /** True while the page has a link to a parent. */
-  get hasParent() {
-    return this.#upstream.hasParent;
   }
 
   /**
@@ -122,7 +145,7 @@ export class Delivery {
    */
   requestQuality(request) {
     // The gateway must know which chunk is the last of the old rendition.
-    if (request.type === "rendition") this.#upstream.detach();
+    if (request.type === "rendition") this.#upstream.resume();
     this.#gateways.active?.feed.send(request);
   }
 
@@ -136,81 +159,78 @@ export class Delivery {
   }
 
   close() {
-    clearInterval(this.#reporting);
-    clearTimeout(this.#timer);
+    clearInterval(this.#ticking);
     this.#gateways.close();
     this.#peers?.close();
   }
 
-  get #roundTrip() {
-    return Math.min(this.#gateways.active?.feed.clock.roundTrip ?? 0, ROUND_TRIP_LIMIT);
-  }
-
+  /** The pages of a gateway without the feature `budget` have another protocol on their links. */
   get #obstacle() {
-    return !crypto.subtle ? "insecure" : this.#isSupported ? undefined : "unsupported";
+    if (!crypto.subtle) return "insecure";
+    return this.#isSupported && this.#gateways.active?.site?.budget ? undefined : "unsupported";
   }
 
-  /** Tells the gateways what this page does, and drops the links that were made on other terms. */
+  /** Tells the gateways what this page does, and drops the links that it may no longer have. */
   #share() {
     if (this.#consents === undefined) return;
-    const { home, active } = this.#gateways, { key, stun = "" } = active?.site ?? {};
+    const { home, active } = this.#gateways;
+    if (!active) return this.#consents ? undefined : this.#peers?.close();
     const network = Reflect.get(navigator, "connection");
     const isMetered = network?.saveData || network?.type === "cellular";
     const mode = this.#obstacle ?? (!this.#consents ? "declined" : isMetered ? "receive" : "forward");
-    const terms = active && key && ["forward", "receive"].includes(mode) ? `${key} ${stun}` : "";
-    if (terms !== this.#terms) {
+    const key = ["forward", "receive"].includes(mode) ? active.site?.key : undefined;
+    if (!key || this.#peers?.feed !== active.feed) {
       this.#peers?.close();
-      this.#terms = terms;
-      this.#peers = terms && active && key ? this.#meet(active, key, stun) : undefined;
+      this.#peers = undefined;
     }
-    if (active !== home && active) this.#tell(home, "local");
-    if (active) this.#tell(active, mode);
+    if (key) this.#meet(active, key);
+    if (active !== home) this.#tell(home, { mode: "local" });
+    this.#tell(active, { mode, ...this.#peers?.claims });
   }
 
   /**
    * @param {Gateway} gateway
-   * @param {string} mode
+   * @param {{ mode: string }} share
    */
-  #tell({ site, feed }, mode) {
-    if (!site || this.#modes.get(site) === mode) return;
-    this.#modes.set(site, mode);
-    feed.send({ type: "share", mode });
+  #tell({ site, feed }, share) {
+    if (!site || this.#modes.get(site) === share.mode) return;
+    this.#modes.set(site, share.mode);
+    feed.send({ type: "share", budget: true, ...share });
+    feed.acknowledgements.isOn = Boolean(site.budget);
   }
 
   /**
    * @param {Gateway} gateway
-   * @param {string} key
-   * @param {string} stun A URL, or a port of the gateway's host.
+   * @param {string} text The gateway's key.
    */
-  #meet(gateway, key, stun) {
-    const imported = importKey(key), upstream = this.#upstream;
-    imported.catch(() => {
-      this.#isSupported = false;
-      this.#share();
-    });
-    return new Peers(imported, /^\d+$/.test(stun) ? `stun:${new URL(gateway.url).hostname}:${stun}` : stun, {
-      request: (message) => gateway.feed.send(message),
-      assigned: (depth) => this.#timeout = Upstream.timeout(depth, this.#roundTrip),
-      attached: () => upstream.attach(this.#timeout ?? 0, this.#roundTrip, gateway.status?.state === "live"),
-      detached: () => upstream.detach(),
-      chunk: (chunk) => {
-        if (!upstream.hasBegun && now() - (this.toLocal(chunk.gatewayTime) ?? 0) > AGE_LIMIT) return;
-        upstream.takeFromParent(chunk, now());
-        this.#watch();
-      },
-    });
+  #meet({ feed, site, url }, text) {
+    if (!this.#peers || text !== this.#peers.key.text) {
+      const key = { text, imported: importKey(text) };
+      key.imported.catch(() => {
+        this.#isSupported = false;
+        this.#share();
+      });
+      // Children would take chunks with another key's signature for forgeries.
+      this.backlog.clear();
+      this.#peers ??= new Peers(feed, key, this.#upstream, this.backlog);
+      this.#peers.setKey(key);
+    }
+    const stun = site?.stun ?? "";
+    this.#peers.stun = /^\d+$/.test(stun) ? `stun:${new URL(url).hostname}:${stun}` : stun;
   }
 
   /** @param {Chunk} chunk */
   #takeFromGateway(chunk) {
-    if (this.#gateways.active !== this.#gateways.home) this.#counts.localBytes += chunk.bytes.length;
-    if (chunk.isInitialization) {
+    if (this.#gateways.active !== this.#gateways.home) this.#reports.localBytes += chunk.bytes.length;
+    if (!chunk.isInitialization) return this.#upstream.takeFromGateway(chunk, now());
+    const { change, run } = this.#description;
+    this.#description = {};
+    this.#upstream.noteRun(chunk.run, Boolean(change), () => {
+      this.backlog.clear();
+      if (change) this.#listener.quality(change);
+      if (run) this.#listener.run(run);
       this.#listener.chunk(chunk);
-      this.#upstream.begin(chunk.run, now());
-    } else {
-      this.#upstream.takeFromGateway(chunk, now());
-    }
-    this.#watch();
+    });
   }
 
   /**
@@ -218,27 +238,20 @@ export class Delivery {
    * @param {boolean} isFromParent
    */
   #pass(chunk, isFromParent) {
-    this.#peers?.forward(chunk, now());
-    if (isFromParent) this.#counts.peerBytes += chunk.bytes.length;
+    this.backlog.append(chunk);
+    this.#peers?.forward(chunk);
+    if (isFromParent) this.#reports.peerBytes += chunk.bytes.length;
     this.#listener.chunk(chunk);
     // Timers are throttled in hidden tabs, and chunks are not.
     this.#report();
   }
 
-  #watch() {
-    clearTimeout(this.#timer);
-    const { deadline } = this.#upstream;
-    if (deadline === undefined) return;
-    this.#timer = setTimeout(() => this.#upstream.noteOverdue(now()), (deadline - now()) * 1000);
+  #tick() {
+    if (this.#gateways.active?.status?.state === "live") this.#peers?.parent?.reportStarvation((chunk) => this.age(chunk));
+    this.#report();
   }
 
   #report() {
-    if (now() - this.#reportTime < REPORT_SECONDS || this.#consents === undefined) return;
-    const { home, active } = this.#gateways, { stalls, delay } = this.#listener.report();
-    const milliseconds = delay === undefined ? undefined : Math.min(Math.max(Math.round(delay * 1000), 0), 60000);
-    const report = { type: "report", peerBytes: this.#counts.peerBytes, stalls, delay: milliseconds };
-    if (home.site) home.feed.send({ ...report, localBytes: this.#counts.localBytes });
-    if (active !== home && active?.site) active.feed.send(report);
-    [this.#reportTime, this.#counts] = [now(), { peerBytes: 0, localBytes: 0 }];
+    if (this.#consents !== undefined) this.#reports.sendIfDue(this.#gateways);
   }
 }

@@ -8,9 +8,22 @@
  * @typedef {object} LinkListener
  * @property {(signal: Signal) => void} signal For the other end.
  * @property {() => void} opened
- * @property {(data: unknown) => void} message
+ * @property {(data: unknown) => void} data
+ * @property {(message: Record<string, unknown>) => void} message
  * @property {(failure: LinkFailure) => void} failed
  */
+
+/**
+ * The members of a text message; none if it is malformed.
+ * @param {string} text
+ */
+function parse(text) {
+  try {
+    return Object(JSON.parse(text));
+  } catch {
+    return {};
+  }
+}
 
 export class Link {
   #connection;
@@ -35,13 +48,29 @@ export class Link {
       this.#hasOpened = true;
       listener.opened();
     };
-    this.channel.onmessage = ({ data }) => listener.message(data);
+    this.channel.onmessage = ({ data }) => typeof data === "string" ? listener.message(parse(data)) : listener.data(data);
     this.channel.onclose = () => this.#fail();
     connection.onconnectionstatechange = () => connection.connectionState === "failed" && this.#fail();
     connection.onicecandidate = ({ candidate }) => {
       if (/^\S+ \d+ udp /i.test(candidate?.candidate ?? "")) listener.signal({ candidate: candidate?.candidate });
     };
     if (isChild) this.#describe(connection.createOffer());
+  }
+
+  get isOpen() {
+    return !this.#isClosed && this.channel.readyState === "open";
+  }
+
+  /**
+   * Sends `message` if the link is open.
+   * @param {object} message
+   */
+  send(message) {
+    try {
+      if (this.isOpen) this.channel.send(JSON.stringify(message));
+    } catch {
+      // The channel is closing, which its own event reports.
+    }
   }
 
   /**

@@ -1,40 +1,79 @@
 // @ts-check
-// A page's links to its parent and its children, as the gateway directs them.
-import { Link } from "./link.js";
-import { ChunkReceiver, ChunkSender } from "./transfer.js";
+// A page's links to its parent and its children, as the gateway directs them. They outlast the connection to it.
+import { ChildLink } from "./child.js";
+import { ParentLink } from "./parent.js";
 
 /** @import { Chunk } from "../player/chunk.js" */
+/** @import { Feed } from "../player/feed.js" */
+/** @import { Backlog } from "./backlog.js" */
 /** @import { Signal } from "./link.js" */
 /** @import { LinkFailure } from "./transfer.js" */
+/** @import { Upstream } from "./upstream.js" */
 /** @typedef {{ type: string, link: number, depth?: number } & Signal} Instruction */
+/** @typedef {{ text: string, imported: Promise<CryptoKey> }} SigningKey The gateway's. */
 
 /**
- * @typedef {object} PeersListener
- * @property {(request: object) => void} request For the gateway.
- * @property {(depth: number) => void} assigned A link to a parent is being opened.
- * @property {() => void} attached It is open.
- * @property {() => void} detached
- * @property {(chunk: Chunk) => void} chunk From the parent, and verified.
+ * What one link can ask for.
+ * @typedef {object} LinkOwner
+ * @property {(request: object) => void} request For the gateway, about this link.
+ * @property {(failure: LinkFailure) => void} fail
+ * @property {() => void} close
+ * @property {() => void} reconnect The other end has reached the gateway again.
+ * @property {() => void} pinged
  */
 
 export class Peers {
-  #key;
-  #stun;
-  #listener;
-  /** @type {Map<number, { link: Link, sender?: ChunkSender }>} */
+  feed;
+  key;
+  /** The URL of the STUN server. */
+  stun = "";
+  /** @type {ParentLink | undefined} */
+  parent;
+  /** The depth of the last link to a parent; 0 before the first. */
+  depth = 0;
+  #upstream;
+  #backlog;
+  /** @type {Map<number, ParentLink | ChildLink>} */
   #links = new Map();
-  /** @type {number | undefined} */
-  #uplink;
 
   /**
-   * @param {Promise<CryptoKey>} key The gateway's.
-   * @param {string} stun The URL of the STUN server.
-   * @param {PeersListener} listener
+   * @param {Feed} feed
+   * @param {SigningKey} key
+   * @param {Upstream} upstream
+   * @param {Backlog} backlog
    */
-  constructor(key, stun, listener) {
-    this.#key = key;
-    this.#stun = stun;
-    this.#listener = listener;
+  constructor(feed, key, upstream, backlog) {
+    this.feed = feed;
+    this.key = key;
+    this.#upstream = upstream;
+    this.#backlog = backlog;
+  }
+
+  get hasLinks() {
+    return this.#links.size > 0;
+  }
+
+  /** The numbers of the links, for `share`. */
+  get claims() {
+    const ids = [...this.#links.keys()];
+    const parent = ids.find((id) => this.#links.get(id) === this.parent);
+    return { parent, children: ids.filter((id) => id !== parent) };
+  }
+
+  /** @param {SigningKey} key */
+  setKey(key) {
+    this.key = key;
+    for (const end of this.#links.values()) end.setKey(key);
+  }
+
+  /** The links that have not opened cannot finish their signalling. */
+  noteDisconnected() {
+    for (const [id, { link }] of this.#links) if (!link.isOpen) this.#close(id);
+  }
+
+  /** Lets the neighbours cut their waits short, so that a whole tree returns together. */
+  noteConnected() {
+    for (const { link } of this.#links.values()) link.send({ type: "reconnected" });
   }
 
   /** @param {Instruction} instruction */
@@ -42,7 +81,7 @@ export class Peers {
     const { type, link: id, depth = 1 } = instruction;
     try {
       if (type === "connect") this.#connect(id, depth);
-      else if (type === "accept") this.#accept(id);
+      else if (type === "accept") this.#add(id, new ChildLink(this.stun, this.#backlog, this.#owner(id)));
       else if (type === "close") this.#close(id);
       else if (type === "signal") this.#links.get(id)?.link.take(instruction);
     } catch {
@@ -54,21 +93,9 @@ export class Peers {
   /**
    * Sends `chunk` to the children.
    * @param {Chunk} chunk
-   * @param {number} now
    */
-  forward(chunk, now) {
-    for (const [id, { link, sender }] of this.#links) {
-      try {
-        if (link.channel.readyState === "open" && sender?.send(chunk, now) === false) this.#fail(id, "slow");
-      } catch {
-        this.#fail(id, "slow");
-      }
-    }
-  }
-
-  /** The gateway decides whether the page gets another parent. Until then this one may catch up. */
-  reportLateParent() {
-    if (this.#uplink !== undefined) this.#listener.request({ type: "failed", link: this.#uplink, reason: "late" });
+  forward(chunk) {
+    for (const end of this.#links.values()) if (end instanceof ChildLink) end.forward([chunk]);
   }
 
   close() {
@@ -80,35 +107,35 @@ export class Peers {
    * @param {number} depth
    */
   #connect(id, depth) {
-    const failed = (/** @type {LinkFailure} */ failure) => this.#uplink === id && this.#fail(id, failure);
-    const receiver = new ChunkReceiver(this.#key, {
-      chunk: (chunk) => this.#uplink === id && this.#listener.chunk(chunk),
-      failed,
-    });
-    const link = new Link(this.#stun, true, {
-      signal: (signal) => this.#listener.request({ type: "signal", link: id, ...signal }),
-      opened: () => {
-        this.#listener.request({ type: "opened", link: id });
-        this.#listener.attached();
-      },
-      message: (data) => receiver.take(data),
-      failed,
-    });
-    this.#links.set(id, { link });
-    this.#uplink = id;
-    this.#listener.assigned(depth);
+    const former = this.claims.parent;
+    if (former !== undefined) this.#close(former);
+    this.parent = new ParentLink(this.stun, depth, this.#upstream, this.#owner(id));
+    this.depth = depth;
+    this.#add(id, this.parent);
   }
 
-  /** @param {number} id */
-  #accept(id) {
-    const link = new Link(this.#stun, false, {
-      signal: (signal) => this.#listener.request({ type: "signal", link: id, ...signal }),
-      opened: () => {},
-      message: () => this.#fail(id, "closed"),
-      // A child that is still there reports this. One that has left needs no report.
-      failed: () => this.#close(id),
-    });
-    this.#links.set(id, { link, sender: new ChunkSender(link.channel) });
+  /**
+   * @param {number} id
+   * @param {ParentLink | ChildLink} end
+   */
+  #add(id, end) {
+    this.#links.set(id, end);
+    end.setKey(this.key);
+  }
+
+  /**
+   * @param {number} id
+   * @returns {LinkOwner}
+   */
+  #owner(id) {
+    return {
+      request: (request) => this.feed.send({ ...request, link: id }),
+      fail: (reason) => this.#fail(id, reason),
+      close: () => this.#close(id),
+      reconnect: () => this.feed.retryNow(),
+      // In a hidden tab, this comes sooner than the timer.
+      pinged: () => this.parent?.check(),
+    };
   }
 
   /**
@@ -116,18 +143,15 @@ export class Peers {
    * @param {LinkFailure} reason
    */
   #fail(id, reason) {
-    this.#listener.request({ type: "failed", link: id, reason });
+    this.feed.send({ type: "failed", link: id, reason });
     this.#close(id);
   }
 
   /** @param {number} id */
   #close(id) {
-    // Closing takes milliseconds, so the gateway is asked first.
-    if (id === this.#uplink) {
-      this.#uplink = undefined;
-      this.#listener.detached();
-    }
-    this.#links.get(id)?.link.close();
+    const end = this.#links.get(id);
     this.#links.delete(id);
+    if (end === this.parent) this.parent = undefined;
+    end?.close();
   }
 }

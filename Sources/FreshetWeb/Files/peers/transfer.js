@@ -7,16 +7,40 @@ import { parseChunk, SIGNATURE_SIZE } from "../player/chunk.js";
 
 /** The most bytes of a message. Its first is 1 if more of the chunk follow, and else 0. */
 const MESSAGE_LIMIT = 65536;
-/** The most bytes that wait on a link, to be sent or to be verified. */
-const QUEUE_LIMIT = 8 << 20;
-/** A child is too slow when its queue has not been empty for so many seconds. */
+/** The most bytes that wait to be verified, and to be sent. */
+const QUEUE_LIMIT = 48 << 20;
+/** A channel is given no further chunk while it holds so many bytes. Browsers close one that holds too many. */
+const CHANNEL_LIMIT = 1 << 20;
+/** A child is too slow when its queue has not been empty, nor become shorter, for so many seconds. */
 const QUEUE_SECONDS = 3;
+/** Fewer bytes count as empty, since the channel also carries text messages. */
+const EMPTY_SIZE = 1024;
+
+/** The newest chunk of each recent run. */
+class NewestChunks {
+  /** @type {Map<number, number>} */
+  #numbers = new Map();
+
+  /**
+   * False when `chunk` or a later one was added before.
+   * @param {Chunk} chunk
+   */
+  add({ run, number }) {
+    if (number <= (this.#numbers.get(run) ?? -1)) return false;
+    this.#numbers.set(run, number);
+    if (this.#numbers.size > 64) this.#numbers.delete([...this.#numbers.keys()][0]);
+    return true;
+  }
+}
 
 export class ChunkSender {
   #channel;
-  /** @type {Chunk | undefined} */
-  #last;
-  #emptyTime = 0;
+  #newest = new NewestChunks();
+  /** @type {Chunk[]} */
+  #queue = [];
+  #queueSize = 0;
+  /** When the queue was last empty or found shorter, and its bytes then. */
+  #progress = { time: 0, size: 0 };
 
   /** @param {{ bufferedAmount: number, send: (message: Uint8Array<ArrayBuffer>) => void }} channel */
   constructor(channel) {
@@ -24,23 +48,39 @@ export class ChunkSender {
   }
 
   /**
-   * Sends `chunk`, unless the child has it or cannot verify it. False when the child is too slow.
-   * @param {Chunk} chunk
+   * Queues those of `chunks` that the child lacks and can verify, and sends what fits. False when it is too slow.
+   * @param {Chunk[]} chunks
    * @param {number} now
    */
-  send(chunk, now) {
-    if (!chunk.isSigned || (chunk.run === this.#last?.run && chunk.number <= this.#last.number)) return true;
-    const { bytes } = chunk, queued = this.#channel.bufferedAmount;
-    if (queued === 0) this.#emptyTime = now;
-    if (now - this.#emptyTime > QUEUE_SECONDS || queued + bytes.length > QUEUE_LIMIT) return false;
-    this.#last = chunk;
+  send(chunks, now) {
+    const before = this.#size;
+    for (const chunk of chunks) {
+      if (!chunk.isSigned || !this.#newest.add(chunk)) continue;
+      this.#queue.push(chunk);
+      this.#queueSize += chunk.bytes.length;
+    }
+    // A parent that is new itself passes its backlog on as that comes.
+    if (now - this.#progress.time < 1) this.#progress.size = Math.max(this.#progress.size, this.#size);
+    const isDue = now - this.#progress.time > QUEUE_SECONDS;
+    if (before < EMPTY_SIZE || (isDue && before < this.#progress.size)) this.#progress = { time: now, size: this.#size };
+    else if (isDue || this.#size > QUEUE_LIMIT) return false;
+    while (this.#queue.length > 0 && this.#channel.bufferedAmount < CHANNEL_LIMIT) this.#write(this.#queue.splice(0, 1)[0]);
+    return true;
+  }
+
+  get #size() {
+    return this.#queueSize + this.#channel.bufferedAmount;
+  }
+
+  /** @param {Chunk} chunk */
+  #write({ bytes }) {
+    this.#queueSize -= bytes.length;
     for (let start = 0; start < bytes.length; start += MESSAGE_LIMIT - 1) {
       const part = bytes.subarray(start, start + MESSAGE_LIMIT - 1), message = new Uint8Array(part.length + 1);
       message[0] = start + part.length < bytes.length ? 1 : 0;
       message.set(part, 1);
       this.#channel.send(message);
     }
-    return true;
   }
 }
 
@@ -50,8 +90,7 @@ export class ChunkReceiver {
   /** @type {Uint8Array<ArrayBuffer>[]} */
   #parts = [];
   #waitingSize = 0;
-  /** The newest number of each recent run. @type {Map<number, number>} */
-  #newest = new Map();
+  #newest = new NewestChunks();
   /** Settles when all chunks so far have been passed on. */
   #turn = Promise.resolve();
   #hasFailed = false;
@@ -100,9 +139,7 @@ export class ChunkReceiver {
   #pass(chunk, isAuthentic) {
     this.#waitingSize -= chunk.bytes.length;
     if (this.#hasFailed || isAuthentic === undefined) return;
-    if (!isAuthentic || chunk.number <= (this.#newest.get(chunk.run) ?? -1)) return void this.#fail("forged");
-    this.#newest.set(chunk.run, chunk.number);
-    if (this.#newest.size > 64) this.#newest.delete([...this.#newest.keys()][0]);
+    if (!isAuthentic || !this.#newest.add(chunk)) return void this.#fail("forged");
     this.#listener.chunk(chunk);
   }
 

@@ -3,6 +3,9 @@
 
 const SAMPLE_COUNT = 10;
 
+/** The page's clock. */
+export const now = () => performance.now() / 1000;
+
 export class ClockOffset {
   /** @type {{ offset: number, roundTrip: number }[]} */
   #samples = [];

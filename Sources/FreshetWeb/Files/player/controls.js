@@ -44,8 +44,9 @@ export class Controls {
   #fullScreen = html("button", { class: "last", type: "button", "aria-keyshortcuts": "f" });
   #element;
   #onTitle;
-  /** @type {{ hasAudio: boolean, hasVideo: boolean, isPaused: boolean, isSharing?: boolean, sentence: string }} */
-  #state = { hasAudio: false, hasVideo: true, isPaused: false, sentence: "" };
+  #state = { hasAudio: false, hasVideo: true, isPaused: false, isWaiting: false, sentence: "" };
+  /** @type {boolean | undefined} */
+  #isSharing;
   /** The viewer has used the switch for sharing. */
   onShare = () => {};
   /** The viewer has chosen `auto` or a rendition. @type {(choice: string) => void} */
@@ -72,10 +73,11 @@ export class Controls {
     this.#share.onclick = () => this.onShare();
     this.#quality.onchange = () => this.onQuality(this.#quality.value);
     this.#quality.hidden = true;
-    this.#mute.onclick = this.#unmute.onclick = () => this.#toggleSound();
+    this.#mute.onclick = () => this.#setMuted(!this.video.muted);
+    this.#unmute.onclick = () => this.#setMuted(false);
     this.#volume.oninput = () => this.#setVolume(this.#volume.valueAsNumber);
     this.#fullScreen.onclick = this.video.ondblclick = () => this.#toggleFullScreen();
-    this.video.onclick = () => this.#unmute.hidden || this.#toggleSound();
+    this.video.onclick = () => this.#unmute.hidden || this.#setMuted(false);
     this.video.onvolumechange = element.onfullscreenchange = () => this.#draw();
     element.onpointermove = element.onpointerdown = () => this.#wake();
     element.onkeydown = (event) => this.#press(event);
@@ -87,17 +89,18 @@ export class Controls {
    * Without `isSharing`, there is no switch for it.
    * @param {{
    *   title?: string, hasAudio?: boolean, hasVideo?: boolean, isPaused?: boolean, isSharing?: boolean, sentence?: string,
-   *   quality?: Qualities,
+   *   isWaiting?: boolean, quality?: Qualities,
    * }} state
    */
-  show({ title, hasAudio = false, hasVideo = true, isPaused = false, isSharing, sentence = "", quality }) {
+  show({ title, hasAudio = false, hasVideo = true, isPaused = false, isWaiting = false, isSharing, sentence = "", quality }) {
     this.#showQuality(quality ?? { offers: [], current: "", choice: "" });
     if (title !== undefined && this.#onTitle) {
       setText(this.#title, title);
       this.#onTitle(title);
     }
-    if ((this.#state.sentence && !sentence) || (isSharing && !this.#state.isSharing)) this.#wake();
-    this.#state = { hasAudio, hasVideo, isPaused, isSharing, sentence };
+    if ((this.#state.sentence && !sentence) || (isSharing && !this.#isSharing)) this.#wake();
+    this.#state = { hasAudio, hasVideo, isPaused, isWaiting, sentence };
+    this.#isSharing = isSharing;
     this.#draw();
   }
 
@@ -115,13 +118,17 @@ export class Controls {
   }
 
   #draw() {
-    const { hasAudio, hasVideo, isPaused, isSharing, sentence } = this.#state, { muted, volume } = this.video;
+    const { hasAudio, hasVideo, isPaused, isWaiting, sentence } = this.#state, { muted, volume } = this.video;
+    const isSharing = this.#isSharing;
     const isFull = document.fullscreenElement === this.#element;
     setText(this.#sentence, sentence);
     this.#element.classList.toggle("still", Boolean(sentence) || isPaused || !hasVideo);
     this.#element.classList.toggle("radio", !hasVideo && !sentence);
-    this.#unmute.hidden = !hasAudio || !muted || this.#hasChosenSound || Boolean(sentence);
-    this.#mute.hidden = this.#volume.hidden = !hasAudio;
+    // A waiting page has not yet learned whether the browser allows sound without a click.
+    const lacksClick = navigator.userActivation?.hasBeenActive === false && this.video.played.length === 0;
+    this.#unmute.hidden = this.#hasChosenSound || !(sentence ? isWaiting && (muted || lacksClick) : hasAudio && muted);
+    // The button stays without audio, since a silent slate may come before the programme.
+    this.#volume.hidden = !hasAudio;
     this.#share.hidden = isSharing === undefined;
     this.#share.ariaChecked = `${isSharing ?? false}`;
     setText(this.#share, isSharing ? "Sharing with nearby viewers" : "Not sharing");
@@ -145,7 +152,7 @@ export class Controls {
     const isButtons = key === " " && event.target instanceof HTMLButtonElement;
     if (event.ctrlKey || event.metaKey || event.altKey || isButtons || event.target === this.#quality) return;
     if (key === " " || key === "k") this.#togglePause();
-    else if (key === "m") this.#toggleSound();
+    else if (key === "m") this.#setMuted(!this.video.muted);
     else if (key === "f") this.#toggleFullScreen();
     else if (key === "arrowup") this.#setVolume(this.#volume.valueAsNumber + 0.1);
     else if (key === "arrowdown") this.#setVolume(this.#volume.valueAsNumber - 0.1);
@@ -159,12 +166,14 @@ export class Controls {
     else this.video.pause();
   }
 
-  #toggleSound() {
+  /** @param {boolean} isMuted */
+  #setMuted(isMuted) {
     this.#hasChosenSound = true;
-    this.video.muted = !this.video.muted;
+    this.video.muted = isMuted;
     if (this.video.volume === 0) this.video.volume = 1;
     // The button that had the focus disappears, and the keys must go on working.
     if (document.activeElement === this.#unmute) this.#element.focus();
+    this.#draw();
   }
 
   /** @param {number} volume */

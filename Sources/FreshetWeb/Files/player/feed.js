@@ -1,15 +1,23 @@
 // @ts-check
 // The WebSocket to the gateway. It reconnects for as long as it is not closed.
+import { Acknowledgements } from "./acknowledgements.js";
 import { isPadding, parseChunk } from "./chunk.js";
 import { ClockOffset } from "./clock.js";
 
 /** @import { Chunk } from "./chunk.js" */
 /** @import { Track, Transcoding } from "./codecs.js" */
+/** @import { Status } from "./sentences.js" */
 /** @typedef {{ run: number, transcode: Transcoding, source: Track[], tracks: Track[] }} Run */
 
 /**
+ * @typedef {object} Disconnection
+ * @property {string} [refusal] The gateway's sentence, if it has refused the connection.
+ * @property {Status} [status] The gateway's status, if plain HTTP reaches it and WebSockets do not.
+ */
+
+/**
  * @typedef {object} FeedListener
- * @property {(refusal: string) => void} disconnected With the gateway's sentence, if it has refused the connection.
+ * @property {(disconnection: Disconnection) => void} disconnected
  * @property {(message: any) => void} message Any JSON object but the answers to clock requests.
  * @property {(chunk: Chunk) => void} chunk
  */
@@ -18,15 +26,23 @@ const PROBE_MILLISECONDS = 2000;
 /** So many clock requests in a row without any message mean that the connection is dead. */
 const SILENT_PROBE_LIMIT = 4;
 const FIRST_RETRY_MILLISECONDS = 250, LONGEST_RETRY_MILLISECONDS = 4000;
+/** WebSockets count as blocked after so many have failed while plain HTTP worked, and none has ever opened. */
+const BLOCKED_LIMIT = 2;
 
 export class Feed {
   clock = new ClockOffset();
+  acknowledgements = new Acknowledgements((request) => this.send(request));
+  /** A WebSocket has opened at some time. */
+  hasOpened = false;
   #url;
   #listener;
   /** @type {WebSocket | undefined} */
   #socket;
   #isClosed = false;
   #silentCount = 0;
+  #blockedCount = 0;
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #retry;
   #retryMilliseconds = FIRST_RETRY_MILLISECONDS;
   #probing = setInterval(() => this.#probe(), PROBE_MILLISECONDS);
 
@@ -53,6 +69,12 @@ export class Feed {
     if (this.#socket?.readyState === WebSocket.OPEN) this.#socket.send(JSON.stringify(request));
   }
 
+  /** Another page has reached the gateway, so waiting any longer is in vain. */
+  retryNow() {
+    if (this.#retry !== undefined) this.#connect();
+    else this.#retryMilliseconds = FIRST_RETRY_MILLISECONDS;
+  }
+
   close() {
     this.#isClosed = true;
     clearInterval(this.#probing);
@@ -60,6 +82,8 @@ export class Feed {
   }
 
   #connect() {
+    clearTimeout(this.#retry);
+    this.#retry = undefined;
     if (this.#isClosed) return;
     try {
       this.#socket = new WebSocket(this.#url.replace(/^http/, "ws"));
@@ -73,6 +97,7 @@ export class Feed {
     socket.binaryType = "arraybuffer";
     socket.onopen = () => {
       wasOpen = true;
+      this.hasOpened = true;
       this.clock = new ClockOffset();
       this.#probe();
     };
@@ -85,33 +110,38 @@ export class Feed {
     this.#socket.onopen = this.#socket.onmessage = this.#socket.onclose = null;
     this.#socket.close();
     this.#socket = undefined;
+    this.acknowledgements.reset();
   }
 
   /** @param {boolean} wasOpen */
   async #reconnect(wasOpen) {
     this.#drop();
-    const refusal = wasOpen ? "" : await this.#refusal();
+    const disconnection = wasOpen ? {} : await this.#diagnose();
     if (this.#isClosed) return;
-    this.#listener.disconnected(refusal);
+    this.#listener.disconnected(disconnection);
     // At random, so that a whole audience does not return at once.
-    setTimeout(() => this.#connect(), this.#retryMilliseconds * (0.5 + Math.random()));
+    this.#retry = setTimeout(() => this.#connect(), this.#retryMilliseconds * (0.5 + Math.random()));
     this.#retryMilliseconds = Math.min(this.#retryMilliseconds * 1.5, LONGEST_RETRY_MILLISECONDS);
   }
 
-  /** A page cannot see the response to a WebSocket's request. Without the upgrade, 426 means that all else is well. */
-  async #refusal() {
+  /**
+   * A page cannot see the response to a WebSocket's request, so it asks again without the upgrade.
+   * @returns {Promise<Disconnection>}
+   */
+  async #diagnose() {
     try {
-      const response = await fetch(this.#url, { cache: "no-store", signal: AbortSignal.timeout(5000) });
-      if (response.status === 426) return "the WebSocket does not reach the server; a proxy may be in its way";
+      const url = `${this.#url}${this.#url.includes("?") ? "&" : "?"}status=1`;
+      const response = await fetch(url, { cache: "no-store", signal: AbortSignal.timeout(5000) });
+      if (response.ok) return !this.hasOpened && ++this.#blockedCount >= BLOCKED_LIMIT ? { status: await response.json() } : {};
       const isSentence = response.headers.get("content-type")?.startsWith("text/plain");
-      return isSentence ? (await response.text()).trim().slice(0, 300) : "";
+      return isSentence ? { refusal: (await response.text()).trim().slice(0, 300) } : {};
     } catch {
-      return "";
+      return {};
     }
   }
 
   #probe() {
-    if (this.#socket && ++this.#silentCount > SILENT_PROBE_LIMIT) return void this.#reconnect(true);
+    if (this.#socket && ++this.#silentCount > SILENT_PROBE_LIMIT) return void this.#reconnect(this.hasOpened);
     this.send({ type: "time", id: Math.round(performance.now() * 1000) });
   }
 
@@ -120,8 +150,9 @@ export class Feed {
     this.#silentCount = 0;
     if (typeof data !== "string") {
       this.#retryMilliseconds = FIRST_RETRY_MILLISECONDS;
-      if (isPadding(data)) return this.#listener.message({ type: "padding" });
       const chunk = parseChunk(data);
+      if (!chunk?.isInitialization) this.acknowledgements.note(data.byteLength, chunk);
+      if (isPadding(data)) return this.#listener.message({ type: "padding" });
       return chunk && this.#listener.chunk(chunk);
     }
     const message = JSON.parse(data);

@@ -3,10 +3,10 @@
 import { Feed } from "./feed.js";
 
 /** @import { Chunk } from "./chunk.js" */
-/** @import { Run } from "./feed.js" */
+/** @import { Disconnection, Run } from "./feed.js" */
 /** @import { Instruction } from "../peers/peers.js" */
 /** @import { Status } from "./sentences.js" */
-/** @typedef {{ gateway: string | null, key: string | null, stun: string }} Site */
+/** @typedef {{ gateway: string | null, key: string | null, stun: string, budget?: boolean }} Site */
 /** @typedef {{ type: "padding" } | { type: "switch", rendition: string, shift: number }} QualityMessage */
 
 /**
@@ -14,6 +14,7 @@ import { Feed } from "./feed.js";
  * @property {Feed} feed
  * @property {string} url
  * @property {Site} [site]
+ * @property {"open" | "limited" | "full"} [uplink] How the site's uplink copes.
  * @property {Status} [status] It has one while it is connected.
  * @property {boolean} [hasRefused] It does not transcode for this page, though it says `live` once the page stops asking.
  */
@@ -21,8 +22,9 @@ import { Feed } from "./feed.js";
 /**
  * @typedef {object} GatewaysListener
  * @property {() => void} connected Also to another gateway than before.
- * @property {(refusal: string) => void} disconnected
+ * @property {(disconnection: Disconnection) => void} disconnected
  * @property {() => void} site What either gateway says of the site has changed.
+ * @property {() => void} uplink
  * @property {(status: Status) => void} status
  * @property {(run: Run) => void} run
  * @property {(chunk: Chunk) => void} chunk
@@ -34,6 +36,14 @@ import { Feed } from "./feed.js";
 const START_LIMIT = 4;
 /** Seconds that it must work before a page returns to it. */
 const RETURN_DELAY = 5;
+
+/** Chromium's permission for Local Network Access, which has had two names; undefined in other browsers. */
+async function localNetworkPermission() {
+  for (const name of /** @type {PermissionName[]} */ (/** @type {string[]} */ (["local-network", "local-network-access"]))) {
+    const permission = await navigator.permissions?.query({ name }).catch(() => undefined);
+    if (permission) return permission;
+  }
+}
 
 export class Gateways {
   /** The gateway of the link. @type {Gateway} */
@@ -48,6 +58,8 @@ export class Gateways {
   #health = { isWell: false, since: 0 };
   /** @type {ReturnType<typeof setInterval> | undefined} */
   #checking;
+  /** @type {PermissionStatus | undefined} */
+  #permission;
 
   /**
    * @param {(gateway?: string) => string | undefined} url Gives the feed's URL at the link's gateway, or at a site's.
@@ -57,6 +69,11 @@ export class Gateways {
     this.#url = url;
     this.#listener = listener;
     this.home = this.#open(url() ?? "");
+  }
+
+  /** True when the site's gateway has never answered, and the browser has not allowed access to the local network. */
+  get lacksPermission() {
+    return this.active === this.home && this.#local?.feed.hasOpened === false && (this.#permission?.state ?? "granted") !== "granted";
   }
 
   close() {
@@ -72,15 +89,19 @@ export class Gateways {
     const gateway = {
       url,
       feed: new Feed(url, {
-        disconnected: (refusal) => {
-          gateway.site = gateway.status = gateway.hasRefused = undefined;
+        disconnected: (disconnection) => {
+          gateway.site = gateway.uplink = gateway.status = gateway.hasRefused = undefined;
           // It is not waited for any longer.
           if (gateway === this.#local) this.#health = { isWell: false, since: -Infinity };
           this.#choose();
-          if (!this.active && gateway === this.home) listener.disconnected(refusal);
+          if (!this.active && gateway === this.home) listener.disconnected(disconnection);
         },
         message: (message) => {
           if (message.type === "site" || message.type === "status") return this.#note(gateway, message);
+          if (message.type === "uplink") {
+            gateway.uplink = message.state;
+            return listener.uplink();
+          }
           if (gateway !== this.active) return;
           if (message.type === "run") listener.run(message);
           else if (message.type === "switch" || message.type === "padding") listener.quality(message);
@@ -119,7 +140,9 @@ export class Gateways {
     this.#local?.feed.close();
     this.#local = url === undefined || url === this.home.url ? undefined : this.#open(url);
     this.#health = { isWell: false, since: performance.now() / 1000 };
-    if (this.#local) this.#checking = setInterval(() => this.#choose(), 500);
+    if (!this.#local) return;
+    this.#checking = setInterval(() => this.#choose(), 500);
+    localNetworkPermission().then((permission) => this.#permission = permission);
   }
 
   #choose() {
@@ -127,7 +150,7 @@ export class Gateways {
     if (next === before) return;
     this.active = next;
     before?.feed.send({ type: "stop" });
-    if (!next?.status) return this.#listener.disconnected("");
+    if (!next?.status) return this.#listener.disconnected({});
     this.#listener.site();
     this.#listener.connected();
     this.#listener.status(next.status);

@@ -9,13 +9,15 @@ import { Steering } from "./steering.js";
 
 /** Playback has failed when it stands still while chunks come for so many seconds. */
 const STUCK_LIMIT = 4;
+/** Every WebKit browser names this vendor, also on Linux. */
+const IS_WEBKIT = navigator.vendor === "Apple Computer, Inc.";
 
 export class Playback {
   #video;
   #target;
   #buffers;
   #onFailure;
-  #steering = new Steering();
+  #steering = new Steering(!IS_WEBKIT);
   #closing = new AbortController();
   /** @type {number | undefined} */
   #bufferEnd;

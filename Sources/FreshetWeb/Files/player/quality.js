@@ -128,19 +128,22 @@ export class Quality {
   }
 
   /**
-   * @param {{ gatewayTime: number, size: number, hasParent: boolean }} chunk
+   * A page that `hasLinks` shares its delay with them, so the gateway steps them down together.
+   * @param {{ gatewayTime: number, size: number, hasLinks: boolean, isUplinkFull: boolean }} chunk
    * @param {number} now
    */
-  noteChunk({ gatewayTime, size, hasParent }, now) {
+  noteChunk({ gatewayTime, size, hasLinks, isUplinkFull }, now) {
     const index = this.offers.findIndex(({ name }) => name === this.current);
     if (index < 0) return;
+    if (hasLinks) this.#arrivals = [];
     const rate = this.#overload(now - gatewayTime, size, now);
     const isChanging = this.wanted !== this.current && this.offers.some(({ name }) => name === this.wanted);
     if (this.choice !== "auto") return;
+    if (hasLinks && isUplinkFull) return this.#want("source");
     if (rate !== undefined) return this.#stepDown(this.offers.slice(index + 1), rate, now);
     if (index === 0 || isChanging || now < this.#probeTime) return;
     // What its site takes anyway costs the uplink nothing more.
-    const shared = hasParent && this.offers.slice(0, index).findLast((offer) => offer.shared);
+    const shared = this.offers.slice(0, index).findLast((offer) => offer.shared);
     if (shared) this.#conclude(shared, now);
     else this.#tryUp(this.offers[index], this.offers[index - 1], now);
   }

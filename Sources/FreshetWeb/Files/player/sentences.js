@@ -16,6 +16,8 @@
  * @property {boolean} isPlayingOn Much is still buffered, as with a long delay.
  * @property {boolean} hasMedia Something is playing, or is paused.
  * @property {boolean} hasPlayed The page has had media. A gateway that has restarted does not know that.
+ * @property {boolean} isFrozen Playback stands still while the programme runs.
+ * @property {boolean} isUplinkFull
  */
 
 /** @param {string} text */
@@ -25,8 +27,9 @@ const capitalized = (text) => text.replace(/^./, (letter) => letter.toUpperCase(
  * One or two sentences; "" while all is well.
  * @param {Facts} facts
  */
-export function sentence({ status, refusal, isConnected, undecodable, isHopeless, isPlayingOn, hasMedia, hasPlayed }) {
-  if (isPlayingOn) return "";
+export function sentence(facts) {
+  const { status, refusal, isConnected, undecodable, isHopeless, isPlayingOn, hasMedia, hasPlayed, isFrozen } = facts;
+  if (isPlayingOn && !isFrozen) return "";
   if (refusal) return capitalized(refusal);
   if (status?.state === "ended") return "The programme has ended.";
   if (!status) return "Connecting…";
@@ -39,5 +42,7 @@ export function sentence({ status, refusal, isConnected, undecodable, isHopeless
   const problem = names && `This browser cannot decode the ${names}`;
   if (status.state === "unavailable") return `${problem ? `${problem}, and` : "It cannot be played:"} ${status.reason}.`;
   if (isHopeless) return `${problem}. Try another browser.`;
+  if (isFrozen && facts.isUplinkFull) return "Your network's connection is full. The programme will play here when it can.";
+  if (isFrozen) return "The picture has stopped. Waiting for the stream…";
   return hasMedia ? "" : "Starting…";
 }

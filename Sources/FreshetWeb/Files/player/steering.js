@@ -61,6 +61,12 @@ export class Steering {
   #seekTime = 0;
   /** How long the last seek took. A shorter distance is not worth another. */
   #seekCost = 0;
+  #variesRate;
+
+  /** @param {boolean} variesRate False where each change of the rate interrupts playback. */
+  constructor(variesRate = true) {
+    this.#variesRate = variesRate;
+  }
 
   /**
    * A seek has ended.
@@ -96,9 +102,13 @@ export class Steering {
       return { rate: 1, seek: Math.max(reachable, start) };
     }
     // Far ahead of the target, the picture stands still until its time.
-    if (position - target > (this.#direction < -1 ? 0 : SEEK_DISTANCE / 3)) {
+    if (position - target > (this.#direction < -1 ? 0 : SEEK_DISTANCE / (this.#variesRate ? 3 : 1))) {
       [this.#direction, this.#lastTime] = [-2, -Infinity];
       return { rate: 0 };
+    }
+    if (!this.#variesRate) {
+      this.#direction = 0;
+      return { rate: 1 };
     }
     this.#distance += (reachable - position - this.#distance) * Math.min(1, (now - this.#lastTime) / SMOOTHING);
     this.#lastTime = now;

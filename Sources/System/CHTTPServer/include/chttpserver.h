@@ -19,6 +19,7 @@ struct chttp_request {
     const char *_Nonnull forwarded_for;
     const char *_Nonnull forwarded_proto;
     const char *_Nonnull if_none_match;
+    const char *_Nonnull accept_encoding;
     const uint8_t *_Nullable body;
     size_t body_byte_count;
     /// The body was not read, because it is over 64 KiB.

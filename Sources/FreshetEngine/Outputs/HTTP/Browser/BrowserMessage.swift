@@ -1,3 +1,4 @@
+internal import FreshetCoordinator
 internal import FreshetCore
 internal import FreshetMedia
 internal import FreshetNet
@@ -42,6 +43,22 @@ enum BrowserMessage {
         }
     }
 
+    /// What holds for a page's site. With a `key`, the page may share.
+    static func site(gateway: String?, key: [UInt8]?, stun: String) -> WebSocketMessage {
+        text("site") { writer in
+            writer.member("gateway", orNull: gateway)
+            writer.member("key", orNull: key.map(Base64URL.encode))
+            writer.member("stun", stun)
+            writer.member("budget", true)
+        }
+    }
+
+    static func peer(_ message: PeerMessage) -> WebSocketMessage {
+        var writer = JSONWriter()
+        writer.object(message.write)
+        return WebSocketMessage(writer.bytes, isText: true)
+    }
+
     /// The next run is of `rendition`. With the shift added, its times continue those of the last.
     static func change(to rendition: Rendition, shiftMicroseconds: Int64) -> WebSocketMessage {
         text("switch") { writer in
@@ -74,7 +91,7 @@ enum BrowserMessage {
     }
 
     /// A JSON object with `type` and `members`.
-    static func text(_ type: String, _ members: (inout JSONWriter) -> Void) -> WebSocketMessage {
+    private static func text(_ type: String, _ members: (inout JSONWriter) -> Void) -> WebSocketMessage {
         var writer = JSONWriter()
         writer.object { writer in
             writer.member("type", type)
@@ -102,30 +119,6 @@ enum BrowserMessage {
         if let key { bytes += key.sign(bytes) }
         return WebSocketMessage(bytes)
     }
-}
-
-/// What a viewer is told about the programme.
-struct BrowserStatus: Equatable {
-    enum State: String {
-        /// It has not begun.
-        case waiting
-        case live
-        /// Its source has stopped sending.
-        case away
-        case ended
-        /// It cannot be played, for the ``BrowserStatus/reason``.
-        case unavailable
-    }
-
-    var title: String
-    var state: State
-    var reason = ""
-    /// It is unavailable only with the transcoding that this client has asked for.
-    var isRefusal = false
-    /// The renditions, the one that this client gets, and those that pages of its site forward.
-    var offers: [RenditionOffer] = []
-    var rendition = Rendition.source
-    var shared: [Rendition] = []
 }
 
 /// A message of a client on `/NAME/live`.

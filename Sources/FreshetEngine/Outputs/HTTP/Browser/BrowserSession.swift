@@ -1,3 +1,4 @@
+internal import FreshetCoordinator
 internal import FreshetCore
 internal import FreshetMedia
 internal import FreshetNet
@@ -69,6 +70,7 @@ final class BrowserSession: WebSocketSession {
             (transcoding, statusDeadline) = (next, .zero)
             reader.stop()
             reader.cursor = number.map { ChunkRing.Cursor(run: run, number: $0) } ?? ChunkRing.Cursor()
+            member.feedRequest = number == nil ? .start : .continuation
         case .stop:
             (transcoding, statusDeadline) = (nil, .zero)
             reader.stop()
@@ -79,9 +81,12 @@ final class BrowserSession: WebSocketSession {
                 paddingLimit.take(at: MonotonicClock.now), member.mayProbe(at: MonotonicClock.now)
             else { return }
             padding.append(min(byteCount, source.kilobits * 18))
-        case .park(let run, let hold): reader.cursor.park(run: run, hold: hold)
+        case .park(let run, let hold):
+            reader.cursor.park(run: run, hold: hold)
+            member.feedRequest = .parked
         case .resume(let run, let number, let hold):
             reader.cursor.resume(run: run, number: number, hold: hold)
+            member.feedRequest = number == nil ? .start : .continuation
         case .peer(let request):
             if case .share = request { statusDeadline = .zero }
             if !member.handle(request, at: MonotonicClock.now) { closeCode = BrowserSession.policyViolation }
@@ -96,27 +101,14 @@ final class BrowserSession: WebSocketSession {
         if let id = timeRequest.take() { return .message(BrowserMessage.time(id: id, now: now)) }
         let hasReturned = (status?.state == .waiting || status?.state == .away) && board.isLive(at: now)
         if now >= statusDeadline || hasReturned {
-            guard let programme = programme() else { return .close(code: BrowserSession.goingAway) }
-            let offers = board.offers
-            let rendition = offers.contains { $0.rendition == wanted } ? wanted : .source
-            var next = update(programme, rendition, now: now)
-            (statusDeadline, isClosing) = (now + BrowserSession.statusInterval, programme.isClosing)
-            // A page has no peers while it changes.
-            let isSettled = !isRefused && reader.rendition ?? rendition == rendition
-            member.update(
-                programme.peers, transcoding: isSettled ? transcoding : nil, rendition: rendition, at: now)
-            (next.offers, next.rendition) = (offers, reader.rendition ?? rendition)
-            next.shared = offers.map(\.rendition).filter { member.hasPeers(on: $0, transcoding: transcoding) }
-            if next != status { (status, statusMessage) = (next, BrowserMessage.status(next)) }
+            let programme = programme()
+            feed.audience.isClosing.store(programme?.isClosing ?? true, ordering: .relaxed)
+            guard let programme else { return .close(code: BrowserSession.goingAway) }
+            update(programme, now: now)
         }
         // A page asks for chunks at its first status, and must know its site by then.
-        if let message = member.nextMessage() ?? statusMessage.take() { return .message(message) }
-        var message = reader.next(now: now)
-        while isRefused, message?.isText == false { message = reader.next(now: now) }
-        if message == nil, !padding.isEmpty {
-            message = BrowserMessage.padding(byteCount: padding.removeFirst())
-        }
-        guard let message else {
+        if let message = member.nextMessage(at: now) ?? statusMessage.take() { return .message(message) }
+        guard let message = nextOfRun(now: now) ?? nextPadding(now: now) else {
             return isClosing && !reader.isReading ? .close(code: BrowserSession.goingAway) : .later
         }
         board.sentByteCount.add(message.bytes.count, ordering: .relaxed)
@@ -127,32 +119,63 @@ final class BrowserSession: WebSocketSession {
         return .message(message)
     }
 
-    /// The status now. Joins a job if the client wants chunks and the stream is live.
-    private func update(_ programme: Programme, _ rendition: Rendition, now: Instant) -> BrowserStatus {
-        func status(_ state: BrowserStatus.State, _ reason: String = "") -> BrowserStatus {
-            BrowserStatus(title: programme.title, state: state, reason: SafeText.line(reason))
+    private func nextOfRun(now: Instant) -> WebSocketMessage? {
+        let grant = isRefused ? nil : member.grant(at: now)
+        guard member.mediaByteCount < grant?.byteLimit ?? .max else { return nil }
+        var message = reader.next(grant, now: now)
+        while isRefused, message?.isText == false { message = reader.next(grant, now: now) }
+        if let message, let arrival = reader.cursor.chunkArrival.take() {
+            member.noteMedia(message.bytes.count, dueAt: arrival, at: now)
         }
-        let board = feed.board
-        if programme.hasEnded { return status(.ended) }
-        if let refusal = board.refusal.withLock({ $0 }) { return status(.unavailable, refusal) }
-        guard let kind = board.source.withLock({ $0?.kind }) else { return status(.waiting) }
-        if kind == .bytes { return status(.unavailable, "the stream is not MPEG-TS") }
-        // The ring still has the last seconds before the source left, which a new viewer must not see.
-        guard board.isLive(at: now) else { return status(.away) }
-        guard let transcoding else { return status(.live) }
+        return message
+    }
+
+    private func nextPadding(now: Instant) -> WebSocketMessage? {
+        guard let byteCount = padding.isEmpty ? member.takePadding() : padding.removeFirst() else {
+            return nil
+        }
+        let message = BrowserMessage.padding(byteCount: byteCount)
+        member.noteMedia(message.bytes.count, dueAt: now, at: now)
+        return message
+    }
+
+    /// Follows the programme and the site's choice of a rendition, and notes a change of the status.
+    private func update(_ programme: Programme, now: Instant) {
+        statusDeadline = now + BrowserSession.statusInterval
+        isClosing = programme.isClosing
+        var next = BrowserStatus(programme, feed.board, at: now)
+        var selection = PageSelection()
+        selection.transcoding = isRefused ? nil : transcoding?.rawValue
+        selection.wanted = wanted
+        selection.current = reader.rendition
+        selection.rate = reader.rate
+        let rendition = member.update(programme.peers, selection, offers: next.offers, at: now)
+        if next.state == .live, let refusal = follow(rendition) {
+            next.state = .unavailable
+            next.reason = SafeText.line(refusal.message)
+            next.isRefusal = true
+        }
+        next.rendition = reader.rendition ?? rendition
+        next.shared = next.offers.isEmpty ? [] : member.sharedRenditions
+        guard next != status else { return }
+        status = next
+        statusMessage = BrowserMessage.status(next)
+    }
+
+    /// Joins a job of `rendition` if the client wants chunks. Returns why it cannot have any.
+    private func follow(_ rendition: Rendition) -> StageError? {
+        guard let transcoding else { return nil }
         if isRefused { reader.stop() }
         do {
             try reader.follow(rendition, transcoding)
             isRefused = false
+            return nil
         } catch {
             // A page that cannot have another rendition keeps its own.
-            if reader.isReading { return status(.live) }
+            if reader.isReading { return nil }
             try? reader.follow(rendition, .off)
             isRefused = true
-            var refusal = status(.unavailable, error.message)
-            refusal.isRefusal = true
-            return refusal
+            return error
         }
-        return status(.live)
     }
 }

@@ -1,3 +1,4 @@
+internal import FreshetCoordinator
 internal import FreshetCore
 internal import FreshetMedia
 internal import FreshetNet
@@ -18,6 +19,10 @@ struct ChunkRing {
         fileprivate var hold = Nanoseconds.zero
         /// Bytes that it was too slow for, until they are taken.
         var skippedByteCount = 0
+        /// Which chunks its site's budget allows; `nil` for none.
+        var grant: FeedGrant? = .unlimited
+        /// When the last chunk that it was given had arrived, until that is taken.
+        var chunkArrival: Instant?
 
         /// A client that begins at the newest keyframe.
         init() {}
@@ -70,6 +75,7 @@ struct ChunkRing {
     private var newestKeyframe: Int?
     private var byteCount = 0
     private var clock = ArrivalClock()
+    private(set) var rate = ChunkRate()
 
     /// A ring that keeps at most `capacity` bytes, or one chunk.
     init(capacity: Int) { self.capacity = capacity }
@@ -89,6 +95,7 @@ struct ChunkRing {
             Entry(
                 message: message, isKeyframe: chunk.isKeyframe, arrival: now, position: byteCount,
                 times: (chunk.microseconds, chunk.sourceMicroseconds), hasVideo: !chunk.video.isEmpty))
+        rate.noteChunk(at: chunk.microseconds, after: byteCount, isKeyframe: chunk.isKeyframe)
         byteCount += message.bytes.count
         if chunk.isKeyframe {
             newestKeyframe = number
@@ -116,9 +123,20 @@ struct ChunkRing {
             cursor.beginningCount += 1
             return beginning[cursor.beginningCount - 1]
         }
-        guard !cursor.isParked, let number = number(for: &cursor, now: now) else { return nil }
+        var moved = cursor
+        guard !cursor.isParked, let grant = cursor.grant, let number = number(for: &moved, now: now) else {
+            return nil
+        }
+        let arrival = entries[number - firstNumber].arrival
+        if let limit = grant.ageLimit, now - arrival > limit {
+            // The client waits for a keyframe that is new enough.
+            if let newestKeyframe, newestKeyframe > number { cursor.number = nil }
+            return nil
+        }
+        cursor = moved
         cursor.number = number
-        if cursor.hold > .zero, now - entries[number - firstNumber].arrival < cursor.hold { return nil }
+        if cursor.hold > .zero, now - arrival < cursor.hold { return nil }
+        cursor.chunkArrival = arrival
         (cursor.number, cursor.hold) = (number + 1, .zero)
         return entries[number - firstNumber].message
     }

@@ -1,3 +1,4 @@
+internal import FreshetCoordinator
 internal import FreshetCore
 internal import FreshetMedia
 internal import FreshetNet
@@ -45,6 +46,8 @@ final class FeedReader {
 
     /// The rendition that it reads; `nil` while it reads none.
     var rendition: Rendition? { current?.rendition }
+    /// The bytes a second of its chunks.
+    var rate: Int? { current?.job.withRing(\.rate.bytesPerSecond) }
     /// True while chunks can come.
     var isReading: Bool { current?.job.hasEnded == false }
 
@@ -61,11 +64,13 @@ final class FeedReader {
         if isReading { coming = use } else { (current, coming) = (use, nil) }
     }
 
-    /// The next message; `nil` when there is none now.
-    func next(now: Instant) -> WebSocketMessage? {
+    /// The next message, with the chunks that `grant` allows; `nil` when there is none now.
+    func next(_ grant: FeedGrant?, now: Instant) -> WebSocketMessage? {
+        cursor.grant = grant
         guard let job = current?.job else { return nil }
         guard let coming else { return job.next(&cursor, now: now) }
-        let position = job.withRing { $0.position(of: cursor) }
+        // A page that gets no chunks from here has no keyframe to wait for.
+        let position = job.withRing { $0.position(of: grant == nil ? ChunkRing.Cursor() : cursor) }
         let (continuation, hasChunks) = coming.job.withRing {
             (position.flatMap($0.continuation), $0.hasChunks)
         }

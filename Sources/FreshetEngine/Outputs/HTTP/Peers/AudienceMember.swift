@@ -1,12 +1,11 @@
 internal import FreshetCoordinator
 internal import FreshetCore
-internal import FreshetMedia
 internal import FreshetNet
 internal import FreshetOverlay
 internal import FreshetWire
 internal import Synchronization
 
-/// One connection's part in an ``Audience``. A client counts as a page once it has said whether it shares.
+/// One connection's part in an ``Audience`` and in its site. A client counts as a page once it has said whether it shares.
 final class AudienceMember {
     /// What the page has been told.
     private struct Terms: Equatable {
@@ -15,115 +14,163 @@ final class AudienceMember {
         var stun: String
     }
 
-    /// Bytes of chunks that have been sent and not counted yet.
+    /// Bytes that have been sent and not counted yet.
     var sentByteCount = 0
+    /// What the page has last asked of its feed.
+    var feedRequest = FeedRequest.start {
+        didSet { withNode { $0.note(feedRequest, of: $1) } }
+    }
     private let audience: Audience
     private let address: SocketAddress
     private var id: Int?
+    private var place: SharedSite.Page?
     private var settings: PeerSettings?
     private var site = SiteTable.Site(name: "")
     private var terms: Terms?
-    private var announcement: WebSocketMessage?
-    private var mode: PeerRequest.Mode?
-    private var assigned: (site: SiteID, role: Audience.Role, rendition: Rendition)?
-    /// For all but the signals that are passed on. Those are limited for each link, and other pages cause them.
+    private var share: PeerRequest.Share?
+    private var outbox: ArraySlice<WebSocketMessage> = []
+    /// The bytes of all chunks and padding so far, which the page acknowledges.
+    private(set) var mediaByteCount = 0
+    /// For all but acknowledgements and the signals that are passed on. The gateway and other pages cause those.
     private var requests = RateLimit(interval: .milliseconds(100), burst: 100)
-    /// Each join makes another page open a link.
-    private var joins = RateLimit(interval: .seconds(5), burst: 5)
 
     /// The client at `address`.
     init(of audience: Audience, at address: SocketAddress) {
-        (self.audience, self.address) = (audience, address)
+        self.audience = audience
+        self.address = address
     }
 
     deinit {
         guard let id else { return }
-        audience.advance(id, sentByteCount: sentByteCount, to: MonotonicClock.now)
-        audience.remove(id, at: MonotonicClock.now)
+        audience.count(sentByteCount, of: .source, sentTo: id)
+        audience.remove(id)
+        leaveSite(at: MonotonicClock.now)
     }
+
+    /// The renditions that pages of its site share.
+    var sharedRenditions: [Rendition] { withNode { $0.sharedRenditions(for: $1) } ?? [] }
 
     /// Handles `request`. Returns false when the page sends too many.
     func handle(_ request: PeerRequest, at now: Instant) -> Bool {
-        if case .signal(let signal, let link) = request, let id,
-            audience.pass(signal, on: link, from: id, at: now)
+        defer { if let place { audience.advance(place.site, to: now) } }
+        switch request {
+        case .signal, .received:
+            return withNode { $0.handle(request, from: $1, at: now) } == true || requests.take(at: now)
+        default: guard requests.take(at: now) else { return false }
+        }
+        if case .share(let next) = request { share = next }
+        guard let id, let place else { return true }
+        if case .report(let report) = request { audience.add(report, of: id) }
+        if case .failed(.forged, let link) = request,
+            let parent = place.site.withNode({ $0.parent(on: link, of: place.id) })
         {
-            return true
+            audience.noteForgery(by: SharedSite.Page(site: place.site, id: parent), reportedBy: id)
         }
-        guard requests.take(at: now) else { return false }
-        switch (request, id) {
-        case (.share(let next), _): mode = next
-        case (.opened(let link), let id?): audience.noteOpen(link, by: id, at: now)
-        case (.failed(let failure, let link), let id?):
-            audience.noteFailure(failure, of: link, by: id, at: now)
-        case (.report(let report), let id?): audience.add(report, of: id, at: now)
-        default: break
-        }
+        withNode { $0.handle(request, from: $1, at: now) }
         return true
     }
 
-    /// Follows the operator's `next` settings, and the `transcoding` of the page's chunks, which is `nil` without any.
-    func update(
-        _ next: PeerSettings, transcoding: ChunkRemuxer.Transcoding?, rendition: Rendition = .source,
-        at now: Instant
-    ) {
-        if next != settings { adopt(next) }
-        guard let mode, terms != nil else { return sentByteCount = 0 }
-        let id = id ?? audience.add(at: address)
-        self.id = id
-        var role = role(in: mode, group: transcoding.map { group(rendition, $0) })
-        var isNew: Bool {
-            assigned?.site != site.id || assigned?.role != role || assigned?.rendition != rendition
+    /// Follows the operator's `next` settings, and the page's `selection` among `offers`. Returns the rendition to send.
+    func update(_ next: PeerSettings, _ selection: PageSelection, offers: [RenditionOffer], at now: Instant)
+        -> Rendition
+    {
+        if next != settings { adopt(next, at: now) }
+        if place == nil { joinSite(of: next.registry, at: now) }
+        let byteCount = exchange(&sentByteCount, with: 0)
+        guard let id, let place else {
+            return offers.contains { $0.rendition == selection.wanted } ? selection.wanted : .source
         }
-        if isNew, case .peer = role, !joins.take(at: now) { role = .alone(.gateway) }
-        if isNew {
-            assigned = (site.id, role, rendition)
-            audience.assign(id, site: site, role: role, rendition: rendition, at: now)
+        let (rendition, uplink) = place.site.withNode { node in
+            node.setLimit(bitsPerSecond: site.uplink)
+            return (node.select(selection, offers: offers, for: place.id, at: now), node.uplinkState)
         }
-        audience.advance(id, sentByteCount: sentByteCount, to: now)
-        sentByteCount = 0
+        audience.count(byteCount, of: rendition, sentTo: id)
+        audience.noteUplink(of: site, isFull: uplink == .full, at: now)
+        return rendition
     }
 
-    /// True when pages of its site share `rendition`.
-    func hasPeers(on rendition: Rendition, transcoding: ChunkRemuxer.Transcoding?) -> Bool {
-        transcoding.map { terms?.key != nil && audience.hasPages(in: group(rendition, $0)) } ?? false
+    /// Which chunks the page may be sent; `nil` for none.
+    func grant(at now: Instant) -> FeedGrant? {
+        guard let place else { return .unlimited }
+        return place.site.withNode { $0.grant(of: place.id, at: now) }
     }
 
-    /// True when the page may have padding now.
-    func mayProbe(at now: Instant) -> Bool { id.map { audience.mayProbe($0, at: now) } ?? true }
+    /// The page is sent a chunk or padding of `byteCount` bytes, which the gateway has had since `dueAt`.
+    func noteMedia(_ byteCount: Int, dueAt: Instant, at now: Instant) {
+        mediaByteCount += byteCount
+        withNode { $0.noteSent(byteCount, total: mediaByteCount, dueAt: dueAt, to: $1, at: now) }
+    }
 
-    /// Pages meet only if they get the same chunks.
-    private func group(_ rendition: Rendition, _ transcoding: ChunkRemuxer.Transcoding) -> String {
-        "\(site.name) \(site.id) \(transcoding.rawValue) \(rendition)"
+    /// The bytes of padding that a probe of the site's uplink needs now.
+    func takePadding() -> Int? { place.flatMap { $0.site.takePadding(for: $0.id) } }
+
+    /// True when the page may have padding for a probe of its own now.
+    func mayProbe(at now: Instant) -> Bool {
+        guard let id, let (uplink, state) = withNode({ ($0.uplinkState, $0.position(of: $1).state) }) else {
+            return true
+        }
+        return uplink != .full && (state != .peer || audience.mayProbe(id, at: now))
     }
 
     /// The next message for the page.
-    func nextMessage() -> WebSocketMessage? { announcement.take() ?? id.flatMap(audience.nextMessage) }
-
-    private func adopt(_ next: PeerSettings) {
-        (settings, site) = (next, next.sites.site(of: address))
-        if !next.isOn { audience.signer.stop() }
-        guard next.isOn || !site.subnets.isEmpty || terms != nil else { return }
-        var key: [UInt8]?
-        do { key = next.isOn && site.allowsPeers ? try audience.signer.start() : nil } catch {
-            audience.board.notices.post("pages cannot forward: \(error.message)", mayRepeat: true)
+    func nextMessage(at now: Instant) -> WebSocketMessage? {
+        if outbox.isEmpty, let place, !audience.isClosing.load(ordering: .relaxed) {
+            collect(from: place, at: now)
         }
-        let new = Terms(gateway: site.gateway, key: key, stun: next.stun)
-        if new == terms { return }
-        // The page drops its links, and gets new ones.
-        (terms, assigned) = (new, nil)
-        announcement = PeerMessage.site(gateway: new.gateway, key: key, stun: new.stun)
+        return outbox.popFirst()
     }
 
-    private func role(in mode: PeerRequest.Mode, group: String?) -> Audience.Role {
-        switch mode {
-        case .local: .alone(.local)
-        case _ where terms?.key == nil: .alone(.disabled)
-        case .declined: .alone(.declined)
-        case .insecure: .alone(.insecure)
-        case .unsupported: .alone(.unsupported)
-        case .forward, .receive:
-            group.map { .peer(group: $0, forwards: mode == .forward) }
-                ?? .alone(.paused)
+    @discardableResult
+    private func withNode<Result: Sendable>(_ body: (SiteNode, SiteNode.PageID) -> Result) -> Result? {
+        place.map { place in place.site.withNode { body($0, place.id) } }
+    }
+
+    private func collect(from place: SharedSite.Page, at now: Instant) {
+        audience.advance(place.site, to: now)
+        outbox = (Array(outbox) + place.site.takeMessages(for: place.id).map(BrowserMessage.peer))[...]
+    }
+
+    private func joinSite(of registry: SiteRegistry, at now: Instant) {
+        guard let share, let terms else { return }
+        let shared = registry.retain(site.id)
+        let number = shared.withNode { node in
+            // Only a new connection brings links.
+            node.add(
+                id == nil ? share : share.withoutLinks, channel: audience.channel,
+                address: address.peerAddress,
+                mayShare: terms.key != nil, at: now)
         }
+        let place = SharedSite.Page(site: shared, id: number)
+        self.place = place
+        id = audience.add(id, at: address, place: place, site: site)
+        withNode { $0.note(feedRequest, of: $1) }
+    }
+
+    private func leaveSite(at now: Instant) {
+        withNode { $0.remove($1, at: now) }
+        guard let place = place.take() else { return }
+        collect(from: place, at: now)
+        _ = place.site.takePadding(for: place.id)
+        settings?.registry.release(site.id)
+    }
+
+    private func adopt(_ next: PeerSettings, at now: Instant) {
+        let nextSite = next.sites.site(of: address)
+        defer {
+            settings = next
+            site = nextSite
+        }
+        if !next.isOn { audience.signer.stop() }
+        guard next.isOn || !nextSite.subnets.isEmpty || terms != nil else { return }
+        var key: [UInt8]?
+        do { key = next.isOn && nextSite.allowsPeers ? try audience.signer.start() : nil } catch {
+            audience.board.notices.post("pages cannot forward: \(error.message)", mayRepeat: true)
+        }
+        let new = Terms(gateway: nextSite.gateway, key: key, stun: next.stun)
+        if new == terms, nextSite.id == site.id { return }
+        terms = new
+        outbox.append(BrowserMessage.site(gateway: new.gateway, key: key, stun: new.stun))
+        // The page loses its links, and gets new ones.
+        leaveSite(at: now)
     }
 }

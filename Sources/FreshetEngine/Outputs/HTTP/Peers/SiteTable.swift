@@ -18,6 +18,8 @@ package final class SiteTable: Sendable {
         package var allowsPeers = true
         /// The URL of its own service, with a slash at the end.
         package var gateway: String?
+        /// The bits a second that pages may take across its uplink.
+        package var uplink: Int?
 
         /// A site called `name`.
         package init(name: String) { self.init(.named(name)) }
@@ -96,10 +98,17 @@ package struct PeerSettings: Equatable, Sendable {
     let sites: SiteTable
     /// A `stun:` URL, or a port of the gateway's host.
     let stun: String
+    let registry: SiteRegistry
 
     /// Pages forward if `isOn`. They ask `stun` for their addresses: a `stun:` URL, or a port of the gateway's host.
-    package init(isOn: Bool = false, sites: SiteTable = .empty, stun: String = "") {
-        (self.isOn, self.sites, self.stun) = (isOn, sites, stun)
+    package init(
+        isOn: Bool = false, sites: SiteTable = .empty, stun: String = "",
+        registry: SiteRegistry = SiteRegistry()
+    ) {
+        self.isOn = isOn
+        self.sites = sites
+        self.stun = stun
+        self.registry = registry
     }
 
     /// True for the same settings and the very same table.

@@ -1,3 +1,4 @@
+@testable import FreshetCoordinator
 import FreshetCore
 import FreshetMedia
 import FreshetNet
@@ -48,7 +49,7 @@ import Testing
 
     private static let offer = #""description":"m=application 9 UDP/DTLS/SCTP webrtc-datachannel""#
     private let routes = StreamRoutes(StreamBoard(ringByteCount: 1 << 18, waker: ServerWaker()), limits: [])
-    private let on = PeerSettings(isOn: true, stun: "8443")
+    private let on = PeerSettings(isOn: true, stun: "8443", registry: SiteRegistry(firstLink: 1))
 
     private func states() -> [String] {
         routes.audience.report.sites.flatMap { site in site.counts.map { "\(site.name) \($0) \($1)" }.sorted()

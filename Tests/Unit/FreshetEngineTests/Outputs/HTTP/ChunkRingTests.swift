@@ -1,3 +1,4 @@
+import FreshetCoordinator
 import FreshetCore
 import FreshetMedia
 import FreshetNet
@@ -132,5 +133,17 @@ import Testing
         ring.begin(run: 8, ChunkHeader())
         append(2)
         #expect(read(&cursor) == [-1, -2, 0, 1])
+    }
+
+    @Test mutating func `a client gets only the chunks that its grant allows`() {
+        append(7)
+        var cursor = ChunkRing.Cursor()
+        cursor.grant = nil
+        #expect(read(&cursor) == [-1, -2])
+        cursor.grant = .unlimited
+        cursor.grant?.ageLimit = .milliseconds(500)
+        #expect(read(&cursor).isEmpty)
+        append(5)
+        #expect(read(&cursor) == [10, 11] && ring.rate.bytesPerSecond == 1000)
     }
 }

@@ -1,0 +1,343 @@
+// @ts-check
+// Plays a channel from its feed or by plain HTTP, and says why there is no picture.
+import { Delivery } from "../peers/delivery.js";
+import { Source } from "./buffers.js";
+import { ChunkOrder } from "./chunk.js";
+import { now } from "./clock.js";
+import { Codecs } from "./codecs.js";
+import { PlainPlayback } from "./plain.js";
+import { Playback } from "./playback.js";
+import { Quality } from "./quality.js";
+import { sentence } from "./sentences.js";
+import { StallMeter } from "./stalls.js";
+import { AdaptiveTarget, FixedTarget } from "./target.js";
+
+/** @import { Chunk } from "./chunk.js" */
+/** @import { Transcoding } from "./codecs.js" */
+/** @import { Controls } from "./controls.js" */
+/** @import { Disconnection, Run } from "./feed.js" */
+/** @import { QualityMessage } from "./gateways.js" */
+/** @import { Status } from "./sentences.js" */
+
+/** A chunk that has taken so many seconds from the gateway shows a slow path. */
+const LATE_SECONDS = 1;
+/** Where the browser remembers that the viewer does not share. */
+const DECLINED_KEY = "freshet-declines-sharing";
+
+/**
+ * Whether the viewer shares; with `consents`, from now on. A page in a frame may have no storage.
+ * @param {boolean} [consents]
+ */
+function consent(consents) {
+  try {
+    if (consents !== undefined) localStorage.setItem(DECLINED_KEY, `${!consents}`);
+    return localStorage.getItem(DECLINED_KEY) !== "true";
+  } catch {
+    return consents ?? true;
+  }
+}
+
+/** One channel in a video element, until it is closed. */
+export class Session {
+  #video;
+  #controls;
+  #url;
+  #target;
+  #delivery;
+  #consents;
+  #codecs = new Codecs((type) => Source?.isTypeSupported(type) ?? false);
+  #closing = new AbortController();
+  /** @type {Transcoding} */
+  #transcoding = "off";
+  /** @type {Status | undefined} */
+  #status;
+  /** @type {Run & { order: ChunkOrder, initialization?: Chunk } | undefined} */
+  #run;
+  /** @type {Playback | undefined} */
+  #playback;
+  /** @type {PlainPlayback | undefined} */
+  #plain;
+  #refusal = "";
+  #isConnected = false;
+  #isPaused = false;
+  /** The browser has paused the silent video of a hidden tab. The page goes on forwarding. */
+  #isSuspended = false;
+  #lastChunk = { time: 0, isLate: false };
+  #stalls = new StallMeter();
+  #measuring = setInterval(() => this.#measure(), 500);
+  /** The element has had a frame of its source. Its `readyState` falls again at each seek. */
+  #hasMedia = false;
+  #hasPlayed = false;
+  /** The page's time at which the gateway had media time 0. @type {number | undefined} */
+  #origin;
+  #reportedStallCount = 0;
+  #quality = new Quality((request) => this.#delivery.requestQuality(request));
+  /** What is added to the run's times, so that they continue those of the renditions before. */
+  #offset = 0;
+  /** The same for the next run, if that is another rendition. @type {number | undefined} */
+  #nextOffset;
+
+  /**
+   * @param {Controls} controls
+   * @param {(file: string, gateway?: string) => string} url Gives the URL of a file of the channel.
+   * @param {number | undefined} delay
+   * @param {string} quality
+   * @param {boolean} isPreview
+   */
+  constructor(controls, url, delay, quality, isPreview) {
+    this.#controls = controls;
+    this.#video = controls.video;
+    this.#url = url;
+    this.#target = delay === undefined ? new AdaptiveTarget() : new FixedTarget(delay);
+    const isViewer = !isPreview && Boolean(Source);
+    this.#consents = consent();
+    const feedURL = (/** @type {string | undefined} */ gateway) => gateway && !isViewer ? undefined : url("live", gateway);
+    this.#delivery = new Delivery(feedURL, isViewer ? this.#consents : undefined, {
+      connected: () => {
+        [this.#isConnected, this.#refusal] = [true, ""];
+        this.#usePlain(!Source);
+        if (this.#quality.wanted !== "source") this.#delivery.requestQuality(this.#quality.request);
+        this.#request();
+      },
+      disconnected: (disconnection) => this.#noteDisconnection(disconnection),
+      status: (status) => this.#noteStatus(status),
+      run: (run) => this.#begin(run),
+      chunk: (chunk) => this.#take(chunk),
+      quality: (message) => this.#noteQuality(message),
+      report: () => this.#report(),
+    });
+    this.#quality.choose(quality);
+    controls.onQuality = (choice) => {
+      this.#quality.choose(choice);
+      this.#show();
+    };
+    controls.onShare = () => {
+      this.#delivery.setConsent(this.#consents = consent(!this.#consents));
+      this.#show();
+    };
+    const video = this.#video, options = { signal: this.#closing.signal };
+    video.addEventListener("pause", () => video.error || video.ended || this.#notePause(), options);
+    document.addEventListener("visibilitychange", () => document.hidden || this.#endSuspension(), options);
+    video.addEventListener("play", () => this.#isSuspended ? this.#endSuspension() : this.#setPaused(false), options);
+    video.addEventListener("loadeddata", () => this.#hasMedia = this.#hasPlayed = true, options);
+    video.addEventListener("emptied", () => this.#hasMedia = false, options);
+    for (const name of ["loadeddata", "emptied", "waiting"]) video.addEventListener(name, () => this.#show(), options);
+    this.#show();
+  }
+
+  close() {
+    this.#closing.abort();
+    clearInterval(this.#measuring);
+    this.#plain?.close();
+    this.#delivery.close();
+    this.#playback?.close();
+    this.#video.removeAttribute("src");
+    this.#video.load();
+  }
+
+  /** Asks for chunks: those that follow the last one, if there was one. */
+  #request() {
+    if (!Source) return;
+    this.#quality.restart();
+    const last = this.#isPlayable ? this.#run?.order : undefined;
+    const request = { type: "play", transcode: this.#transcoding, run: last?.run, from: last?.next };
+    this.#delivery.request(this.#isPaused ? { type: "stop" } : request);
+  }
+
+  /** @param {Disconnection} disconnection */
+  #noteDisconnection({ refusal = "", status }) {
+    this.#isConnected = Boolean(status);
+    this.#refusal = refusal;
+    if (!status) return this.#show();
+    this.#usePlain(true);
+    this.#noteStatus(status);
+  }
+
+  /** @param {boolean} isWanted */
+  #usePlain(isWanted) {
+    if (isWanted === Boolean(this.#plain)) return;
+    this.#plain?.close();
+    this.#plain = isWanted ? new PlainPlayback(this.#video, (usesHLS) => this.#playPlain(usesHLS)) : undefined;
+  }
+
+  get #hasAudio() {
+    return this.#run?.tracks.some(({ kind }) => kind === "audio") ?? true;
+  }
+
+  #notePause() {
+    const { paused, muted } = this.#video;
+    if (!paused || !document.hidden || (this.#hasAudio && !muted)) return this.#setPaused(paused);
+    this.#isSuspended = true;
+    this.#stop();
+  }
+
+  #endSuspension() {
+    if (!this.#isSuspended) return;
+    this.#isSuspended = false;
+    this.#plain?.restart();
+    if (this.#run) this.#run.order = new ChunkOrder(this.#run.run);
+    for (const chunk of this.#delivery.backlog.since()) this.#take(chunk);
+  }
+
+  /** @param {boolean} isPaused */
+  #setPaused(isPaused) {
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    // It goes on at the live edge.
+    if (this.#run) this.#run.order = new ChunkOrder(this.#run.run);
+    this.#request();
+    this.#plain?.restart();
+    this.#show();
+  }
+
+  /** @param {Status} status */
+  #noteStatus(status) {
+    const hasBegun = status.state === "live" && this.#status?.state !== "live";
+    this.#status = status;
+    this.#quality.noteStatus(status);
+    // The stall at a source's end is not the page's.
+    if (status.state !== "live" || hasBegun) this.#takeStalls();
+    if (hasBegun) this.#plain?.restart();
+    this.#show();
+  }
+
+  /** @param {boolean} usesHLS */
+  #playPlain(usesHLS) {
+    if (this.#status?.state !== "live" || this.#isPaused || this.#isSuspended) return;
+    const playlist = this.#quality.offers.length > 0 ? "master.m3u8" : "index.m3u8";
+    this.#video.src = this.#url(usesHLS ? playlist : "stream.mp4");
+    this.#play();
+  }
+
+  /** @param {QualityMessage} message */
+  #noteQuality(message) {
+    if (message.type === "padding") return this.#quality.notePadding(now());
+    this.#quality.current = message.rendition;
+    this.#nextOffset = this.#offset + message.shift / 1e6;
+  }
+
+  #stop() {
+    this.#playback?.close();
+    [this.#playback, this.#offset] = [undefined, 0];
+  }
+
+  /** @param {Run} run */
+  #begin(run) {
+    if (this.#nextOffset === undefined || !this.#playback) this.#stop();
+    else this.#offset = this.#nextOffset;
+    this.#nextOffset = undefined;
+    // The new run may have sound.
+    this.#isSuspended &&= this.#video.muted;
+    this.#quality.restart();
+    this.#run = { ...run, order: new ChunkOrder(run.run) };
+    this.#chooseTranscoding();
+    this.#show();
+  }
+
+  /** Asks for other chunks if this browser cannot decode those of the run, or does not need them transcoded. */
+  #chooseTranscoding() {
+    const wanted = this.#codecs.transcoding(this.#run?.source ?? []);
+    if (wanted === this.#transcoding) return;
+    this.#transcoding = wanted;
+    this.#request();
+  }
+
+  /** The run is of the kind that was asked for, and this browser still cannot decode it. */
+  get #isHopeless() {
+    return this.#run?.transcode === this.#transcoding && this.#codecs.undecodable(this.#run.tracks, true).length > 0;
+  }
+
+  get #isPlayable() {
+    return this.#run?.transcode === this.#transcoding && !this.#isHopeless;
+  }
+
+  /** @param {Chunk} received */
+  #take(received) {
+    const run = this.#run, chunk = { ...received, mediaTime: received.mediaTime + this.#offset };
+    if (run && chunk.isInitialization) {
+      run.initialization = chunk;
+      if (!this.#isPlayable || !this.#playback?.change(run.tracks, chunk, this.#offset)) this.#stop();
+    }
+    if (chunk.isInitialization || this.#isPaused || !run?.initialization) return;
+    if (!(this.#playback || this.#isPlayable) || !run.order.accepts(chunk) || this.#isSuspended) return;
+    if (!this.#playback) {
+      this.#playback = new Playback(this.#video, run.tracks, run.initialization, this.#target, (failure) => {
+        this.#stop();
+        this.#run?.order.awaitKeyframe();
+        this.#codecs.noteFailure(this.#run?.source ?? [], failure);
+        this.#chooseTranscoding();
+      });
+      this.#play();
+    }
+    const time = this.#delivery.toLocal(chunk.gatewayTime);
+    this.#origin = time === undefined ? undefined : time - chunk.mediaTime;
+    this.#target.wantedReserve = Math.max(this.#delivery.reserve, this.#quality.reserve);
+    if (time !== undefined && this.#target instanceof FixedTarget) this.#target.noteGatewayTime(chunk.mediaTime, time);
+    this.#playback?.append(chunk);
+    this.#lastChunk = { time: now(), isLate: this.#delivery.age(chunk) > LATE_SECONDS };
+    const { hasLinks, uplink } = this.#delivery;
+    const arrival = { gatewayTime: chunk.gatewayTime, size: chunk.bytes.length, hasLinks, isUplinkFull: uplink === "full" };
+    this.#quality.noteChunk(arrival, now());
+  }
+
+  #measure() {
+    const video = this.#video;
+    const isUplinkFull = this.#delivery.uplink === "full";
+    // Video without sound may rest for long, as a shared screen does.
+    const expectsFrames = this.#hasAudio || isUplinkFull || this.#lastChunk.isLate || !this.#delivery.isResponsive;
+    const awaitsTarget = video.playbackRate === 0 && now() - this.#lastChunk.time < LATE_SECONDS;
+    const isWatching = this.#hasMedia ? !video.paused && !awaitsTarget : isUplinkFull && !this.#isPaused;
+    const wasFrozen = this.#stalls.isFrozen;
+    this.#stalls.note(now(), video.currentTime, this.#status?.state === "live" && isWatching && expectsFrames);
+    if (wasFrozen || this.#stalls.isFrozen) this.#show();
+  }
+
+  /** The stalls since the last call, and their seconds. */
+  #takeStalls() {
+    const stalls = this.#target.stallCount - this.#reportedStallCount;
+    this.#reportedStallCount += stalls;
+    return { stalls, stalled: this.#stalls.take() };
+  }
+
+  #report() {
+    const video = this.#video;
+    if (this.#status?.state !== "live") return { stalls: 0 };
+    if (!this.#playback || video.paused || video.readyState <= 2 || this.#origin === undefined) return this.#takeStalls();
+    return { ...this.#takeStalls(), delay: now() - this.#origin - video.currentTime };
+  }
+
+  /** Plays with sound if the browser allows that, and else without. */
+  #play() {
+    this.#video.play().catch((error) => {
+      if (error.name !== "NotAllowedError" || this.#closing.signal.aborted) return;
+      if (this.#video.muted) return this.#setPaused(true);
+      this.#video.muted = true;
+      this.#play();
+    });
+  }
+
+  #show() {
+    const tracks = this.#run?.tracks;
+    this.#controls.show({
+      title: this.#status?.title,
+      hasAudio: this.#hasAudio,
+      isWaiting: this.#status?.state === "waiting" || this.#status?.state === "away",
+      hasVideo: tracks?.some(({ kind }) => kind === "video") ?? true,
+      isPaused: this.#isPaused,
+      isSharing: this.#delivery.offersSharing ? this.#consents : undefined,
+      quality: this.#plain ? undefined : this.#quality,
+      sentence: sentence({
+        status: this.#status,
+        refusal: this.#refusal,
+        isConnected: this.#isConnected,
+        undecodable: this.#codecs.undecodable(this.#run?.source ?? []),
+        isHopeless: this.#isHopeless,
+        isPlayingOn: !this.#isPaused && Boolean(this.#playback?.hasMoreToPlay),
+        hasMedia: this.#isPaused || this.#hasMedia,
+        hasPlayed: this.#hasPlayed,
+        isFrozen: this.#stalls.isFrozen,
+        isUplinkFull: this.#delivery.uplink === "full",
+      }),
+    });
+  }
+}
