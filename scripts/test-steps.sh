@@ -7,7 +7,7 @@ source scripts/whole-module.sh
 declare -A builds_of=(
     [unit]=build [repository]=build [clip]=build [host]=system-build [races]=races-build
     [sweep]=release-build [allocations]=release-build [package]=release-build [readme]=release-build
-    [media]=release-build [network]="system-build release-build"
+    [media]=release-build [office]=release-build [network]="system-build release-build"
 )
 export FRESHET_STRICT=1 NO_COLOR=1
 # Swift Testing otherwise starts all test cases at once, and those in real time then miss whole streams.
@@ -52,6 +52,7 @@ step-sweep() {
 step-web() {
     DENO_NO_UPDATE_CHECK=1 DENO_DIR=$PWD/.build/deno .build/tools/bin/deno test --no-check --no-config Tests/System/Web
 }
+step-office() { Tests/System/Office/sweep 1..50; }
 step-host() { run_tests --filter "$host_tests"; }
 step-races() { Tests/System/Scripts/races; }
 step-allocations() { .build/release/allocation-check && .build/release/coding-bench; }
@@ -73,7 +74,7 @@ step-network() {
     run_tests --filter ^CommandLineTests || status=1
     run_tests --filter ^NetworkTests --skip "${crowds[0]}|${crowds[1]}|$sensitive" || status=1
     run_tests --filter ^InteropTests --skip PageTests || status=1
-    for suite in "${crowds[@]}" "$sensitive" ViewerPageTests ForwardingPageTests RenditionPageTests; do
+    for suite in "${crowds[@]}" "$sensitive" ViewerPageTests ForwardingPageTests OfficePageTests RenditionPageTests; do
         run_tests --filter "$suite" || status=1
     done
     return $status

@@ -1,0 +1,85 @@
+// What must hold in an office soon after each fault.
+import { time } from "./time.js";
+
+/** All must hold for so many seconds, in which a page plays for this share at least. */
+const WINDOW = 5, PLAYED_SHARE = 0.97;
+const STEP = 0.25;
+/** A page's clock requests and reports cost the uplink so many bytes a second. */
+const CONTROL_RATE = 120;
+/** Copies fit if they need no more than this share of the uplink. */
+const FITTING_SHARE = 0.7;
+
+/** The uplink's bytes a second that are left for the stream. */
+const capacity = ({ uplink, tabs }) => uplink.rate - tabs.length * CONTROL_RATE;
+
+/** The tabs that share one copy, and those that need their own. */
+function partition({ tabs }) {
+  const running = tabs.filter((tab) => !tab.frozenEvents);
+  const peers = running.filter((tab) => tab.canPeer);
+  const forwarding = peers.filter((tab) => !tab.isMetered);
+  const sharing = peers.length > 1 && peers.length <= 4 * forwarding.length + 1 ? peers : [];
+  const alone = running.filter((tab) => sharing.length === 0 || !tab.canPeer);
+  return { sharing, alone, treeCount: Math.min(sharing.length, 1) };
+}
+
+function sample({ watching, gateway }) {
+  return { time: time.now, size: gateway.chunkSize, played: new Map(watching.map((tab) => [tab, tab.video.playedTime])) };
+}
+
+/** What was wrong since the sample `first`; undefined for nothing. */
+function problem(office, first, needsSource) {
+  const { plan, gateway } = office;
+  const span = time.now - first.time;
+  const { sharing, alone, treeCount } = partition(office);
+  const stands = (tab) => !tab.isHidden && tab.video.playedTime - first.played.get(tab) < PLAYED_SHARE * span;
+  const fitting = (rate) => Math.max(1, Math.floor(FITTING_SHARE * capacity(office) / rate));
+  const standing = sharing.filter(stands).map(({ number }) => number);
+  if (standing.length > 0) return `${standing.length} of ${sharing.length} sharing pages stand: ${standing.slice(0, 5)}`;
+  const expected = Math.min(alone.length, fitting(plan.renditions.at(-1).rate) - treeCount);
+  const waiting = alone.filter(stands);
+  if (alone.length - waiting.length < expected) return `${alone.length - waiting.length} pages play alone, not ${expected}`;
+  const untold = waiting.find((tab) => tab.video.playedTime === first.played.get(tab) && !/is full/.test(tab.sentence));
+  if (untold) return `page ${untold.number} waits, and says "${untold.sentence}"`;
+  const rate = (gateway.chunkSize - first.size) / span;
+  const needed = treeCount + alone.length;
+  if (rate > plan.rate * (1.1 * needed + 0.15)) return `the uplink carries ${(rate / plan.rate).toFixed(1)} copies, not ${needed}`;
+  if (rate * 8 > plan.limit * 1.1) return "the stated limit is exceeded";
+  const lower = [...sharing, ...alone].find((tab) => tab.session?.run?.name !== "source");
+  if (needsSource && needed <= fitting(plan.rate) && lower) return `page ${lower.number} stays on a lower rendition`;
+}
+
+/** How many seconds an office may take to recover, when `size` bytes must pass beside the stream. */
+export function allowance(office, fault, size) {
+  const { plan } = office;
+  const transfer = size / (capacity(office) - plan.rate);
+  // Links take 8 s to fail, and a probe of a full uplink comes every 12 s.
+  if (partition(office).alone.length > 0) return 35 + plan.gop + transfer;
+  // A site that has been full may be changing its rendition, which a successor does at a keyframe.
+  const quick = office.gateway.uplinkState === "open" ? { root: 3, hide: 1 } : {};
+  return (quick[fault] ?? (fault === "outage" ? 15 : 10) + plan.gop) + transfer;
+}
+
+/** Returns the seconds until all is well. Throws if that is more than `limit`. */
+export async function recovery(office, limit, { needsSource = false } = {}) {
+  const start = time.now;
+  const samples = [];
+  for (;;) {
+    samples.push(sample(office));
+    await time.pass(STEP);
+    if (office.gateway.forgeryCount > 0) throw new Error("an honest parent was reported for a forgery");
+    if (samples.length < WINDOW / STEP) continue;
+    const first = samples.shift();
+    const found = problem(office, first, needsSource);
+    if (!found) return first.time - start;
+    if (first.time - start >= limit) throw new Error(`${found}, after ${limit.toFixed(0)} s`);
+  }
+}
+
+/** Throws unless the pages that play go on playing for `seconds`, through the gateway's probes. */
+export async function expectSteady(office, seconds) {
+  const { played } = sample(office);
+  const playing = partition(office).sharing.filter((tab) => !tab.isHidden && tab.video.readyState === 4);
+  await time.pass(seconds);
+  const worst = Math.min(...playing.map((tab) => tab.video.playedTime - played.get(tab)));
+  if (worst < seconds - 1.5) throw new Error(`a page stands for ${(seconds - worst).toFixed(1)} s without a fault`);
+}

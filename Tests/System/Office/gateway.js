@@ -1,0 +1,204 @@
+// The gateway's connections. They move messages and chunks as the service does, and leave all decisions to the real node.
+import { CHUNK_SECONDS, Run, SCALE } from "./stream.js";
+import { time } from "./time.js";
+import { TICK } from "./uplink.js";
+
+const TRACKS = [{ kind: "video", name: "H.264", codec: "avc1" }, { kind: "audio", name: "AAC", codec: "mp4a" }];
+/** The source is away after so many seconds without a chunk. */
+const SILENCE_LIMIT = 2.5;
+/** The node's clock does not start at zero, as a host's does not. */
+const microseconds = (seconds) => Math.round((1000 + seconds) * 1e6);
+
+class Session {
+  /** Its number at the node. */
+  page;
+  wanted = "source";
+  plays = false;
+  shared = [];
+  /** The run that it reads, and the one that the page knows. */
+  run;
+  runID;
+  total = 0;
+
+  constructor(gateway, socket) {
+    Object.assign(this, { gateway, socket, tab: socket.connection.tab });
+  }
+
+  send(message) {
+    const text = JSON.stringify(message);
+    this.gateway.trace(this, "<", message);
+    this.socket.deliver(text, text.length);
+  }
+
+  receive(message) {
+    const { gateway } = this;
+    const { type, run, from } = message;
+    if (!gateway.sessions.has(this)) return;
+    gateway.trace(this, ">", message);
+    if (type === "time") return this.send({ ...message, microseconds: time.millisecond * 1000 });
+    this.socket.connection.down(0);
+    if (type === "share") this.page ??= gateway.numbered.push(this);
+    if (message.reason === "forged") gateway.forgeryCount++;
+    if (type === "received") {
+      this.#tell({ type, bytes: message.bytes * SCALE });
+    } else if (type === "padding") {
+      if (gateway.uplinkState !== "full") this.pad(message.bytes * SCALE);
+    } else if (type === "rendition") {
+      this.wanted = message.rendition;
+      this.update();
+    } else if (["play", "stop", "park", "resume"].includes(type)) {
+      const isNew = type === "play" || type === "stop";
+      if (isNew) Object.assign(this, { plays: type === "play", run: undefined, runID: from === undefined ? undefined : run });
+      if (isNew || run === this.runID) Object.assign(this, { isParked: type === "park", number: from });
+      this.#tell({ type: "request", request: type === "park" ? "parked" : from === undefined ? "start" : "continuation" });
+      if (isNew) this.update();
+    } else {
+      this.#tell(message);
+    }
+  }
+
+  close() {
+    if (!this.gateway.sessions.delete(this)) return;
+    this.gateway.granted.delete(this);
+    this.#tell({ type: "remove" });
+  }
+
+  /** Follows the stream and the node's choice of a rendition, and sends what has changed. */
+  update() {
+    const { state, runs, offers } = this.gateway;
+    if (this.plays && state === "live" && this.rendition) this.#follow(runs.find(({ name }) => name === this.rendition));
+    const current = this.run?.name;
+    const rate = this.isParked ? this.run?.rate && this.run.nominalRate : this.run?.rate;
+    const selection = `${this.page} ${this.plays} ${this.wanted} ${current} ${rate}`;
+    if (selection !== this.selection) this.#tell({ type: "select", plays: this.plays, wanted: this.wanted, current, rate });
+    this.selection = selection;
+    const status = `${state} ${offers.length > 0 && current + this.shared}`;
+    if (status === this.status) return;
+    if (!this.status) this.send({ type: "site", key: btoa(String.fromCharCode(this.gateway.key)), stun: "1", budget: true });
+    this.status = status;
+    const renditions = offers.map(({ name, rate }) => ({ name, rate: rate / SCALE }));
+    this.send({ type: "status", state, renditions, rendition: current, shared: this.shared });
+  }
+
+  pad(size) {
+    const data = new Uint8Array(1 + Math.round(size / SCALE)).fill(3).buffer;
+    if (this.socket.connection.queuedSize < this.gateway.plan.socketSize) this.#sendMedia(data, time.now);
+  }
+
+  sendChunks() {
+    let { ageLimit = Infinity, byteLimit = Infinity } = this.grant;
+    while (this.run && !this.isParked && this.total < byteLimit) {
+      if (this.socket.connection.queuedSize >= this.gateway.plan.socketSize) return;
+      if (this.run.name !== this.rendition) this.update();
+      const number = this.run.numberFor(this.number);
+      const chunk = this.run.chunks[number];
+      if (!chunk || time.now - chunk.arrival > ageLimit / 1e6) return;
+      this.number = number + 1;
+      this.gateway.chunkSize += chunk.data.byteLength * SCALE;
+      this.#sendMedia(chunk.data, chunk.arrival);
+      // The first chunk changes the grant.
+      if (!this.hasStarted) byteLimit = 0;
+      this.hasStarted = true;
+    }
+  }
+
+  #follow(run) {
+    if (run !== this.run && this.gateway.runs.includes(this.run)) {
+      if (this.grant && this.number > run.keyframe) return;
+      this.send({ type: "switch", rendition: run.name, shift: 0 });
+    }
+    this.run = run;
+    if (run.id === this.runID) return;
+    Object.assign(this, { runID: run.id, number: undefined, isParked: false });
+    this.send({ type: "run", run: run.id, transcode: "off", source: TRACKS, tracks: TRACKS });
+    this.socket.deliver(run.initialization, run.initialization.byteLength * SCALE);
+  }
+
+  #sendMedia(data, due) {
+    const size = data.byteLength * SCALE;
+    this.total += size;
+    this.socket.deliver(data, size);
+    this.#tell({ type: "sent", size, total: this.total, due: microseconds(due) });
+  }
+
+  #tell(event) {
+    if (this.page) this.gateway.events.push(Object.assign(event, { page: this.page }));
+  }
+}
+
+export class Gateway {
+  key = 0;
+  /** The bytes of all chunks that it has sent. */
+  chunkSize = 0;
+  forgeryCount = 0;
+  isEncoding = false;
+  trace = () => {};
+  #tickCount = 0;
+
+  constructor(node, plan) {
+    Object.assign(this, { node, plan });
+    this.start();
+    time.every(TICK, () => this.isRunning && this.#tick());
+  }
+
+  start() {
+    Object.assign(this, { isRunning: true, sessions: new Set(), granted: new Set(), numbered: [], runs: [], offers: [] });
+    Object.assign(this, { state: "waiting", uplinkState: "open", chunkTime: undefined, key: this.key + 1 });
+    this.events = [{ type: "start", firstLink: this.key * 1e6, limit: this.plan.limit }];
+    if (this.isEncoding) this.startEncoder();
+  }
+
+  kill() {
+    this.isRunning = false;
+    for (const session of this.sessions) session.socket.reset();
+    this.sessions.clear();
+    this.granted.clear();
+  }
+
+  startEncoder() {
+    this.isEncoding = true;
+    this.runs = this.plan.renditions.map(({ name, rate }) => new Run(name, rate, this.plan.gop, this.key));
+  }
+
+  accept(socket) {
+    if (!this.isRunning) return undefined;
+    const session = socket.connection.tab.session = new Session(this, socket);
+    this.sessions.add(session);
+    time.after(0, undefined, () => session.update());
+    return session;
+  }
+
+  #tick() {
+    const isChunkDue = ++this.#tickCount % Math.round(CHUNK_SECONDS / TICK) === 0;
+    if (isChunkDue && this.isEncoding) {
+      for (const run of this.runs) run.append();
+      this.chunkTime = time.now;
+    }
+    if (this.#tickCount % 15 === 0 || (isChunkDue && this.runs[0]?.chunks.length === 1)) this.#updateStatus();
+    for (const session of this.granted) session.sendChunks();
+    if (!isChunkDue && this.events.length === 0) return;
+    for (const answer of this.node.step(microseconds(time.now), this.events.splice(0))) this.#obey(answer);
+  }
+
+  #updateStatus() {
+    if (this.chunkTime) this.state = time.now - this.chunkTime < SILENCE_LIMIT ? "live" : "away";
+    const offered = this.state === "live" && this.runs.length > 1 ? this.plan.renditions : [];
+    this.offers = offered.map(({ name, rate }) => ({ name, rate: Math.round(rate / 125) }));
+    if (this.runs.length > 1) this.events.push({ type: "status", offers: this.offers });
+    for (const session of this.sessions) session.update();
+  }
+
+  #obey({ page, message, padding, grant, rendition, shared }) {
+    const session = this.numbered[page - 1];
+    if (!this.sessions.has(session)) return;
+    if (message?.type === "uplink") this.uplinkState = message.state;
+    if (message) return session.send(message);
+    this.trace(session, "=", { padding, grant, rendition });
+    if (padding) return session.pad(padding);
+    if (rendition) return Object.assign(session, { rendition, shared }).update();
+    session.grant = grant;
+    session.hasStarted &&= Boolean(grant);
+    if (grant) this.granted.add(session);
+    else this.granted.delete(session);
+  }
+}

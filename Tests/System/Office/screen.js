@@ -1,0 +1,117 @@
+// Stands in for the two modules that need a real video element. The target and the steering are the page's own.
+import { Steering } from "../../../Sources/FreshetWeb/Files/player/steering.js";
+import { CHUNK_SECONDS } from "./stream.js";
+import { time } from "./time.js";
+
+export class Video {
+  paused = false;
+  playbackRate = 1;
+  /** What is buffered without a gap. */
+  start = 0;
+  end = 0;
+  #position = 0;
+  #playedTime = 0;
+  #time = 0;
+  #listeners = {};
+
+  get currentTime() {
+    this.advance();
+    return this.#position;
+  }
+
+  set currentTime(position) {
+    this.advance();
+    this.#position = position;
+  }
+
+  /** For how many seconds the picture has moved. */
+  get playedTime() {
+    this.advance();
+    return this.#playedTime;
+  }
+
+  get readyState() {
+    return this.currentTime < this.end - 0.001 ? 4 : 2;
+  }
+
+  advance() {
+    const span = this.playbackRate && Math.min(time.now - this.#time, (this.end - this.#position) / this.playbackRate);
+    this.#time = time.now;
+    if (span <= 0 || this.paused) return;
+    this.#position += span * this.playbackRate;
+    this.#playedTime += span;
+  }
+
+  play() {
+    this.advance();
+    this.paused = false;
+    return Promise.resolve();
+  }
+
+  addEventListener(name, action) {
+    (this.#listeners[name] ??= []).push(action);
+  }
+
+  fire(name) {
+    for (const action of this.#listeners[name] ?? []) action();
+  }
+}
+
+export class Controls {
+  constructor(tab) {
+    this.tab = tab;
+    this.video = tab.video;
+  }
+
+  show({ sentence }) {
+    this.tab.sentence = sentence;
+  }
+}
+
+export class Playback {
+  #steering = new Steering();
+  #count = 0;
+
+  constructor(video, _tracks, _initialization, target) {
+    Object.assign(this, { video, target });
+    target.restart();
+  }
+
+  append({ mediaTime }) {
+    const { video, target } = this;
+    const { now } = time;
+    const isFirst = this.#count++ === 0;
+    if (!isFirst && video.readyState < 4 && now - this.appendTime > 1.5 * CHUNK_SECONDS) target.noteStall(now, 0);
+    this.appendTime = now;
+    const before = isFirst ? mediaTime : video.end;
+    if (isFirst || mediaTime > video.end + 0.01) video.start = video.currentTime = mediaTime;
+    video.end = Math.max(before, mediaTime + CHUNK_SECONDS);
+    if (isFirst) video.fire("loadeddata");
+    if (video.end > before) target.noteArrival(now, before, video.end);
+    // Steering at each chunk would take half of the sweep's time.
+    if (this.#count % 4 === 0 || Math.abs(video.playbackRate - 1) > 0.2) this.#steer(now);
+  }
+
+  change() {
+    return true;
+  }
+
+  close() {
+    this.video.end = this.video.currentTime;
+  }
+
+  #steer(now) {
+    const { video, target } = this;
+    const { rate, seek } = this.#steering.decide({
+      now,
+      position: video.currentTime,
+      target: target.position(now),
+      margin: target.margin(now),
+      tolerance: target.tolerance,
+      ranges: [[video.start, video.end]],
+      isAudible: true,
+    });
+    video.playbackRate = rate;
+    if (seek !== undefined) video.currentTime = seek;
+  }
+}
