@@ -256,10 +256,13 @@ package final class SiteNode {
             if page.share.followsBudget { output.append(.send(.uplink(budget.state), to: id)) }
         }
         for (id, _) in silent { roster.director.suspendIfAwaited(id, at: now) }
-        for id in candidates.filter({ roster.pages[$0]?.retryDeadline.map { $0 <= now } ?? false }).sorted() {
-            roster.pages[id]?.retryDeadline = now + Self.retryWait
-            roster.director.endSuspension(of: id, at: now)
+        // One page at a time, because the signalling crosses the full uplink.
+        let retries = candidates.compactMap { id in
+            roster.pages[id]?.retryDeadline.map { (time: $0, page: id) }
         }
+        guard let retry = retries.min(by: <), retry.time <= now else { return }
+        roster.pages[retry.page]?.retryDeadline = now + Self.retryWait
+        roster.director.endSuspension(of: retry.page, at: now)
     }
 
     private func updateBudget(at now: Instant) {

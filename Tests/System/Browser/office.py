@@ -140,6 +140,27 @@ def blocked(company, count):
     company.wait("the stalled time", lambda: company.audience()["sites"][0]["stalledMilliseconds"] > 0)
 
 
+def stepping(company, _):
+    """With a GOP of 8 s and two audio tracks, a site steps down together, and up again when its link has recovered."""
+    path = os.path.join(company.folder, "talk.ts")
+    shell("ffmpeg -v error -nostdin -f lavfi -i testsrc2=s=128x72:r=10 -f lavfi -i sine=r=16000 -map 0 -map 1 -map 1 "
+          "-t 300 -c:v libx264 -preset ultrafast -g 80 -tune zerolatency -b:v 480k -maxrate 480k -bufsize 125k "
+          f"-x264-params nal-hrd=cbr -c:a aac -aac_coder fast -b:a 16k -pes_payload_size 0 '{path}'")
+    limit(2)
+    company.serve({"channels": {"show": {"source": path, "peers": True, "renditions": ["36p:100k"]}}})
+    window = open_window(company)
+
+    def change(copies, height):
+        limit(copies)
+        shown = f"pages().every((page) => page.contentDocument.querySelector('video').videoHeight == {height})"
+        company.wait(f"{height} lines", lambda: window.evaluate(shown))
+
+    recover(company, window, "the start", lambda: window.evaluate("add(6)"))
+    recover(company, window, "the link narrows", lambda: change(0.7, 36), most_copies=0.7)
+    recover(company, window, "the link widens", lambda: change(2, 72))
+    assert "altered or replayed" not in company.log()
+
+
 def closed(company, _):
     """The dashboard makes a closed channel's link. That plays without WebSockets, and fits a narrow screen."""
     company.serve(settings(company, access="token", **{"public-url": "https://10.0.1.1:8443"}))
@@ -170,7 +191,7 @@ def closed(company, _):
 
 if __name__ == "__main__":
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    case = {each.__name__: each for each in (thin, blocked, closed)}[sys.argv[2]]
+    case = {each.__name__: each for each in (thin, blocked, stepping, closed)}[sys.argv[2]]
     with Company(sys.argv[1], 1) as opened:
         case(opened, int(sys.argv[3]) if len(sys.argv) > 3 else 12)
         opened.stop()

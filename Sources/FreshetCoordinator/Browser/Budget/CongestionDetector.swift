@@ -31,22 +31,24 @@ struct CongestionDetector {
             replacementDeadline = max(replacementDeadline, now + Self.confirmationTime * 2)
             return Verdict(isCongested: true)
         }
-        if measured.contains(where: {
-            $0.demand.viewerCount > 1 && $0.hasBeenOnTime && table.isOnTime($0.demand.page, at: now)
-        }) {
+        let onTime = measured.filter { $0.hasBeenOnTime && table.isOnTime($0.demand.page, at: now) }.map(
+            \.demand.viewerCount)
+        if onTime.contains(where: { $0 > 1 }) {
             replacementDeadline = min(replacementDeadline, now + Self.confirmationTime)
         }
-        guard let root = behind.filter({ $0.demand.viewerCount > 1 }).map(\.demand.page).min() else {
-            return Verdict()
-        }
+        guard
+            let root = behind.map(\.demand).max(by: { ($0.viewerCount, $0.page) < ($1.viewerCount, $1.page) }
+            ),
+            root.viewerCount > 1
+        else { return Verdict() }
         let start = lateness.flatMap { now - $0.last < Self.confirmationTime ? $0.start : nil } ?? now
         lateness = (start, now)
         if now >= replacementDeadline, now - start >= Self.replacementDelay {
             replacementDeadline = now + Self.replacementInterval
-            return Verdict(slowRoot: root)
+            return Verdict(slowRoot: root.page)
         }
-        let isAnyOnTime = measured.contains { $0.hasBeenOnTime && table.isOnTime($0.demand.page, at: now) }
-        // A feed of a lower rendition can stay on time on a full link.
-        return Verdict(isCongested: now - start >= Self.confirmationTime * (isAnyOnTime ? 2 : 1))
+        // A feed of a lower rendition can stay on time on a full link, so the greater number of viewers decides.
+        guard root.viewerCount > onTime.reduce(0, +) else { return Verdict() }
+        return Verdict(isCongested: now - start >= Self.confirmationTime * (onTime.isEmpty ? 1 : 2))
     }
 }

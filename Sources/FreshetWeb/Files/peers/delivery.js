@@ -76,8 +76,7 @@ export class Delivery {
         listener.connected();
       },
       disconnected: (disconnection) => {
-        if (disconnection.refusal) this.#peers?.close();
-        else this.#peers?.noteDisconnected();
+        this.#peers?.noteDisconnected();
         listener.disconnected(disconnection);
       },
       site: () => this.#share(),

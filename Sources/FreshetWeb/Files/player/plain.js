@@ -23,6 +23,10 @@ export class PlainPlayback {
     this.#usesHLS = Boolean(video.canPlayType("application/vnd.apple.mpegurl"));
   }
 
+  get hasMoreToPlay() {
+    return this.#video.readyState > 2 && !this.#video.ended && !this.#video.error;
+  }
+
   /** Begins at the live edge. */
   restart() {
     this.#start(this.#usesHLS);

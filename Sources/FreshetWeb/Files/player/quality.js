@@ -15,6 +15,8 @@ const HEADROOM = 1.25;
 const LATE = 0.3, FAR_BEHIND = 1, WINDOW = 1;
 /** The least delay is remembered for one to two such spans. */
 const BASE_SPAN = 30;
+/** A page that has lost its links may get new ones within this time, behind the chunks in its queue. */
+const RELINK_TIME = 3;
 const FIRST_WAIT = 4, LONGEST_WAIT = 12;
 /** The wait after a step up that has not lasted for `STABLE`. It doubles. */
 const FIRST_PENALTY = 30, LONGEST_PENALTY = 480, STABLE = 60;
@@ -86,6 +88,7 @@ export class Quality {
   /** @type {Probe | undefined} */
   #probe;
   #probeTime = 0;
+  #linkTime = -Infinity;
   #wait = FIRST_WAIT;
   #penalty = FIRST_PENALTY;
   #stepUpTime = -Infinity;
@@ -135,7 +138,8 @@ export class Quality {
   noteChunk({ gatewayTime, size, hasLinks, isUplinkFull }, now) {
     const index = this.offers.findIndex(({ name }) => name === this.current);
     if (index < 0) return;
-    if (hasLinks) this.#arrivals = [];
+    if (hasLinks) this.#linkTime = now;
+    if (now - this.#linkTime < RELINK_TIME) this.#arrivals = [];
     const rate = this.#overload(now - gatewayTime, size, now);
     const isChanging = this.wanted !== this.current && this.offers.some(({ name }) => name === this.wanted);
     if (this.choice !== "auto") return;

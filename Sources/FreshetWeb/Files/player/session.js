@@ -121,7 +121,7 @@ export class Session {
     video.addEventListener("play", () => this.#isSuspended ? this.#endSuspension() : this.#setPaused(false), options);
     video.addEventListener("loadeddata", () => this.#hasMedia = this.#hasPlayed = true, options);
     video.addEventListener("emptied", () => this.#hasMedia = false, options);
-    for (const name of ["loadeddata", "emptied", "waiting"]) video.addEventListener(name, () => this.#show(), options);
+    for (const name of ["loadeddata", "emptied", "waiting", "ended"]) video.addEventListener(name, () => this.#show(), options);
     this.#show();
   }
 
@@ -332,7 +332,7 @@ export class Session {
         isConnected: this.#isConnected,
         undecodable: this.#codecs.undecodable(this.#run?.source ?? []),
         isHopeless: this.#isHopeless,
-        isPlayingOn: !this.#isPaused && Boolean(this.#playback?.hasMoreToPlay),
+        isPlayingOn: !this.#isPaused && Boolean((this.#plain ?? this.#playback)?.hasMoreToPlay),
         hasMedia: this.#isPaused || this.#hasMedia,
         hasPlayed: this.#hasPlayed,
         isFrozen: this.#stalls.isFrozen,

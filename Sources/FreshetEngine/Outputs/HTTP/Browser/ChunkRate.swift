@@ -11,6 +11,8 @@ struct ChunkRate {
 
     /// A chunk with the time `microseconds` follows `byteCount` bytes of the run.
     mutating func noteChunk(at microseconds: Int64, after byteCount: Int, isKeyframe: Bool) {
+        // The first keyframe would make the early estimates too high.
+        guard byteCount > 0 else { return }
         guard let start else { return self.start = (microseconds, byteCount) }
         let span = microseconds - start.microseconds
         let endsSpan = isKeyframe && span >= Self.spanMicroseconds
