@@ -236,7 +236,10 @@ package final class SiteNode {
         } else if budget.table.isOnTime(parent, at: now) {
             isAtFault = now - (meter.onTimeSince ?? now) > Self.supplyTime
         } else {
-            isAtFault = meter.silence(at: now) > Self.supplyTime && roster.pages[parent]?.isSilent == true
+            // After an outage, TCP may retransmit to the child well before it does to the parent.
+            isAtFault =
+                min(now - start, meter.silence(at: now)) > Self.supplyTime
+                && roster.pages[parent]?.isSilent == true
         }
         if isAtFault { noteFailure(.late, of: link, by: id, at: now) }
     }

@@ -50,7 +50,7 @@ struct SiteSettings: Sendable {
             site.subnets.append(subnet)
         }
         site.allowsPeers = try settings.value("peers", as: .flag) != .flag(false)
-        if case .bitRate(let rate)? = try settings.value("uplink", as: .bitRate) { site.uplink = rate }
+        site.uplink = try settings.value("uplink") { text throws(StageError) in try uplink(text, of: name) }
         site.gateway = try settings.value("gateway") { text throws(StageError) in
             try gatewayURL(text, isSecure: isSecure)
         }
@@ -59,6 +59,17 @@ struct SiteSettings: Sendable {
             throw .usage("site \(name) needs subnets, such as [\"10.1.0.0/16\"]", at: member.location)
         }
         return site
+    }
+
+    /// A small number is a forgotten unit, or a zero that is meant as no limit.
+    private static func uplink(_ text: String, of site: String) throws(StageError) -> Int {
+        let parameter = StageParameter("uplink", .bitRate, default: "", "")
+        guard case .bitRate(let rate) = try ParameterReader.read(text, as: parameter, of: "site \(site)"),
+            rate >= 100_000
+        else {
+            throw .usage("uplink must be 100k or more, such as 20M, not '\(text)'; leave it out for no limit")
+        }
+        return rate
     }
 
     private static func gatewayURL(_ text: String, isSecure: Bool) throws(StageError) -> String {

@@ -42,7 +42,8 @@ function problem(office, first, needsSource) {
   if (untold) return `page ${untold.number} waits, and says "${untold.sentence}"`;
   const rate = (gateway.chunkSize - first.size) / span;
   const needed = treeCount + alone.length;
-  if (rate > plan.rate * (1.1 * needed + 0.15)) return `the uplink carries ${(rate / plan.rate).toFixed(1)} copies, not ${needed}`;
+  const copies = rate / plan.rate;
+  if (copies > 1.1 * needed + 0.15) return `the uplink carries ${copies.toFixed(1)} copies, not ${needed}`;
   if (rate * 8 > plan.limit * 1.1) return "the stated limit is exceeded";
   const lower = [...sharing, ...alone].find((tab) => tab.session?.run?.name !== "source");
   if (needsSource && needed <= fitting(plan.rate) && lower) return `page ${lower.number} stays on a lower rendition`;

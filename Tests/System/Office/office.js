@@ -85,8 +85,11 @@ export class Office {
   open(count, seconds) {
     const { plan, random } = this;
     for (let index = 0; index < count; index++) {
-      const traits = { isBlocked: random() < plan.blocked, declines: random() < plan.declining, isMetered: random() < plan.metered };
-      const tab = new Tab(this, traits);
+      const tab = new Tab(this, {
+        isBlocked: random() < plan.blocked,
+        declines: random() < plan.declining,
+        isMetered: random() < plan.metered,
+      });
       const play = () => new Player(tab).open("https://gateway/show/");
       this.tabs.push(tab);
       time.after(random() * seconds, undefined, () => new Connection(this.uplink, tab).down(PAGE_SIZE, play));

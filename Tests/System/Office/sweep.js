@@ -95,7 +95,8 @@ for (const seed of seeds) {
   }
 }
 for (const [fault, times] of Object.entries(recoveries).sort()) {
-  const [median, high, longest] = [0.5, 0.9, 1].map((share) => times.sort((a, b) => a - b)[Math.ceil(share * times.length) - 1]);
+  times.sort((a, b) => a - b);
+  const [median, high, longest] = [0.5, 0.9, 1].map((share) => times[Math.ceil(share * times.length) - 1]);
   console.log(`${fault}: recovery in ${median.toFixed(1)} s; 90 % in ${high.toFixed(1)} s; longest ${longest.toFixed(1)} s`);
 }
 console.log(`office sweep: ${passedCount} of ${seeds.length} seeds passed`);

@@ -12,6 +12,7 @@ Deno.test("each reason for no picture has a sentence", () => {
   match(say("live", { hasMedia: false }), /^Starting/);
   match(say("live", { isFrozen: true }), /has stopped/);
   match(say("live", { isFrozen: true, isUplinkFull: true }), /is full/);
+  match(say("live", { isFrozen: true, isUplinkFull: true, hasDeclined: true }), /Turn sharing on/);
   match(say("waiting"), /has not begun/);
   match(say("waiting", { hasPlayed: true }), /has paused or ended/);
   match(say("away"), /has paused or ended/);

@@ -12,6 +12,7 @@ import Testing
         ("sites: { a: { subnet: '10.1.0.0/16' } }", "did you mean subnets?"),
         ("sites: ['a']", "must be an object"),
         ("sites: { a: { subnets: '10.1.0.0/16', uplink: 'fast' } }", "a bit rate"),
+        ("sites: { a: { subnets: '10.1.0.0/16', uplink: 20 } }", "100k or more"),
         ("sites: { other: { subnets: '10.1.0.0/16' } }", "is not 'other'"),
         (
             "sites: { a: { subnets: '10.1.0.0/16' }, b: { subnets: '10.1.2.3/16' } }",

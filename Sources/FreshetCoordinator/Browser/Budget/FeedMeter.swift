@@ -58,6 +58,11 @@ struct FeedMeter {
         unacknowledged.removeFirst(arrived.count)
         leastRoundTrip = min(leastRoundTrip ?? .milliseconds(700), now - last.sentAt)
         let delay = unacknowledged.first.map { now - $0.dueAt - roundTrip } ?? last.sentAt - last.dueAt
+        // A trend does not span an outage.
+        if !hasRecentSample(at: now) {
+            samples = []
+            onTimeSince = nil
+        }
         samples.append(Sample(time: now, delay: delay, total: last.total))
         while samples.count > 2, now - samples[1].time >= Self.span { samples.removeFirst() }
         onTimeSince = delay < Self.lateDelay ? onTimeSince ?? now : nil

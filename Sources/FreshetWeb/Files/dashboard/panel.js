@@ -149,7 +149,8 @@ export class Panel {
    * @param {Detail} detail
    * @param {() => boolean} isCurrent
    */
-  async #readSections({ paths: { log, viewers, tree, sites, link }, viewerCount, totals, links = [], isClosed = false }, isCurrent) {
+  async #readSections({ paths, viewerCount, totals, links = [], isClosed = false }, isCurrent) {
+    const { log, viewers, tree, sites, link } = paths;
     if (!byId("sections").offsetParent) return;
     /** @type {(id: string, isWanted: unknown, read: () => Promise<void>) => Promise<void>} */
     const section = async (id, isWanted, read) => {

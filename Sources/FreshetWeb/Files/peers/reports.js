@@ -28,8 +28,9 @@ export class Reports {
     if (now() - this.#time < INTERVAL) return;
     const { home, active, lacksPermission } = gateways;
     const { stalls, stalled, delay } = this.#playback();
-    const report = { type: "report", peerBytes: this.peerBytes, stalls, stalled: milliseconds(stalled), delay: milliseconds(delay) };
-    if (home.site) home.feed.send({ ...report, localBytes: this.localBytes, lacksPermission: lacksPermission || undefined });
+    const { peerBytes, localBytes } = this;
+    const report = { type: "report", peerBytes, stalls, stalled: milliseconds(stalled), delay: milliseconds(delay) };
+    if (home.site) home.feed.send({ ...report, localBytes, lacksPermission: lacksPermission || undefined });
     if (active !== home && active?.site) active.feed.send(report);
     this.#time = now();
     this.peerBytes = 0;

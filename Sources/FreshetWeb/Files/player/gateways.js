@@ -73,7 +73,8 @@ export class Gateways {
 
   /** True when the site's gateway has never answered, and the browser has not allowed access to the local network. */
   get lacksPermission() {
-    return this.active === this.home && this.#local?.feed.hasOpened === false && (this.#permission?.state ?? "granted") !== "granted";
+    const isUnreachable = this.active === this.home && this.#local?.feed.hasOpened === false;
+    return isUnreachable && (this.#permission?.state ?? "granted") !== "granted";
   }
 
   close() {

@@ -18,6 +18,7 @@
  * @property {boolean} hasPlayed The page has had media. A gateway that has restarted does not know that.
  * @property {boolean} isFrozen Playback stands still while the programme runs.
  * @property {boolean} isUplinkFull
+ * @property {boolean} hasDeclined The viewer has switched sharing off.
  */
 
 /** @param {string} text */
@@ -42,7 +43,10 @@ export function sentence(facts) {
   const problem = names && `This browser cannot decode the ${names}`;
   if (status.state === "unavailable") return `${problem ? `${problem}, and` : "It cannot be played:"} ${status.reason}.`;
   if (isHopeless) return `${problem}. Try another browser.`;
-  if (isFrozen && facts.isUplinkFull) return "Your network's connection is full. The programme will play here when it can.";
+  if (isFrozen && facts.isUplinkFull) {
+    const advice = facts.hasDeclined ? "Turn sharing on to watch with others." : "The programme will play here when it can.";
+    return `Your network's connection is full. ${advice}`;
+  }
   if (isFrozen) return "The picture has stopped. Waiting for the stream…";
   return hasMedia ? "" : "Starting…";
 }

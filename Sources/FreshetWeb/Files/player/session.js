@@ -302,7 +302,9 @@ export class Session {
   #report() {
     const video = this.#video;
     if (this.#status?.state !== "live") return { stalls: 0 };
-    if (!this.#playback || video.paused || video.readyState <= 2 || this.#origin === undefined) return this.#takeStalls();
+    const isPlaying = this.#playback && !video.paused && video.readyState > 2 && !this.#stalls.isFrozen;
+    // A stall is counted once it is over, because it may be the source's end.
+    if (!isPlaying || this.#origin === undefined) return { stalls: 0, stalled: this.#stalls.take() };
     return { ...this.#takeStalls(), delay: now() - this.#origin - video.currentTime };
   }
 
@@ -336,6 +338,7 @@ export class Session {
         hasMedia: this.#isPaused || this.#hasMedia,
         hasPlayed: this.#hasPlayed,
         isFrozen: this.#stalls.isFrozen,
+        hasDeclined: this.#delivery.offersSharing && !this.#consents,
         isUplinkFull: this.#delivery.uplink === "full",
       }),
     });

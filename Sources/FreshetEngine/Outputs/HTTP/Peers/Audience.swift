@@ -118,7 +118,8 @@ package final class Audience: Sendable {
                 != nil
         }
         guard isFull != wasFull else { return }
-        let news = isFull ? "is full; its pages may stall, step down or wait" : "is no longer full"
+        let setting = site.uplink.map { " (uplink is set to \($0 / 1000)k)" } ?? ""
+        let news = isFull ? "is full\(setting); its pages may stall, step down or wait" : "is no longer full"
         board.notices.post("the uplink of site \(site.id) \(news)", mayRepeat: true)
     }
 
