@@ -52,7 +52,8 @@ step-sweep() {
 step-web() {
     DENO_NO_UPDATE_CHECK=1 DENO_DIR=$PWD/.build/deno .build/tools/bin/deno test --no-check --no-config Tests/System/Web
 }
-step-office() { Tests/System/Office/sweep 1..50; }
+# The single seeds have frozen pages that return, slow roots in a row, 300 pages without UDP, and probes that collide.
+step-office() { Tests/System/Office/sweep 1..40 109 118 414 785 856; }
 step-host() { run_tests --filter "$host_tests"; }
 step-races() { Tests/System/Scripts/races; }
 step-allocations() { .build/release/allocation-check && .build/release/coding-bench; }

@@ -255,7 +255,7 @@ package struct BrowserDirector {
                 && [link.parent, link.child].contains { pages[$0]?.conduct.isSilent == false }
         }
         guard isAwaited else { return }
-        pages[id]?.conduct.suspend(at: now)
+        pages[id]?.conduct.suspendUntilReport(at: now)
         place(id, at: now)
     }
 

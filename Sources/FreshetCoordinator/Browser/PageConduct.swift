@@ -57,6 +57,12 @@ struct PageConduct {
         leafDeadline = max(leafDeadline ?? now, now + span + .seconds(10))
     }
 
+    /// It is frozen or cut off. It stays out of the trees until its next report, and returns as a leaf.
+    mutating func suspendUntilReport(at now: Instant) {
+        absenceDeadline = max(absenceDeadline ?? now, now)
+        suspendForwarding(at: now)
+    }
+
     /// Ends the suspensions that are over. Returns whether there were any.
     mutating func expire(at now: Instant) -> Bool {
         let before = (leafDeadline, absenceDeadline)

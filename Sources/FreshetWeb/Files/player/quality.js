@@ -82,6 +82,7 @@ export class Quality {
   /** `auto`, or the rendition that the viewer has chosen. */
   choice = "auto";
   #request;
+  #random;
   /** The chunks of the last `WINDOW`, and one more. @type {{ time: number, delay: number, size: number }[]} */
   #arrivals = [];
   #base = { least: Infinity, former: Infinity, end: 0 };
@@ -93,8 +94,12 @@ export class Quality {
   #penalty = FIRST_PENALTY;
   #stepUpTime = -Infinity;
 
-  /** @param {(message: { type: string, [name: string]: unknown }) => void} request Sends a message to the gateway. */
-  constructor(request) {
+  /**
+   * @param {(message: { type: string, [name: string]: unknown }) => void} request Sends a message to the gateway.
+   * @param {() => number} random From 0 to 1. Pages that probe one link at the same time all fail.
+   */
+  constructor(request, random = () => 0.5) {
+    this.#random = random;
     this.#request = request;
   }
 
@@ -209,7 +214,8 @@ export class Quality {
    */
   #conclude(higher, now) {
     this.#wait = higher ? FIRST_WAIT : Math.min(this.#wait * 2, LONGEST_WAIT);
-    [this.#probe, this.#probeTime] = [undefined, now + this.#wait];
+    this.#probe = undefined;
+    this.#probeTime = now + this.#wait * (0.5 + this.#random());
     if (!higher) return;
     this.#stepUpTime = now;
     this.#want(higher.name);

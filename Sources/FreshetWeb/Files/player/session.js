@@ -71,7 +71,7 @@ export class Session {
   /** The page's time at which the gateway had media time 0. @type {number | undefined} */
   #origin;
   #reportedStallCount = 0;
-  #quality = new Quality((request) => this.#delivery.requestQuality(request));
+  #quality = new Quality((request) => this.#delivery.requestQuality(request), Math.random);
   /** What is added to the run's times, so that they continue those of the renditions before. */
   #offset = 0;
   /** The same for the next run, if that is another rendition. @type {number | undefined} */
