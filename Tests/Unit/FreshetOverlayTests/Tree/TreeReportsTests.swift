@@ -25,9 +25,11 @@ import Testing
         var reports = TreeReports()
         reports.send(childCount: 0, coordinate: nil, uplinkKilobits: 0, in: &state)
         var congestion = CongestionReport()
-        reports.setCongestion(congestion, now: at(10))
+        state.now = at(10)
+        reports.setCongestion(congestion, in: &state)
         congestion.isCongested = true
-        reports.setCongestion(congestion, now: at(20))
+        state.now = at(20)
+        reports.setCongestion(congestion, in: &state)
         #expect(reports.deadline == at(20))
     }
 
