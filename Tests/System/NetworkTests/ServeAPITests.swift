@@ -112,8 +112,20 @@ import Testing
             let outcome = try await run("promtool", words.dropLast() + [Repository.path(words[2])])
             #expect(outcome.status == 0, "\(outcome) \(outcome.output)")
         }
-        let served = try await Served("channels: { a: '\(Place.local().url())' }", in: scratch)
+        let served = try await Served(
+            "channels: { a: { source: '\(Place.local().url())', peers: true } }", in: scratch)
         try await served.channel("a") { $0["health"] != nil }
+        // A site has metrics from its first page on.
+        let page = #"""
+            exec 3<>/dev/tcp/127.0.0.1/$0
+            printf '%s\r\n' 'GET /a/live HTTP/1.1' 'Host: a' 'Connection: Upgrade' 'Upgrade: websocket' \
+                'Sec-WebSocket-Version: 13' 'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==' '' >&3
+            read -r <&3
+            printf '\x81\xa1\0\0\0\0{"type":"share","mode":"forward"}' >&3
+            until curl -s "$1" | grep -q '^freshet_site_viewers'; do sleep 0.1; done
+            """#
+        let visit = try await run("bash", ["-c", page, "\(served.port)", served.url("/metrics")], within: 30)
+        #expect(visit.status == 0)
         let metrics = try await served.request("/metrics").body.split(separator: "\n")
         let (text, tests) = (
             try Repository.text(rules), try Repository.text("Tests/Support/Fixtures/alerts-test.yml")
