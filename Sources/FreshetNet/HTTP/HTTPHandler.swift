@@ -48,7 +48,7 @@ package struct HTTPRequest: Sendable {
     /// True for GET and HEAD.
     package var isReading: Bool { method == .get || method == .head }
 
-    /// True when `Accept-Encoding` names gzip with a weight above zero (RFC 9110 /// The token of `Auth12.5.3).
+    /// True when `Accept-Encoding` names gzip with a weight above zero (RFC 9110 §12.5.3).
     package var acceptsGzip: Bool {
         acceptEncoding.lowercased().filter { !$0.isWhitespace }.split(separator: ",").contains { coding in
             coding == "gzip"
