@@ -191,6 +191,11 @@ class Company(ExitStack):
             time.sleep(0.2)
 
 
+def block_udp(host: str) -> None:
+    shell(f"ip netns exec {host} nft 'add table inet t; add chain inet t c {{ type filter hook input priority 0; }}; "
+          "add rule inet t c meta l4proto udp drop'")
+
+
 def uplink_bytes(site: int) -> int:
     return int(json.loads(shell(f"ip -s -j link show up{site}"))[0]["stats64"]["tx"]["bytes"])
 

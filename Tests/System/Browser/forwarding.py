@@ -14,7 +14,7 @@ import sys
 import time
 
 sys.dont_write_bytecode = True
-from company import API_TOKEN, GATEWAY, Company, http_bytes, shell, uplink_bytes  # noqa: E402
+from company import API_TOKEN, GATEWAY, Company, block_udp, http_bytes, shell, uplink_bytes  # noqa: E402
 
 SITES = {"one": {"subnets": ["10.1.0.0/16"]}, "two": {"subnets": ["10.2.0.0/16"]}}
 
@@ -129,8 +129,7 @@ def sites(company):
 def blocked(company):
     """No UDP in the first site, and no peers in the second; then the switch, and a reload that allows them."""
     for host in ("a1", "b1"):
-        shell(f"ip netns exec {host} nft 'add table inet t; add chain inet t c {{ type filter hook input priority 0; }}; "
-              "add rule inet t c meta l4proto udp drop'")
+        block_udp(host)
     settings = {"sites": SITES | {"two": SITES["two"] | {"peers": False}},
                 "channels": {"show": {"source": clip(company), "peers": True}}}
     service = company.serve(settings)

@@ -12,7 +12,7 @@ import sys
 import time
 
 sys.dont_write_bytecode = True
-from company import API_TOKEN, GATEWAY, Company, shell, uplink_bytes  # noqa: E402
+from company import API_TOKEN, GATEWAY, Company, block_udp, shell, uplink_bytes  # noqa: E402
 
 # What one copy of the clip takes on the wire.
 COPY_KILOBITS = 560
@@ -47,11 +47,6 @@ def settings(company, **more):
 def limit(copies):
     shell("ip link set up1 gso_max_segs 1; "
           f"tc qdisc replace dev up1 root tbf rate {round(copies * COPY_KILOBITS)}kbit burst 16k latency 100ms")
-
-
-def block_udp():
-    shell("ip netns exec a1 nft 'add table inet t; add chain inet t c { type filter hook input priority 0; }; "
-          "add rule inet t c meta l4proto udp drop'")
 
 
 def open_window(company):
@@ -127,7 +122,7 @@ def thin(company, count):
 
 def blocked(company, count):
     """Without UDP, all play on a wide link. On a thin one some go on, and the others and the operator are told."""
-    block_udp()
+    block_udp("a1")
     company.serve(settings(company, sites={"oslo": {"subnets": ["10.1.0.0/16"]}}))
     window = open_window(company)
     recover(company, window, "the start", lambda: window.evaluate(f"add({count})"), most_copies=2 * count)
