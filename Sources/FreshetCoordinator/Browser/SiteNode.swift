@@ -14,7 +14,7 @@ package final class SiteNode {
     package enum Output: Equatable, Sendable {
         case send(PeerMessage, to: PageID)
         case pad(PageID, byteCount: Int)
-        /// Look at ``grant(of:at:)`` for the pages that had none.
+        /// Look at ``grant(of:)`` for the pages that had none.
         case wake
     }
 
@@ -132,11 +132,10 @@ package final class SiteNode {
     }
 
     /// Which chunks page `id` may be sent; `nil` for none.
-    package func grant(of id: PageID, at now: Instant) -> FeedGrant? {
+    package func grant(of id: PageID) -> FeedGrant? {
         guard roster.pages[id]?.share.followsBudget == true else { return .unlimited }
         let request = roster.pages[id]?.request
-        return request == .parked
-            ? nil : budget.grant(of: id, isContinuing: request == .continuation, at: now)
+        return request == .parked ? nil : budget.grant(of: id, isContinuing: request == .continuation)
     }
 
     /// Where page `id` gets the stream, with its parent and its depth.

@@ -100,8 +100,8 @@ struct OfficeGateway {
     }
 
     private mutating func writeGrants(into writer: inout JSONWriter, at now: Instant) {
-        for page in asking.union(grants.keys).filter({ node.grant(of: $0, at: now) != grants[$0] }).sorted() {
-            grants[page] = selections[page] == nil ? nil : node.grant(of: page, at: now)
+        for page in asking.union(grants.keys).filter({ node.grant(of: $0) != grants[$0] }).sorted() {
+            grants[page] = selections[page] == nil ? nil : node.grant(of: page)
             writer.entry(for: page) { writer in
                 guard let grant = grants[page] else { return writer.member("grant", false) }
                 writer.object("grant") { writer in

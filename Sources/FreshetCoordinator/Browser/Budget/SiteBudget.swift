@@ -42,7 +42,7 @@ struct SiteBudget {
     }
 
     /// What `page` may be sent; `nil` for nothing. One that `isContinuing` lacks only the newest chunks.
-    func grant(of page: PageID, isContinuing: Bool, at now: Instant) -> FeedGrant? {
+    func grant(of page: PageID, isContinuing: Bool) -> FeedGrant? {
         guard let feed = table.feeds[page] else { return nil }
         var grant = FeedGrant()
         guard feed.startedAt != nil else {

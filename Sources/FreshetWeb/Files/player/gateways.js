@@ -1,5 +1,6 @@
 // @ts-check
 // Takes the feed from the gateway of the page's site while that works, and else from the gateway of its link.
+import { now } from "./clock.js";
 import { Feed } from "./feed.js";
 
 /** @import { Chunk } from "./chunk.js" */
@@ -140,14 +141,14 @@ export class Gateways {
     clearInterval(this.#checking);
     this.#local?.feed.close();
     this.#local = url === undefined || url === this.home.url ? undefined : this.#open(url);
-    this.#health = { isWell: false, since: performance.now() / 1000 };
+    this.#health = { isWell: false, since: now() };
     if (!this.#local) return;
     this.#checking = setInterval(() => this.#choose(), 500);
     localNetworkPermission().then((permission) => this.#permission = permission);
   }
 
   #choose() {
-    const next = this.#best(performance.now() / 1000), before = this.active;
+    const next = this.#best(), before = this.active;
     if (next === before) return;
     this.active = next;
     before?.feed.send({ type: "stop" });
@@ -157,14 +158,13 @@ export class Gateways {
     this.#listener.status(next.status);
   }
 
-  /** @param {number} now */
-  #best(now) {
+  #best() {
     const home = this.home.status ? this.home : undefined, local = this.#local;
     if (!local || (home && local.hasRefused)) return home;
     const isThere = Boolean(local.status) && local.feed.isResponsive;
     const isWell = isThere && (local.status?.state === "live" || !["live", "ended"].includes(home?.status?.state ?? ""));
-    if (isWell !== this.#health.isWell) this.#health = { isWell, since: now };
-    const elapsed = now - this.#health.since;
+    if (isWell !== this.#health.isWell) this.#health = { isWell, since: now() };
+    const elapsed = now() - this.#health.since;
     if (!home) return isThere ? local : undefined;
     if (this.active === home) return isWell && elapsed > RETURN_DELAY ? local : home;
     if (isWell) return local;

@@ -8,19 +8,16 @@ const RETRY_DELAY = 2, PROGRESS_TIMEOUT = 15;
 export class PlainPlayback {
   #video;
   #start;
-  #usesHLS;
   #progress = { time: now(), position: 0 };
   #checking = setInterval(() => this.#check(), 500);
 
   /**
    * @param {HTMLVideoElement} video
-   * @param {(usesHLS: boolean) => void} start Plays HLS or MP4, if there is anything to play.
+   * @param {() => void} start Plays HLS or MP4, if there is anything to play.
    */
   constructor(video, start) {
     this.#video = video;
     this.#start = start;
-    // HLS has the renditions, and passes a proxy that holds back whole responses.
-    this.#usesHLS = Boolean(video.canPlayType("application/vnd.apple.mpegurl"));
   }
 
   get hasMoreToPlay() {
@@ -29,7 +26,7 @@ export class PlainPlayback {
 
   /** Begins at the live edge. */
   restart() {
-    this.#start(this.#usesHLS);
+    this.#start();
     this.#progress = { time: now(), position: this.#video.currentTime };
   }
 

@@ -1,6 +1,7 @@
 // @ts-check
 // Plays the chunks of one run in a video element, near a target.
 import { Buffers } from "./buffers.js";
+import { now } from "./clock.js";
 import { Steering } from "./steering.js";
 
 /** @import { Chunk } from "./chunk.js" */
@@ -25,7 +26,7 @@ export class Playback {
   #isUnderWay = false;
   #playedTime = 0;
   /** The position at the last chunk, and when that came. */
-  #last = { position: 0, time: performance.now() / 1000 };
+  #last = { position: 0, time: now() };
   #stuckTime = 0;
   /** When each track last had a fragment. */
   #arrivals;
@@ -47,7 +48,7 @@ export class Playback {
     const options = { signal: this.#closing.signal };
     video.addEventListener("error", () => this.#fail(video.error?.message ?? ""), options);
     video.addEventListener("waiting", () => this.#noteWait(), options);
-    video.addEventListener("seeked", () => this.#steering.noteSeeked(performance.now() / 1000), options);
+    video.addEventListener("seeked", () => this.#steering.noteSeeked(now()), options);
     // Timers are throttled in hidden tabs; these events and the chunks are not.
     video.addEventListener("timeupdate", () => this.#steer(), options);
     this.#buffers = new Buffers(video, tracks, initialization, {
@@ -59,17 +60,17 @@ export class Playback {
   /** @param {Chunk} chunk */
   append(chunk) {
     this.#buffers.append(chunk);
-    const video = this.#video, now = performance.now() / 1000;
+    const video = this.#video, time = now();
     const played = video.currentTime - this.#last.position;
-    if (played > 0 && played < 2 * (now - this.#last.time) + 0.1 && !video.seeking) {
+    if (played > 0 && played < 2 * (time - this.#last.time) + 0.1 && !video.seeking) {
       this.#playedTime += played;
       this.#isUnderWay = true;
     }
-    for (const kind of this.#arrivals.keys()) if (chunk[kind].length > 0) this.#arrivals.set(kind, now);
-    const isTrackAway = now - Math.min(...this.#arrivals.values()) > 1;
+    for (const kind of this.#arrivals.keys()) if (chunk[kind].length > 0) this.#arrivals.set(kind, time);
+    const isTrackAway = time - Math.min(...this.#arrivals.values()) > 1;
     const isExcused = played !== 0 || isTrackAway || video.paused || video.playbackRate === 0 || document.hidden;
-    this.#stuckTime = isExcused ? 0 : this.#stuckTime + Math.min(now - this.#last.time, 0.1);
-    this.#last = { position: video.currentTime, time: now };
+    this.#stuckTime = isExcused ? 0 : this.#stuckTime + Math.min(time - this.#last.time, 0.1);
+    this.#last = { position: video.currentTime, time };
     if (this.#stuckTime > STUCK_LIMIT) this.#fail("playback stands still");
   }
 
@@ -108,7 +109,7 @@ export class Playback {
   }
 
   #noteWait() {
-    if (this.#isUnderWay && !this.#video.seeking) this.#target.noteStall(performance.now() / 1000, this.#ahead);
+    if (this.#isUnderWay && !this.#video.seeking) this.#target.noteStall(now(), this.#ahead);
     this.#isUnderWay = false;
   }
 
@@ -117,30 +118,30 @@ export class Playback {
     const { buffered } = this.#video;
     const end = buffered.length > 0 ? buffered.end(buffered.length - 1) : undefined;
     if (end !== undefined && end !== this.#bufferEnd) {
-      this.#target.noteArrival(performance.now() / 1000, this.#bufferEnd ?? end, end);
+      this.#target.noteArrival(now(), this.#bufferEnd ?? end, end);
     }
     this.#bufferEnd = end;
     this.#steer();
   }
 
   #steer() {
-    const video = this.#video, { buffered } = video, now = performance.now() / 1000;
-    const target = this.#target.position(now);
+    const video = this.#video, { buffered } = video, time = now();
+    const target = this.#target.position(time);
     if (target === undefined || buffered.length === 0 || video.readyState === 0) return;
     /** @type {[number, number][]} */
     const ranges = Array.from({ length: buffered.length }, (_, index) => [buffered.start(index), buffered.end(index)]);
     // A seek into buffered media ends by itself.
     if (video.seeking && ranges.some(([from, to]) => video.currentTime >= from && video.currentTime < to)) return;
     const { rate, keepsPitch = false, seek, hasUnderrun } = this.#steering.decide({
-      now,
+      now: time,
       position: video.currentTime,
       target,
-      margin: this.#target.margin(now),
+      margin: this.#target.margin(time),
       tolerance: this.#target.tolerance,
       ranges,
       isAudible: this.hasAudio && !video.muted,
     });
-    if (hasUnderrun && this.#isUnderWay) this.#target.noteUnderrun(now, this.#ahead);
+    if (hasUnderrun && this.#isUnderWay) this.#target.noteUnderrun(time, this.#ahead);
     if (video.preservesPitch !== keepsPitch) video.preservesPitch = keepsPitch;
     if (video.playbackRate !== rate) video.playbackRate = rate;
     if (seek !== undefined) [video.currentTime, this.#isUnderWay] = [seek, false];

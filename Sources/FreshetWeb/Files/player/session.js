@@ -157,7 +157,7 @@ export class Session {
   #usePlain(isWanted) {
     if (isWanted === Boolean(this.#plain)) return;
     this.#plain?.close();
-    this.#plain = isWanted ? new PlainPlayback(this.#video, (usesHLS) => this.#playPlain(usesHLS)) : undefined;
+    this.#plain = isWanted ? new PlainPlayback(this.#video, () => this.#playPlain()) : undefined;
   }
 
   get #hasAudio() {
@@ -201,10 +201,11 @@ export class Session {
     this.#show();
   }
 
-  /** @param {boolean} usesHLS */
-  #playPlain(usesHLS) {
+  #playPlain() {
     if (this.#status?.state !== "live" || this.#isPaused || this.#isSuspended) return;
     const playlist = this.#quality.offers.length > 0 ? "master.m3u8" : "index.m3u8";
+    // HLS has the renditions, and passes a proxy that holds back whole responses.
+    const usesHLS = this.#video.canPlayType("application/vnd.apple.mpegurl") !== "";
     this.#video.src = this.#url(usesHLS ? playlist : "stream.mp4");
     this.#play();
   }

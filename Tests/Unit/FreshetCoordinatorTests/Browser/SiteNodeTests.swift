@@ -11,7 +11,7 @@ import Testing
     private var pages: [Int] = []
     private var sentTotal = 0
 
-    private var granted: [Int] { pages.filter { node.grant(of: $0, at: now) != nil } }
+    private var granted: [Int] { pages.filter { node.grant(of: $0) != nil } }
 
     @discardableResult
     private func add(

@@ -53,11 +53,7 @@ enum BrowserMessage {
         }
     }
 
-    static func peer(_ message: PeerMessage) -> WebSocketMessage {
-        var writer = JSONWriter()
-        writer.object(message.write)
-        return WebSocketMessage(writer.bytes, isText: true)
-    }
+    static func peer(_ message: PeerMessage) -> WebSocketMessage { object(message.write) }
 
     /// The next run is of `rendition`. With the shift added, its times continue those of the last.
     static func change(to rendition: Rendition, shiftMicroseconds: Int64) -> WebSocketMessage {
@@ -92,11 +88,15 @@ enum BrowserMessage {
 
     /// A JSON object with `type` and `members`.
     private static func text(_ type: String, _ members: (inout JSONWriter) -> Void) -> WebSocketMessage {
-        var writer = JSONWriter()
-        writer.object { writer in
+        object { writer in
             writer.member("type", type)
             members(&writer)
         }
+    }
+
+    private static func object(_ members: (inout JSONWriter) -> Void) -> WebSocketMessage {
+        var writer = JSONWriter()
+        writer.object(members)
         return WebSocketMessage(writer.bytes, isText: true)
     }
 

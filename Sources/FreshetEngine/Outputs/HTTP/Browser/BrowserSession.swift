@@ -120,7 +120,7 @@ final class BrowserSession: WebSocketSession {
     }
 
     private func nextOfRun(now: Instant) -> WebSocketMessage? {
-        let grant = isRefused ? nil : member.grant(at: now)
+        let grant = isRefused ? nil : member.grant
         guard member.mediaByteCount < grant?.byteLimit ?? .max else { return nil }
         var message = reader.next(grant, now: now)
         while isRefused, message?.isText == false { message = reader.next(grant, now: now) }

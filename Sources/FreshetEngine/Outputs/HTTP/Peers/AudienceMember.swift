@@ -90,9 +90,9 @@ final class AudienceMember {
     }
 
     /// Which chunks the page may be sent; `nil` for none.
-    func grant(at now: Instant) -> FeedGrant? {
+    var grant: FeedGrant? {
         guard let place else { return .unlimited }
-        return place.site.withNode { $0.grant(of: place.id, at: now) }
+        return place.site.withNode { $0.grant(of: place.id) }
     }
 
     /// The page is sent a chunk or padding of `byteCount` bytes, which the gateway has had since `dueAt`.
