@@ -83,11 +83,12 @@ package final class SiteNode {
         if selection.current == page.selection.current {
             selection.rate = selection.rate ?? page.selection.rate
         }
-        guard selection != page.selection else { return page.rendition }
-        roster.pages[id]?.selection = selection
-        assignRendition(to: id)
-        roster.place(id, at: now)
-        reconsider(id)
+        if selection != page.selection {
+            roster.pages[id]?.selection = selection
+            assignRendition(to: id)
+            roster.place(id, at: now)
+            reconsider(id)
+        }
         return roster.pages[id]?.rendition ?? .source
     }
 

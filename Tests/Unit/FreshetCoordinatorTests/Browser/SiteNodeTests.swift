@@ -97,4 +97,15 @@ import Testing
         pass(seconds: 5, fed: hasStream ? [1] : [], also: (.starved(link: 90), 2))
         #expect(node.position(of: 2).state == (hasStream ? .gateway : .peer))
     }
+
+    @Test func `a page leaves a rendition as soon as it is no longer offered`() throws {
+        add(.forward)
+        var selection = PageSelection()
+        selection.wanted = try #require(Rendition(height: 360))
+        let offers = [
+            RenditionOffer(.source, kilobits: 1000), RenditionOffer(selection.wanted, kilobits: 300),
+        ]
+        #expect(node.select(selection, offers: offers, for: 1, at: now) == selection.wanted)
+        #expect(node.select(selection, offers: [], for: 1, at: now) == .source)
+    }
 }
