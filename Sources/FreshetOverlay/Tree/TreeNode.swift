@@ -177,7 +177,7 @@ public struct TreeNode: ~Copyable {
             guard let link = child.inside.flatMap({ link(to: $0) }) ?? link(to: child.address) else {
                 return nat.expectChild(child, in: &state)
             }
-            downstream.slots.note(child, for: link, in: &state)
+            downstream.note(child, for: link, in: &state)
         case .probe(let probe): state.outbox.report(.probeReply(probe))
         case .survey(let survey):
             if !state.membership.isLeaving { location.survey.begin(survey.landmarks, now: now) }
@@ -191,6 +191,7 @@ public struct TreeNode: ~Copyable {
 
     private mutating func note(_ welcome: WelcomeMessage) {
         if StreamTracking.isNextStream(welcome.epoch, in: state) { return }
+        if welcome.ticketKey != state.membership.ticketKey { downstream.requireReadmission(in: &state) }
         state.membership.note(welcome)
         state.configuration.join.isSwitching = false
         StreamTracking.follow(isSource ? state.configuration.join.epoch : welcome.epoch, in: &state)

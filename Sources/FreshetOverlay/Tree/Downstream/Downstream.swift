@@ -3,7 +3,12 @@ import FreshetWire
 
 /// The parent's side of the link protocol: accepts or refuses children, and drops those that leave or time out.
 struct Downstream {
+    /// A member tries its coordinator at least every 8 s.
+    private static let readmissionTime = Nanoseconds.seconds(12)
+
     var slots = ChildSlots()
+    /// The links of children whose tickets are of an earlier key, and when each is dropped.
+    private var readmissionDeadlines: [Int: Instant] = [:]
     private(set) var admission: ChildAdmission
 
     init(random: inout PRNG) { admission = ChildAdmission(random: &random) }
@@ -33,6 +38,7 @@ struct Downstream {
             state.links.confirm(address, of: link, &state.outbox)
         }
         admission.noteUse(of: ticket, by: address, limit: state.configuration.linkLimit)
+        readmissionDeadlines[link] = nil
         let former = state.links[link]?.down
         state.links.entries[link]?.down = DownLink(
             token: token, ticket: ticket, former: former, now: state.now)
@@ -132,10 +138,24 @@ struct Downstream {
         if !started.isEmpty { state.outbox.post(.serve(link: link, stripes: started, from: start)) }
     }
 
+    /// The member has a new ticket key, as when the stream has been closed. Its children must be admitted again.
+    mutating func requireReadmission(in state: inout TreeNodeState) {
+        for link in state.links.indices where state.links[link]?.down != nil {
+            readmissionDeadlines[link] = state.now + Self.readmissionTime
+        }
+    }
+
+    /// Takes what the coordinator says about the child on `link`, whom it has therefore admitted.
+    mutating func note(_ message: ForwardMessage, for link: Int, in state: inout TreeNodeState) {
+        if !message.isGone { readmissionDeadlines[link] = nil }
+        slots.note(message, for: link, in: &state)
+    }
+
     /// Drops the child on `link` after a timeout, or ends its overlap.
     mutating func maintain(_ link: Int, in state: inout TreeNodeState) {
         guard let heardAt = state.links[link]?.down?.heardAt else { return }
-        let deadline = heardAt + state.configuration.neighbourLimit
+        let deadline = min(
+            heardAt + state.configuration.neighbourLimit, readmissionDeadlines[link] ?? .distantFuture)
         if deadline <= state.now { return close(link, in: &state) }
         slots.endOverlap(of: link, in: &state)
         state.checkLinks(by: deadline)
@@ -146,6 +166,7 @@ struct Downstream {
         guard let stripes = state.links[link]?.down?.stripes else { return }
         slots.release(stripes, of: link, in: &state)
         state.links.entries[link]?.down = nil
+        readmissionDeadlines[link] = nil
         state.links.closeIfIdle(link, &state.outbox)
     }
 
