@@ -11,6 +11,8 @@ public struct JSON5Parser {
     /// The last offset in this line whose column is known. Counting goes on from there, so a long line is counted once.
     private var counted = (index: 0, column: 1)
     private var depth = 0
+    /// True from the name of a member such as `token` up to the next name. Errors do not quote its value.
+    private var isInSecret = false
 
     private init(_ text: String, file: String) {
         bytes = Array(text.utf8)
@@ -142,7 +144,8 @@ public struct JSON5Parser {
                 throw TextError("'\(name)' stands here a second time", at: nameLocation)
             }
             try skipSpace()
-            guard peek == UInt8(ascii: ":") else { throw error("':' is missing after '\(name)'") }
+            guard peek == UInt8(ascii: ":") else { throw error("':' is missing after '\(quotable(name))'") }
+            isInSecret = ["key", "token", "passphrase"].contains(where: name.hasSuffix)
             advance()
             try skipSpace()
             members.append(JSON5Member(name: name, location: nameLocation, value: try value()))
@@ -231,10 +234,17 @@ public struct JSON5Parser {
         case "false": return .boolean(false)
         default:
             guard JSON5Parser.isNumber(text) else {
-                throw TextError("'\(text)' is not a value; put text in quotes", at: start)
+                throw TextError(
+                    "'\(isInSecret ? "***" : text)' is not a value; put text in quotes", at: start)
             }
             return .number(text)
         }
+    }
+
+    /// What an error may show of `name`. If quotation marks are misplaced, a value is part of it.
+    private func quotable(_ name: String) -> String {
+        let word = name.prefix { $0.isLetter || $0 == "-" }
+        return word.count < name.count || word.count > 20 ? word.prefix(word.count > 20 ? 3 : 20) + "…" : name
     }
 
     private static func isNumber(_ text: String) -> Bool {

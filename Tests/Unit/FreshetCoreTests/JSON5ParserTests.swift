@@ -58,6 +58,9 @@ import Testing
         #expect(error("{ a 1 }") == "test.json5:1:5: ':' is missing after 'a'")
         #expect(error("[1, 2") == "test.json5:1:1: this '[' is not closed")
         #expect(error("{ a: 'x") == "test.json5:1:6: this string has no closing quote")
+        for text in ["{ 'publish-key': s3cret }", "{ 'token: s3cret' }", "{ 's3cret' }"] {
+            #expect(error(text).hasPrefix("test.json5:1:") && !error(text).contains("cret"))
+        }
         #expect(error("{ a: yes }") == "test.json5:1:6: 'yes' is not a value; put text in quotes")
         #expect(error("{ a: 1, a: 2 }") == "test.json5:1:9: 'a' stands here a second time")
         #expect(error("{} x") == "test.json5:1:4: unexpected 'x' after the end of the value")
