@@ -7,7 +7,7 @@ internal import Glibc
 package struct SignerKey: SignatureVerifier {
     /// The key in base64url.
     package let text: String
-    private let bytes: [UInt8]
+    let bytes: [UInt8]
 
     /// The key that `text` spells.
     package init(_ text: String) throws(StageError) {

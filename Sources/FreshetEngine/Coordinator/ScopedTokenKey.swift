@@ -1,11 +1,12 @@
+package import FreshetTrust
 package import FreshetCore
 internal import FreshetNet
-internal import FreshetTrust
 package import FreshetWire
 
 /// Makes and checks the tokens of `freshet token` outside a coordinator, with the key that a coordinator would use.
 package struct ScopedTokenKey: Sendable {
     private let key: [UInt8]
+    private let signingKey: KeyPair
     private let sodium: Sodium
 
     /// The key that is kept in `stateDirectory`. It is made if there is none.
@@ -16,6 +17,7 @@ package struct ScopedTokenKey: Sendable {
             let reason = error.message.split(separator: "; give one with").first ?? ""
             throw .failure("access: \"token\" needs a key in $XDG_STATE_HOME/freshet: \(reason)")
         }
+        signingKey = KeyPair(seed: sodium.hash(Array("signed tokens".utf8), key: key), sodium)
     }
 
     /// True when `text` has the form of an expiring token.
@@ -31,5 +33,18 @@ package struct ScopedTokenKey: Sendable {
     /// A viewer's token for `stream` that is valid until the Unix second `expiry`.
     package func viewerToken(stream: String, expiry: Int64) -> String {
         ScopedToken(stream: stream, role: .viewer, expiry: expiry, key: key, sodium).text
+    }
+
+    /// The public key that verifies its signed tokens.
+    package var signer: SignerKey { SignerKey(signingKey, sodium) }
+
+    /// A viewer's token for `stream` at a service that knows only ``signer``.
+    package func signedToken(stream: String, expiry: Int64) -> String {
+        SignedToken.make(stream: stream, expiry: expiry, key: signingKey, sodium)
+    }
+
+    /// The expiry of the token `text`; `nil` unless the service with the key `other` has signed it for `stream`.
+    package func expiry(of text: String, stream: String, signedBy other: SignerKey) -> Int64? {
+        SignedToken.expiry(of: text, stream: stream, signer: other, sodium)
     }
 }
