@@ -104,7 +104,7 @@ let package = Package(
             name: "FreshetService",
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetNet", "FreshetMedia", "FreshetEngine",
-                "FreshetCoordinator", "FreshetWeb", "CLinux",
+                "FreshetCoordinator", "FreshetTrust", "FreshetWeb", "CLinux",
             ],
             swiftSettings: common, plugins: ["EmbedFiles"]),
         .target(
@@ -205,7 +205,7 @@ package.targets += [
 
 // System tests run in real time, with real peers, browsers and network namespaces.
 package.targets += [
-    system("NetworkTests", "TestSupport", "freshet"),
+    system("NetworkTests", "TestSupport", "FreshetService", "freshet"),
     system("InteropTests", "TestSupport", "freshet"),
 ]
 

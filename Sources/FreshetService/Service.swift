@@ -22,6 +22,8 @@ package final class Service {
     /// Connections beside the clients of streams: pages, the API, HLS, refusals.
     private static let spareConnectionCount = 256
 
+    private static let certificateInterval = Nanoseconds.seconds(86_400)
+
     private let path: String
     private let read: ServiceConfiguration.FileReader
     private let signals: SignalSource
@@ -29,6 +31,7 @@ package final class Service {
     private let directory: ChannelDirectory
     private let channels: ChannelSet
     private var stopStart: Instant?
+    private var certificateDeadline = Instant.zero
     /// The connections closed for lack of descriptors that are in the log, and when the next may be.
     private var shed = (count: 0, deadline: Instant.zero)
     /// `nil` while no page needs it.
@@ -58,7 +61,7 @@ package final class Service {
             server = try HTTPService(
                 at: configuration.fixed.listen, identity: configuration.http.identity,
                 proxies: configuration.http.proxies,
-                connectionLimit: configuration.fixed.clientLimit * 5 / 4 + Service.spareConnectionCount,
+                connectionLimit: connectionLimit,
                 waker: resources.waker, wakeInterval: Service.writeInterval,
                 handler: Site(directory, publishing: resources.publishing.directory, server: resources.waker))
         } catch { throw PipelineError(error, at: nil) }
@@ -72,6 +75,8 @@ package final class Service {
         usleep(useconds_t(Service.writeInterval.count / 1000 * 3))
         withExtendedLifetime(server) { resources.log.write(.info, "stopped") }
     }
+
+    private var connectionLimit: Int { resources.clientLimit.limit * 5 / 4 + Service.spareConnectionCount }
 
     private func turnUntilStopped(_ server: HTTPService) throws(SystemCallError) {
         var poller = try Poller()
@@ -89,6 +94,7 @@ package final class Service {
                 sampleDeadline = now + Service.sampleInterval
                 channels.sample(at: now)
                 logShedConnections(at: now)
+                if now >= certificateDeadline { checkCertificate(of: directory.configuration) }
                 directory.contents.withLock { $0.lastTurn = stopStart == nil ? now : nil }
                 // The clients of silent channels are looked after too.
                 resources.waker.wake()
@@ -133,13 +139,24 @@ package final class Service {
         let lineup = try channels.prepare(configuration)
         (resources.log.format, resources.log.level) = (configuration.logFormat, configuration.logLevel)
         resources.defaultHook = configuration.hook
+        resources.clientLimit.limit = configuration.clientLimit
         resources.transcodes.limit = configuration.browserTranscodeLimit
         resources.files.apply(configuration.folders.limits)
         resources.hooks.timeout = configuration.hookTimeout
-        for warning in configuration.serviceAccessWarnings + configuration.peerWarnings {
+        for warning in configuration.serviceAccessWarnings + configuration.peerWarnings
+            + ShowWarnings.of(lineup.channels, in: configuration)
+        {
             resources.log.write(.warning, warning)
         }
+        checkCertificate(of: configuration)
         return channels.apply(configuration, lineup)
+    }
+
+    private func checkCertificate(of configuration: ServiceConfiguration) {
+        certificateDeadline = MonotonicClock.now + Service.certificateInterval
+        for warning in ShowWarnings.ofCertificate(of: configuration) {
+            resources.log.write(.warning, warning)
+        }
     }
 
     private func reload(_ server: HTTPService) {
@@ -148,9 +165,15 @@ package final class Service {
             try configuration.checkReload(of: directory.configuration)
             let changes = try apply(configuration)
             if case .failure = stun { stun = nil }
-            server.update(identity: configuration.http.identity, proxies: configuration.http.proxies)
+            server.update(
+                identity: configuration.http.identity, proxies: configuration.http.proxies,
+                connectionLimit: connectionLimit)
+            directory.isReloadRefused.store(false, ordering: .relaxed)
             resources.log.write(.info, "reloaded \(path): \(changes)")
-        } catch { resources.log.write(.error, "not reloaded: \(error)") }
+        } catch {
+            directory.isReloadRefused.store(true, ordering: .relaxed)
+            resources.log.write(.error, "not reloaded: \(error)")
+        }
     }
 
     private func stop() {

@@ -40,9 +40,10 @@ public final class PacketPool {
     /// Bytes kept free in front of a new packet's first byte, for headers put on later.
     public let headroomByteCount: Int
     /// How many slots there are.
-    public let slotCount: Int
+    @inlinable public var slotCount: Int { state.pointee.slotCount }
 
     @usableFromInline struct State {
+        @usableFromInline var slotCount = 0
         @usableFromInline var usedCount = 0
         @usableFromInline var peakUsedCount = 0
         @usableFromInline var freeHead: UnsafeMutablePointer<SlotHeader>?
@@ -51,7 +52,8 @@ public final class PacketPool {
         @usableFromInline init() {}
     }
 
-    private let slab: UnsafeMutableRawPointer
+    /// The first of the slots that were never used, which lie in a row.
+    private var untouched: UnsafeMutableRawPointer
     private let stride: Int
     let family: SlotFamily
     /// In a place of its own: every access is one load or store on the loop's own thread, and the check of a
@@ -72,19 +74,26 @@ public final class PacketPool {
     public init(slotCount: Int, family: SlotFamily) {
         precondition(slotCount > 0)
         precondition(MemoryLayout<SlotHeader>.size <= PacketPool.headerByteCount)
-        self.slotCount = slotCount
         self.family = family
         slotByteCount = family.slotByteCount
         headroomByteCount = family.headroomByteCount
         stride = (PacketPool.headerByteCount + slotByteCount + 63) / 64 * 64
-        slab = family.slab(byteCount: stride * slotCount)
+        untouched = family.slab(byteCount: stride * slotCount)
         state = .allocate(capacity: 1)
         state.initialize(to: State())
+        state.pointee.slotCount = slotCount
     }
 
     deinit {
         precondition(usedCount == 0, "a packet outlived its pool")
         state.deallocate()
+    }
+
+    /// Raises ``slotCount`` to `count`. No other pool may join the family meanwhile.
+    package func grow(to count: Int) {
+        guard count > slotCount else { return }
+        untouched = family.slab(byteCount: stride * (count - state.pointee.untouchedIndex))
+        state.pointee.slotCount = count
     }
 
     /// Packets alive now.
@@ -119,7 +128,8 @@ public final class PacketPool {
     /// The next slot that was never used, ready to be.
     @usableFromInline func touchNext() -> UnsafeMutablePointer<SlotHeader>? {
         if state.pointee.untouchedIndex == slotCount { return nil }
-        let place = slab + state.pointee.untouchedIndex * stride
+        let place = untouched
+        untouched += stride
         state.pointee.untouchedIndex += 1
         let slot = place.bindMemory(to: SlotHeader.self, capacity: 1)
         slot.initialize(to: SlotHeader(pool: Unmanaged.passUnretained(self)))

@@ -16,6 +16,15 @@ public enum StageEvent: Sendable, Equatable {
     case notice(String)
 }
 
+/// What one stage tells the later ones, beside its packets.
+package final class SharedStageState {
+    /// The stream comes from the backup source.
+    package var isOnBackup = false
+
+    /// The state at the start of a run.
+    package init() {}
+}
+
 /// What a stage is given at each call: the time, chance, buffers, and where to count and report. It offers no
 /// way to a clock, a socket or a thread.
 ///
@@ -29,6 +38,12 @@ public struct StageContext: ~Copyable {
     public var counters = Counters()
     /// Set by a stage that checks the stream.
     package var health: StreamHealth?
+    /// Set by a stage while it cannot do its work, and goes on trying.
+    package var problem: String?
+    /// Set by the engine when parameters change while the stage runs. The stage takes them at its next call.
+    package var changedArguments: StageArguments?
+    /// What the stages of one pipeline share on their thread.
+    package var shared = SharedStageState()
     /// The stage's own random numbers.
     public var random: PRNG
     /// Reports waiting for the control plane; a full ring drops new ones.
@@ -43,6 +58,8 @@ public struct StageContext: ~Copyable {
     /// Set by the engine when the user asks to end: hold nothing back for its time any more. A stage that
     /// delays packets gives them at once (on the way to a viewer or a disk) or drops them (not yet departed).
     public var isStopping = false
+    /// Set with ``isStopping`` when a successor follows at once. Receivers then get no BYE, so that they wait for it.
+    package var isRestarting = false
     /// The engine leaves it false: a stage hands packets on when they are due.
     @available(*, deprecated, message: "the engine no longer sets it")
     public var mayHandAhead = false

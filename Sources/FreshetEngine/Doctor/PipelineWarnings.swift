@@ -10,6 +10,8 @@ package struct PipelineWarnings {
     /// The ports in use by their numbers, and the user of each cache folder.
     private var ports: [UInt16: [(claim: PortClaim, owner: String)]] = [:]
     private var caches: [String: String] = [:]
+    /// The sender of each group, by its address, port and interface.
+    private var groups: [String: String] = [:]
 
     /// No warnings.
     package init() {}
@@ -38,6 +40,7 @@ package struct PipelineWarnings {
             found +=
                 missingFiles(of: stage) + unknownNames(of: stage)
                 + [shortKeep(of: stage), TLSFiles.problem(of: stage)].compactMap { $0 }
+            found += sharedGroups(of: stage, owner: owner)
             let folder = stage.text(ifAny: "cache")
             if !folder.isEmpty,
                 let other = caches.updateValue(owner, forKey: RealPath.of(folder))
@@ -60,10 +63,24 @@ package struct PipelineWarnings {
         if let other = ports[claim.port]?.first(where: { $0.claim.clashes(with: claim) }) {
             let line =
                 "\(owner): its \(claim.use) needs port \(claim.port), which the \(other.claim.use) of \(other.owner) has"
-            // A tree has the port for TCP and for UDP.
-            if lines.last != line { lines.append(line) }
+            // A tree has several ports.
+            if claim.use != "tree" || lines.last?.hasPrefix("\(owner): its tree needs") != true {
+                lines.append(line)
+            }
         } else {
             ports[claim.port, default: []].append((claim, owner))
+        }
+    }
+
+    private mutating func sharedGroups(of stage: PlannedStage, owner: String) -> [String] {
+        (OutputKind(of: stage)?.groups(of: stage) ?? []).compactMap { text in
+            guard let url = try? StreamURL(text, defaultScheme: .rtp),
+                let other = groups.updateValue(
+                    owner, forKey: "\(url.address) \(url.interface ?? stage.text(ifAny: "interface"))"),
+                other != owner
+            else { return nil }
+            return
+                "it sends to \(url.address), as \(other) does; renditions take the addresses that follow their source's"
         }
     }
 

@@ -30,6 +30,12 @@ struct PortClaim {
             claims += [Transport.tcp, .udp].map {
                 PortClaim($0, url: TreeOptions.listen(listen), use: "tree")
             }
+            // The coordinator shows members their public addresses at the next two.
+            for offset: UInt16 in 1...2 {
+                var claim = PortClaim(.udp, url: TreeOptions.listen(listen), use: "tree")
+                claim?.port &+= offset
+                claims.append(claim)
+            }
         case "demux", "push", "failover":
             let urls =
                 stage.name == "demux"

@@ -31,6 +31,20 @@ package struct OutputKind: Sendable {
         name ?? URLParts.scheme(of: target) ?? stage.name
     }
 
+    /// The multicast groups that `stage` sends to, or has the bridges of its tree send to, as URLs.
+    package func groups(of stage: PlannedStage) -> [String] {
+        let island =
+            stage.name == "tree-send"
+            ? (try? AssumedAddress.check { () throws(StageError) in try AnnouncedGroups(stage.arguments) })?
+                .island : nil
+        return (targets(of: stage) + (island.map { ["\($0)"] } ?? [])).filter { target in
+            !isLocal
+                && (try? URLParts(target)).flatMap {
+                    SocketAddress(String($0.host.prefix { $0 != "%" }), port: 0)
+                }?.isMulticast == true
+        }
+    }
+
     /// The destinations of `stage`: URLs, paths or names. There is at least one, which may be empty.
     package func targets(of stage: PlannedStage) -> [String] {
         if stage.name == RenditionSendPlace.descriptor.name,

@@ -1,3 +1,4 @@
+internal import Synchronization
 public import FreshetCore
 import FreshetMedia
 internal import FreshetNet
@@ -49,6 +50,25 @@ public struct RecordStage: Stage, ~Copyable {
 
     /// A stage with the given parameters; reserves its files and changes nothing on disk.
     public init(arguments: StageArguments) throws(StageError) {
+        var options = try RecordStage.options(arguments)
+        if let health = StageHealth.current.value {
+            options.onWrite = { health.writeCount.add(1, ordering: .relaxed) }
+        }
+        // A channel restarts by itself, and must not replace what it recorded before.
+        if let host = RunHost.current {
+            options.keepsExisting = true
+            options.fileRule = host.fileRule
+            options.onComplete = { host.add($0) }
+        }
+        recorder = try Recorder(options)
+    }
+
+    /// Throws for wrong parameters, without a look at the disk.
+    static func check(_ arguments: StageArguments) throws(StageError) {
+        try Recorder.check(options(arguments))
+    }
+
+    private static func options(_ arguments: StageArguments) throws(StageError) -> Recorder.Options {
         var options = Recorder.Options(path: arguments.text("output"))
         options.formatName = arguments.text("format")
         options.segment = arguments.duration("segment") ?? .zero
@@ -67,13 +87,7 @@ public struct RecordStage: Stage, ~Copyable {
         {
             throw .usage("record: keep and keep-size need segment and index; only listed files are deleted")
         }
-        // A channel restarts by itself, and must not replace what it recorded before.
-        if let host = RunHost.current {
-            options.keepsExisting = true
-            options.fileRule = host.fileRule
-            options.onComplete = { host.add($0) }
-        }
-        recorder = try Recorder(options)
+        return options
     }
 
     /// Opens and locks the files whose names are known.

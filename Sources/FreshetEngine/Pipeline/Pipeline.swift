@@ -67,6 +67,9 @@ public struct PlannedStage: Sendable {
     /// The name of its kind.
     package var name: String { kind.descriptor.name }
 
+    /// True when it sends to a tree whose coordinator is in this process.
+    package var hostsTree: Bool { name == "tree-send" && text(ifAny: "coordinator").isEmpty }
+
     /// The value of the parameter `name`; empty when its kind has none of that name.
     package func text(ifAny name: String) -> String {
         kind.descriptor.parameter(name)?.kind == .text ? arguments.text(name) : ""

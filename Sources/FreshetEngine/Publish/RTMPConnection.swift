@@ -9,6 +9,8 @@ final class RTMPConnection {
     static let setupTimeout = Nanoseconds.seconds(10)
     /// How long a refused client has to read the reason. An earlier close could reset the connection.
     private static let closeTimeout = Nanoseconds.seconds(1)
+    /// Pings and acknowledgements are shorter.
+    private static let controlByteLimit = 256
     private static let level: FLVLevel =
         FFmpegVersion.readsEnhancedFLV ? .enhanced : FFmpegVersion.readsHEVCInFLV ? .enhancedVideo : .classic
 
@@ -43,6 +45,7 @@ final class RTMPConnection {
     func read(using buffer: inout [UInt8], now: Instant) -> Int? {
         guard let count = socket.receive(into: &buffer) else { return nil }
         session?.receive(buffer[..<count])
+        if count > RTMPConnection.controlByteLimit { publisher?.notePartialFrame() }
         do throws(RTMPError) {
             while let event = try session?.next() { handle(event, now: now) }
             forward()

@@ -50,7 +50,7 @@ enum MulticastOptions {
 /// The groups that a tree's source tells its viewers of.
 struct AnnouncedGroups {
     private let group: StreamURL?
-    private let island: StreamURL?
+    let island: StreamURL?
     private let interface: String?
 
     /// Reads and checks the parameters of `tree-send`.

@@ -52,7 +52,7 @@ final class NodeDriver: NodeRunner {
     private var interfaceChangeCount: Int?
     /// Set for a direct source without a `batch` of its own.
     @exclusivity(unchecked) private var batching: ReadBatching?
-    private let batch: Nanoseconds
+    @exclusivity(unchecked) private var batch: Nanoseconds
     /// Set where `batch` may grow.
     @exclusivity(unchecked) private var longerInterval: ReadInterval?
     /// Places of the output that stay free. A stage with a full output is not called, and a tree's member must be.
@@ -121,6 +121,12 @@ final class NodeDriver: NodeRunner {
             longerInterval = ReadInterval(
                 longest: options.longestBatch, bufferByteCount: byteCount, now: context.now)
         }
+    }
+
+    /// Changes the interval at which media is read. The loop does not watch such a socket, so zero stands for 1 ms.
+    func changeBatch(to interval: Nanoseconds, mayGrow: Bool) {
+        if batch > .zero { batch = max(interval, .milliseconds(1)) }
+        if !mayGrow { longerInterval = nil }
     }
 
     private func watch() throws(SystemCallError) {

@@ -77,6 +77,10 @@ struct ReceiveStage<Place: ReceivePlace>: Stage, ~Copyable {
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         takeReadiness(&context)
+        if let changed = context.changedArguments.take() {
+            sockets?.driver?.changeBatch(
+                to: changed.duration("batch") ?? .zero, mayGrow: changed.isGiven("batch-max"))
+        }
         try receiver?.run(into: &output, context: &context)
     }
 

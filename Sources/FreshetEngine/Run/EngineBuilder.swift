@@ -17,12 +17,15 @@ struct EngineBuilder {
     private let mainPool: PacketPool
     /// The slots of all pools and rings: packets go from thread to thread without a copy.
     private let family = SlotFamily()
-    private var teeReleases: [() -> Void] = []
+    private let sharedState = SharedStageState()
+    /// The memory of outputs that have ended, for those that are added.
+    var spareRings: [ParcelRing] = []
+    var sparePools: [PacketPool] = []
     /// One loop for each run of blocking stages.
     private var blockingLoops: [Loop] = []
-    /// In a channel: what its supervisors share, and the health of each stage that is still to be made.
+    /// In a channel: what its supervisors share, and the stages that are still to be made.
     private let environment: StageSupervisor.Environment?
-    private var healths: ArraySlice<StageHealth?>
+    private var channelStages: ArraySlice<ChannelStage>
 
     /// A builder for `pipeline`. That of a `channel` shares its thread, and has supervised stages.
     init(
@@ -32,7 +35,8 @@ struct EngineBuilder {
         self.options = options
         self.controlWakeup = controlWakeup
         stages = channel?.supervision.stages ?? pipeline.stages
-        (environment, healths) = (channel?.environment, (channel?.supervision.healths ?? [])[...])
+        environment = channel?.environment
+        channelStages = (channel?.supervision.channelStages ?? [])[...]
         keepsTime = channel != nil || EngineBuilder.keepsTime(stages)
         random = PRNG(seed: seed)
         let limit = options.packetLimit + EngineBuilder.heldCount(stages)
@@ -40,16 +44,26 @@ struct EngineBuilder {
     }
 
     /// True when the first of ``loops()`` is the network loop; false when every stage blocks.
-    var hasNetworkLoop: Bool { !mainLines.isEmpty }
+    private(set) var hasNetworkLoop = false
 
     /// The loops of the pipeline: the network loop first (it may be empty of lines when everything blocks).
     mutating func loops() throws(PipelineError) -> [Loop] {
         try build(stages, inlet: nil)
-        var loops = blockingLoops
-        if !mainLines.isEmpty {
-            loops.insert(try loop(mainPool, mainLines, isShared: environment != nil), at: 0)
-        }
+        var loops = exchange(&blockingLoops, with: [])
+        let lines = exchange(&mainLines, with: [])
+        hasNetworkLoop = !lines.isEmpty
+        if hasNetworkLoop { loops.insert(try loop(mainPool, lines, isShared: environment != nil), at: 0) }
         return loops
+    }
+
+    /// A further branch of `stages` for the channel that runs: its lines for the network loop, and its own loops.
+    mutating func branch(of stages: [ChannelStage], from queue: TeeBranch) throws(PipelineError) -> (
+        lines: [Line], loops: [Loop]
+    ) {
+        channelStages = stages[...]
+        branch = [0]
+        try buildBranch(stages.map(\.planned), from: queue)
+        return (exchange(&mainLines, with: []), exchange(&blockingLoops, with: []))
     }
 
     private func loop(_ pool: PacketPool, _ lines: [Line], isShared: Bool = false) throws(PipelineError)
@@ -64,7 +78,9 @@ struct EngineBuilder {
 
     private mutating func context(_ pool: PacketPool) -> StageContext {
         stageCount += 1
-        return StageContext(pool: pool, random: random.split(by: stageCount))
+        var context = StageContext(pool: pool, random: random.split(by: stageCount))
+        if pool === mainPool { context.shared = sharedState }
+        return context
     }
 
     private func step(_ stage: AnyStage, at location: SourceLocation?, keepsTime: Bool = false) -> LineStep {
@@ -72,28 +88,17 @@ struct EngineBuilder {
         return LineStep(stage, at: location, in: branch, batchCapacity: capacity)
     }
 
-    /// What stands in front of a line instead of a source of its own: the end of a ring, or of a branch's
-    /// queue.
-    private struct Inlet {
-        var make: (inout EngineBuilder, PacketPool) -> AnyStage
-        /// Lets go of the other side when the line has ended.
-        var release: () -> Void
-
-        static func ring(_ ring: ParcelRing) -> Inlet {
-            Inlet(
-                make: { builder, pool in StageBox(RingInlet(ring), context: builder.context(pool)) },
-                release: { ring.close() })
-        }
-
-        static func branch(_ branch: TeeBranch) -> Inlet {
-            Inlet(
-                make: { builder, pool in StageBox(BranchInlet(branch), context: builder.context(pool)) },
-                release: { branch.close() })
-        }
+    private mutating func step(_ link: LineStep.Link, _ pool: PacketPool, at location: SourceLocation? = nil)
+        -> LineStep
+    {
+        let step = step(link.stage(context: context(pool)), at: location)
+        step.link = link
+        if case .ringOutlet = link { step.channelStage = channelStages.first }
+        return step
     }
 
     /// Builds `stages` into lines, cut where blocking stages begin or end; `inlet` stands in front of them.
-    private mutating func build(_ stages: [PlannedStage], inlet: Inlet?) throws(PipelineError) {
+    private mutating func build(_ stages: [PlannedStage], inlet: LineStep.Link?) throws(PipelineError) {
         var inlet = inlet
         var rest = stages[...]
         while let first = rest.first {
@@ -103,8 +108,7 @@ struct EngineBuilder {
             let pool = isBlocking ? blockingPool() : mainPool
             var steps: [LineStep] = []
             let hasOwnSource = inlet == nil
-            var releases = inlet.map { [$0.release] } ?? []
-            if let inlet { steps.append(step(inlet.make(&self, pool), at: nil)) }
+            if let inlet { steps.append(step(inlet, pool)) }
             inlet = nil
             for stage in segment { steps.append(try make(stage, pool)) }
             if hasOwnSource {
@@ -112,16 +116,12 @@ struct EngineBuilder {
             }
             if let next = rest.first {
                 let ring = try ring(followsSource: hasOwnSource)
-                let outlet = RingOutlet(ring, batchInterval: next.kind.descriptor.batchInterval)
-                if hasOwnSource { letGather(steps, next.kind.descriptor.batchInterval) }
-                steps.append(step(StageBox(outlet, context: context(pool)), at: nil))
-                releases.append { ring.finish() }
-                inlet = .ring(ring)
+                let interval = next.kind.descriptor.batchInterval
+                if hasOwnSource { letGather(steps, interval) }
+                steps.append(step(.ringOutlet(ring, batchInterval: interval), pool))
+                inlet = .ringInlet(ring)
             }
-            releases += takeTeeReleases()
-            let line = Line(steps, hasOwnSource: hasOwnSource, isBranch: !branch.isEmpty) { [releases] in
-                for release in releases { release() }
-            }
+            let line = Line(linking: steps, hasOwnSource: hasOwnSource, isBranch: !branch.isEmpty)
             if isBlocking {
                 blockingLoops.append(try loop(pool, [line]))
             } else {
@@ -138,12 +138,6 @@ struct EngineBuilder {
             return
         }
         source.stage.context.gatherInterval = batchInterval / 4
-    }
-
-    /// What a tee just made must be told when its line ends.
-    private mutating func takeTeeReleases() -> [() -> Void] {
-        defer { teeReleases = [] }
-        return teeReleases
     }
 
     private func blocks(_ stage: PlannedStage) -> Bool {
@@ -177,23 +171,34 @@ struct EngineBuilder {
         }
     }
 
-    private func blockingPool() -> PacketPool {
-        PacketPool(slotCount: options.blockingPacketLimit, family: family)
+    private mutating func blockingPool() -> PacketPool {
+        sparePools.popLast() ?? PacketPool(slotCount: options.blockingPacketLimit, family: family)
     }
 
-    private func ring(followsSource: Bool) throws(PipelineError) -> ParcelRing {
+    private mutating func ring(followsSource: Bool) throws(PipelineError) -> ParcelRing {
         // Every slot of a ring becomes resident. A publisher's bytes have a buffer that grows only when needed.
         let isShort = followsSource && environment?.host.publishPoint != nil
         let capacity = isShort ? options.ringCapacity / 4 : options.ringCapacity
-        do { return try ParcelRing(capacity: capacity, family: family) } catch {
+        do {
+            if let spare = spareRings.popLast() { return try ParcelRing(reusing: spare) }
+            return try ParcelRing(capacity: capacity, family: family)
+        } catch {
             throw PipelineError(.failure, error.description)
         }
     }
 
     private mutating func make(_ planned: PlannedStage, _ pool: PacketPool) throws(PipelineError) -> LineStep
     {
-        let health = healths.popFirst() ?? nil
         if planned.kind.descriptor.name == TeeStage.descriptor.name { return try makeTee(planned, pool) }
+        let channelStage = channelStages.popFirst()
+        let step = try make(planned, health: channelStage?.health, pool)
+        step.channelStage = channelStage
+        return step
+    }
+
+    private mutating func make(_ planned: PlannedStage, health: StageHealth?, _ pool: PacketPool)
+        throws(PipelineError) -> LineStep
+    {
         let keepsTime = planned.kind.keepsTime(planned.arguments)
         if let health, let environment {
             let supervisor = StageSupervisor(planned, health: health, environment: environment)
@@ -228,27 +233,20 @@ struct EngineBuilder {
             try buildBranch(stages, from: queue)
             branch.removeLast()
         }
-        teeReleases = [{ for branch in branches { branch.isFinished = true } }]
-        return step(StageBox(TeeStage(branches: branches), context: context(pool)), at: planned.location)
+        return step(.tee(branches), pool, at: planned.location)
     }
 
     private mutating func buildBranch(_ stages: [PlannedStage], from queue: TeeBranch) throws(PipelineError) {
         guard let first = stages.first, blocks(first) else {
-            return try build(stages, inlet: .branch(queue))
+            return try build(stages, inlet: .branchInlet(queue))
         }
         // The tee's end of the branch stays on the tee's thread; a ring leads to the blocking stage.
         let ring = try ring(followsSource: false)
-        let inlet = Inlet.branch(queue)
-        let outlet = RingOutlet(ring, batchInterval: first.kind.descriptor.batchInterval)
         let steps = [
-            step(inlet.make(&self, mainPool), at: nil),
-            step(StageBox(outlet, context: context(mainPool)), at: nil),
+            step(.branchInlet(queue), mainPool),
+            step(.ringOutlet(ring, batchInterval: first.kind.descriptor.batchInterval), mainPool),
         ]
-        let line = Line(steps, hasOwnSource: false, isBranch: true) {
-            inlet.release()
-            ring.finish()
-        }
-        mainLines.append(line)
-        try build(stages, inlet: .ring(ring))
+        mainLines.append(Line(linking: steps, hasOwnSource: false, isBranch: true))
+        try build(stages, inlet: .ringInlet(ring))
     }
 }

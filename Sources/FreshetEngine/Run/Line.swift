@@ -1,36 +1,5 @@
 package import FreshetCore
 
-/// One stage of a running line, and the batch behind it.
-package final class LineStep {
-    package let stage: AnyStage
-    /// That of the stage in the pipeline, also where `stage` is its supervisor.
-    var descriptor: StageDescriptor
-    var supervisor: StageSupervisor?
-    /// Where the stage stands in the pipeline's text; `nil` for the engine's own stages.
-    let location: SourceLocation?
-    /// The branch that the stage stands in: see ``StageReport/branch``.
-    let branch: [Int]
-    /// The batch behind the stage: the next step's input. A place of its own, which the line's table points
-    /// to.
-    let output: UnsafeMutablePointer<PacketBatch>
-
-    package init(
-        _ stage: AnyStage, at location: SourceLocation?, in branch: [Int] = [], batchCapacity: Int
-    ) {
-        self.stage = stage
-        descriptor = stage.descriptor
-        self.location = location
-        self.branch = branch
-        output = .allocate(capacity: 1)
-        output.initialize(to: PacketBatch(capacity: batchCapacity))
-    }
-
-    deinit {
-        output.deinitialize(count: 1)
-        output.deallocate()
-    }
-}
-
 /// Stages in a row on one thread, from a source to a sink: runs each in turn until nothing moves.
 package final class Line {
     /// The most passes over the stages in one turn, so that no line starves the others of its loop.
@@ -87,6 +56,14 @@ package final class Line {
         nothing.initialize(to: PacketBatch(capacity: 1))
     }
 
+    /// A line that releases the links of its `steps` at its end.
+    convenience init(linking steps: [LineStep], hasOwnSource: Bool, isBranch: Bool) {
+        let links = steps.compactMap(\.link)
+        self.init(steps, hasOwnSource: hasOwnSource, isBranch: isBranch) {
+            for link in links { link.release() }
+        }
+    }
+
     deinit {
         table.deallocate()
         nothing.deinitialize(count: 1)
@@ -94,15 +71,23 @@ package final class Line {
     }
 
     package func start(now: Instant) throws(PipelineError) {
-        for (index, step) in steps.enumerated() {
+        for step in steps {
             step.stage.context.now = now
             do { try step.stage.start() } catch { throw PipelineError(error, at: step.location) }
             step.stage.context.isReadable = true
             step.stage.context.isControlReadable = step.stage.controlDescriptor >= 0
-            table[index].deadline = step.stage.nextDeadline
         }
+        resume()
+    }
+
+    /// Goes on with stages that have been started.
+    func resume() {
+        for (index, step) in steps.enumerated() { table[index].deadline = step.stage.nextDeadline }
         isSourceWatched = steps[0].stage.pollDescriptor >= 0
     }
+
+    /// True once its first stage has given everything.
+    var isEnding: Bool { isDone || finishIndex != nil }
 
     /// Ends the line before it ran: another line of its loop could not start.
     func abandon() {
@@ -128,8 +113,11 @@ package final class Line {
     }
 
     /// Ends the source where it is, or the branch that asked for it, and drains the rest.
-    func stop() {
-        for step in steps { step.stage.context.isStopping = true }
+    func stop(isRestarting: Bool = false) {
+        for step in steps {
+            step.stage.context.isStopping = true
+            if isRestarting { step.stage.context.isRestarting = true }
+        }
         if finishIndex == nil, hasOwnSource || (isBranch && isStopRequested) { finishIndex = 0 }
     }
 

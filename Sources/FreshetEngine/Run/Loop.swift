@@ -6,27 +6,32 @@ internal import Synchronization
 /// until it is quiet, and sleeps until a descriptor is ready or the least deadline comes.
 ///
 /// `@unchecked Sendable`: made on one thread, then used by the loop's own thread only, but for
-/// `requestStop()`, `report` and `isFinished`, which are atomic or locked.
+/// `perform(_:)`, `report` and `isFinished`, which are atomic or locked.
 final class Loop: Napper, @unchecked Sendable {
     /// How often counters are copied to the control plane.
     private static let publishInterval = Nanoseconds.milliseconds(250)
 
     let report: LoopReport
-    let lines: [Line]
+    @exclusivity(unchecked) private(set) var lines: [Line]
     /// The lines once more, as each turn walks over them.
-    private let table: ObjectTable<Line>
-    private let steps: [LineStep]
+    @exclusivity(unchecked) private var table: ObjectTable<Line>
+    @exclusivity(unchecked) private var steps: [LineStep]
+    @exclusivity(unchecked) private var descriptors = StepDescriptors()
+    /// The lines of stages that were removed, until they have finished.
+    @exclusivity(unchecked) private var retiring: [Line] = []
+    private let tasks = Mutex<[@Sendable (Loop) -> Void]>([])
+    private let hasTasks = Atomic(false)
     // Unchecked exclusivity here and below: touched by the loop's own thread only.
     /// `nil` for a loop on a ``SharedLoop``, which waits for it.
     @exclusivity(unchecked) private var poller: Poller?
     private let stopWakeup: Wakeup?
     /// Signalled when an event waits or the loop has finished, so that the control plane need not poll.
     private let controlWakeup: Wakeup
-    private let stopRequested = Atomic<Bool>(false)
+    private let sourceEnded = Atomic(false)
     private let finished = Atomic<Bool>(false)
     private let fatal = Atomic<Bool>(false)
     private let stopWanted = Atomic<Bool>(false)
-    @exclusivity(unchecked) private var hasStopped = false
+    @exclusivity(unchecked) private(set) var hasStopped = false
     @exclusivity(unchecked) private var ownFailure: PipelineError?
     @exclusivity(unchecked) private var nextPublish = Instant.zero
     @exclusivity(unchecked) private var mustRunAgain = true
@@ -59,11 +64,6 @@ final class Loop: Napper, @unchecked Sendable {
         }
     }
 
-    /// Tag of the wake-up for a stop; the others are indexes of `steps`.
-    private static let stopTag = UInt32.max
-    /// Marks the tag of a stage's control descriptor.
-    private static let controlBit: UInt32 = 1 << 31
-
     /// Starts every line's stages; a failure ends the loop. Called on the loop's own thread.
     func start() {
         do {
@@ -89,31 +89,68 @@ final class Loop: Napper, @unchecked Sendable {
         and stop: Int32? = nil, by add: @escaping (Int32, UInt32) throws(SystemCallError) -> Void
     ) {
         do throws(StageError) {
-            for (index, step) in steps.enumerated() {
-                let watch = { [unowned step] () throws(StageError) in
-                    let (media, control) = (step.stage.pollDescriptor, step.stage.controlDescriptor)
-                    do throws(SystemCallError) {
-                        if media >= 0 { try add(media, UInt32(index)) }
-                        if control >= 0 { try add(control, UInt32(index) | Loop.controlBit) }
-                    } catch { throw .failure(error.description) }
-                }
-                try watch()
-                step.supervisor?.watch = watch
-            }
+            descriptors.add = add
+            try descriptors.watch(steps)
             do throws(SystemCallError) {
-                if let stop { try add(stop, Loop.stopTag) }
+                if let stop { try add(stop, StepDescriptors.otherTag) }
             } catch { throw .failure(error.description) }
         } catch { abandon(because: PipelineError(error, at: nil)) }
     }
 
-    /// Asks every line with a source of its own to end. Any thread. A ``SharedLoop`` must be told too.
-    func requestStop() {
-        stopRequested.store(true, ordering: .releasing)
+    /// Runs `task` on the loop's thread, before its next turn. Any thread. A ``SharedLoop`` must be told too.
+    func perform(_ task: @escaping @Sendable (Loop) -> Void) {
+        tasks.withLock { $0.append(task) }
+        hasTasks.store(true, ordering: .releasing)
         stopWakeup?.signal()
     }
 
-    /// True when a stop is requested, and the next turn will begin it.
-    var isStopDue: Bool { stopRequested.load(ordering: .acquiring) && !hasStopped }
+    /// Asks every line with a source of its own to end, as a task.
+    func requestStop(isRestarting: Bool = false) {
+        perform { loop in
+            loop.hasStopped = true
+            for line in loop.lines { line.stop(isRestarting: isRestarting) }
+        }
+    }
+
+    /// True when a task waits for the next turn.
+    var isTaskDue: Bool { hasTasks.load(ordering: .acquiring) }
+
+    @inline(never)
+    private func runTasks() {
+        _ = hasTasks.exchange(false, ordering: .acquiringAndReleasing)
+        for task in tasks.withLock({ exchange(&$0, with: []) }) { task(self) }
+    }
+
+    /// Goes on with the lines of `editor`. For a task.
+    func adopt(_ editor: LineEditor) {
+        retiring += editor.retiring
+        replaceLines(by: editor.lines + editor.retiring)
+    }
+
+    private func replaceLines(by next: [Line]) {
+        publish(now: MonotonicClock.now, isDone: false)
+        lines = next
+        table = ObjectTable(next)
+        steps = next.flatMap(\.steps)
+        for step in steps { step.supervisor?.collect(into: &step.stage.context) }
+        report.replaceSteps(by: steps)
+        do { try descriptors.watch(steps) } catch { ownFailure = PipelineError(error, at: nil) }
+    }
+
+    /// Releases the removed stages that have finished. They hold packets, so no other thread may do that.
+    @inline(never)
+    private func releaseRetired() {
+        let ended = Set(retiring.filter(\.isDone).map(ObjectIdentifier.init))
+        if ended.isEmpty { return }
+        let stages = retiring.filter(\.isDone).flatMap(\.steps).compactMap(\.channelStage)
+        retiring.removeAll(where: \.isDone)
+        replaceLines(by: lines.filter { !ended.contains(ObjectIdentifier($0)) })
+        for stage in stages { stage.isReleased.store(true, ordering: .releasing) }
+        controlWakeup.signal()
+    }
+
+    /// True when the pipeline's source is on this loop, and has given everything. Any thread.
+    var hasSourceEnded: Bool { sourceEnded.load(ordering: .acquiring) }
 
     /// True when every line is done. Any thread.
     var isFinished: Bool { finished.load(ordering: .acquiring) }
@@ -147,11 +184,8 @@ final class Loop: Napper, @unchecked Sendable {
     /// Does what is due without waiting.
     @inline(__always)
     func runLines() {
+        if isTaskDue { runTasks() }
         let now = MonotonicClock.now
-        if isStopDue {
-            hasStopped = true
-            for line in lines { line.stop() }
-        }
         mustRunAgain = false
         mustLook = false
         var isDone = true
@@ -162,6 +196,7 @@ final class Loop: Napper, @unchecked Sendable {
             if progress == .unfinished || (progress == .some && table.count > 1) { mustRunAgain = true }
             if table.with(index, { !$0.isDone }) { isDone = false }
         }
+        if !retiring.isEmpty { releaseRetired() }
         isUnpublished = true
         if isDone || now >= nextPublish { publish(now: now, isDone: isDone) }
     }
@@ -224,12 +259,7 @@ final class Loop: Napper, @unchecked Sendable {
     /// Tells a stage that its descriptor with `tag` is ready.
     @inline(__always)
     func noteReady(tag: UInt32) {
-        if tag == Loop.stopTag { return }
-        if tag & Loop.controlBit != 0 {
-            steps[Int(tag & ~Loop.controlBit)].stage.context.isControlReadable = true
-        } else {
-            steps[Int(tag)].stage.context.isReadable = true
-        }
+        descriptors.noteReady(tag: tag)
     }
 
     /// Tells the stages of a shared loop its index on the thread.
@@ -257,6 +287,9 @@ final class Loop: Napper, @unchecked Sendable {
         isUnpublished = false
         report.publish(steps)
         if isStopRequested { stopWanted.store(true, ordering: .releasing) }
+        if lines.contains(where: { $0.hasOwnSource && !$0.isBranch && $0.isEnding }) {
+            sourceEnded.store(true, ordering: .releasing)
+        }
         if isFatal { fatal.store(true, ordering: .releasing) }
         if isDone { finished.store(true, ordering: .releasing) }
         if hasNews || isDone { controlWakeup.signal() }

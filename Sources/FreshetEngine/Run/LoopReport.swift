@@ -11,6 +11,10 @@ public struct StageReport: Sendable {
     public var counters: Counters
     /// What it has found in the stream, if it checks that.
     package var health: StreamHealth?
+    /// Why it cannot do its work now.
+    var problem: String?
+    /// That of its ``LineStep``.
+    var id = 0
 }
 
 /// Something a stage reported, and which.
@@ -29,15 +33,20 @@ final class LoopReport: Sendable {
         var events: [StageEventReport] = []
     }
 
-    private let board: Mutex<Board>
+    private let board = Mutex(Board(stages: []))
     /// How many events may wait; more are lost.
     private static let eventLimit = 1000
 
-    init(_ steps: [LineStep]) {
+    init(_ steps: [LineStep]) { replaceSteps(by: steps) }
+
+    /// Called by the loop when it has other steps.
+    func replaceSteps(by steps: [LineStep]) {
         let stages = steps.map {
-            StageReport(name: $0.descriptor.name, branch: $0.branch, counters: Counters())
+            StageReport(
+                name: $0.descriptor.name, branch: $0.branch, counters: $0.stage.context.counters,
+                health: $0.stage.context.health, problem: $0.stage.context.problem, id: $0.id)
         }
-        board = Mutex(Board(stages: stages))
+        board.withLock { $0.stages = stages }
     }
 
     /// Called by the loop with the steps that the report was made for: copies the counters and moves the events.
@@ -46,6 +55,7 @@ final class LoopReport: Sendable {
             for (index, step) in steps.enumerated() {
                 board.stages[index].counters = step.stage.context.counters
                 board.stages[index].health = step.stage.context.health
+                board.stages[index].problem = step.stage.context.problem
                 while let event = step.stage.context.events.popFirst() {
                     if board.events.count < LoopReport.eventLimit {
                         let name = board.stages[index].name

@@ -12,13 +12,25 @@ internal import Synchronization
 /// while `head <= i < tail`; the release store of each index and the acquiring load of it on the other side order
 /// those accesses.
 final class ParcelRing: @unchecked Sendable {
+    private final class Storage {
+        let places: UnsafeMutablePointer<Parcel>
+        /// Has the empty slots of the first round; the producer's.
+        let reserve: PacketPool
+
+        init(capacity: Int, family: SlotFamily) {
+            places = .allocate(capacity: capacity)
+            reserve = PacketPool(slotCount: capacity, family: family)
+        }
+
+        deinit { places.deallocate() }
+    }
+
     /// How many packets fit; a power of two.
     let capacity: Int
     /// How many packets with attachments may wait: a coded frame may be a megabyte.
     let attachmentLimit = 64
+    private let storage: Storage
     private let places: UnsafeMutablePointer<Parcel>
-    /// Has the empty slots of the first round; the producer's.
-    private let reserve: PacketPool
 
     private let head = Atomic<Int>(0)
     private let tail = Atomic<Int>(0)
@@ -36,23 +48,37 @@ final class ParcelRing: @unchecked Sendable {
     init(capacity: Int, family: SlotFamily) throws(SystemCallError) {
         precondition(capacity.nonzeroBitCount == 1)
         self.capacity = capacity
-        places = .allocate(capacity: capacity)
-        reserve = PacketPool(slotCount: capacity, family: family)
+        storage = Storage(capacity: capacity, family: family)
+        places = storage.places
         dataWakeup = try Wakeup()
         spaceWakeup = try Wakeup()
+    }
+
+    /// A ring with the slots of a `drained` one, since a family frees none before its end.
+    init(reusing drained: ParcelRing) throws(SystemCallError) {
+        capacity = drained.capacity
+        storage = drained.storage
+        places = storage.places
+        dataWakeup = try Wakeup()
+        spaceWakeup = try Wakeup()
+        head.store(drained.pushedCount, ordering: .relaxed)
+        tail.store(drained.pushedCount, ordering: .relaxed)
     }
 
     deinit {
         for index in head.load(ordering: .acquiring)..<tail.load(ordering: .acquiring) {
             place(index).pointee.discardAttachment()
         }
-        places.deallocate()
     }
 
     private func place(_ index: Int) -> UnsafeMutablePointer<Parcel> { places + (index & (capacity - 1)) }
 
     /// Packets waiting now.
     var count: Int { tail.load(ordering: .acquiring) - head.load(ordering: .acquiring) }
+
+    /// Packets that were ever put in, and taken out.
+    var pushedCount: Int { tail.load(ordering: .acquiring) }
+    var poppedCount: Int { head.load(ordering: .acquiring) }
 
     // MARK: Producer
 
@@ -68,7 +94,9 @@ final class ParcelRing: @unchecked Sendable {
         let place = place(index)
         // Memory is touched when a place is first used.
         if index < capacity {
-            guard let empty = reserve.withdraw() else { preconditionFailure("a place without a slot") }
+            guard let empty = storage.reserve.withdraw() else {
+                preconditionFailure("a place without a slot")
+            }
             place.initialize(to: empty)
         }
         pool.trade(packet, for: &place.pointee)

@@ -10,6 +10,8 @@ package struct RunTotals: Sendable {
     package private(set) var byteCount = 0
     /// Bytes that `demux` has read; 0 with another source.
     package private(set) var inputByteCount: Int
+    /// Bytes that `failover` has played, of the source and of its backup.
+    package private(set) var failoverByteCount: Int
     /// What the first `health` stage has found; `nil` without one.
     package private(set) var health: StreamHealth?
     /// Nothing is received here, and something sent.
@@ -29,6 +31,7 @@ package struct RunTotals: Sendable {
         let senders = stages.filter { $0.name.hasSuffix("-send") }
         isSender = receivers.isEmpty && !senders.isEmpty
         inputByteCount = stages.first { $0.name == "demux" }?.counters[.bytesOut] ?? 0
+        failoverByteCount = stages.first { $0.name == "failover" }?.counters[.bytesOut] ?? 0
         health = stages.lazy.compactMap(\.health).first
         counters = Counters(totalOf: stages)
         let isPaced = stages.contains { $0.name == "pace" }
@@ -56,6 +59,7 @@ package struct RunTotals: Sendable {
         var sum = self
         sum.byteCount += earlier.byteCount
         sum.inputByteCount += earlier.inputByteCount
+        sum.failoverByteCount += earlier.failoverByteCount
         sum.counters.addCounts(of: earlier.counters)
         if let former = earlier.health {
             sum.health = health ?? StreamHealth()

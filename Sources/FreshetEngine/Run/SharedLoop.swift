@@ -16,7 +16,7 @@ package final class SharedLoop: @unchecked Sendable {
         /// How often the interfaces had changed before its stages started.
         fileprivate var interfaceChangeCount = 0
         /// Its deadlines are rounded up to a multiple of this, so that one wake-up serves many loops.
-        private let slack: Int64
+        @exclusivity(unchecked) private var slack: Int64
         fileprivate let arrived = Atomic<Bool>(false)
         private let left = Atomic<Bool>(false)
         private let wakeup: Wakeup
@@ -27,6 +27,9 @@ package final class SharedLoop: @unchecked Sendable {
             self.slack = max(1, slack.count)
             self.wakeup = wakeup
         }
+
+        /// For a task of its loop.
+        func setSlack(_ next: Nanoseconds) { slack = max(1, next.count) }
 
         fileprivate var hasSlack: Bool { slack > 1 }
 
@@ -99,8 +102,8 @@ package final class SharedLoop: @unchecked Sendable {
         member.interfaceChangeCount = interfaceChangeCount.load(ordering: .relaxed)
     }
 
-    /// One of its loops was asked to stop. Any thread.
-    func noteStop() { wakeup.signal() }
+    /// One of its loops has a task. Any thread.
+    func noteTask() { wakeup.signal() }
 
     /// Runs `member` until it has finished. Any thread.
     func add(_ member: Member) {
@@ -138,7 +141,7 @@ package final class SharedLoop: @unchecked Sendable {
         switch tag {
         case SharedLoop.wakeupTag:
             admitArrivals()
-            for index in members.indices where members[index]?.loop?.isStopDue == true {
+            for index in members.indices where members[index]?.loop?.isTaskDue == true {
                 deadlines[index] = .zero
             }
         case SharedLoop.monitorTag:

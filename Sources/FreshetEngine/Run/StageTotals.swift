@@ -12,9 +12,9 @@ extension Counters {
     public init(totalOf stages: [StageReport]) { self.init(totalOf: stages, behind: 0) }
 
     /// Adds what `other` has counted; gauges stay.
-    mutating func addCounts(of other: Counters) {
-        for counter in Counter.allCases where !counter.isGauge { add(counter, other[counter]) }
-        for counter in DetailCounter.allCases where !counter.isGauge { add(counter, other[counter]) }
+    mutating func addCounts(of other: Counters, factor: Int = 1) {
+        for counter in Counter.allCases where !counter.isGauge { add(counter, factor * other[counter]) }
+        for counter in DetailCounter.allCases where !counter.isGauge { add(counter, factor * other[counter]) }
     }
 
     /// The total of a line that stands behind so many tees, and of the branches behind its own.

@@ -33,6 +33,7 @@ final class TeeBranch {
     }
 
     var isEmpty: Bool { queue.isEmpty }
+    var capacity: Int { queue.capacity }
 
     /// Queues a share of `packet`; false when a packet was lost for it.
     func offer(_ packet: borrowing Packet) -> Bool {

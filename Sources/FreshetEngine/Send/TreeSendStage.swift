@@ -191,6 +191,7 @@ struct TreeSendStage: Stage, ~Copyable {
         cache?.serve(context: &context)
         // Renditions come from the later stages, and end beside this tree.
         if host.hostsRenditions { context.isLingering = true }
+        if context.isRestarting { leave() }
         guard let driver else { return close(context: &context) }
         guard isAdmitted else {
             throw .failure("nothing was sent: the coordinator has not let the source in")
@@ -198,8 +199,15 @@ struct TreeSendStage: Stage, ~Copyable {
         driver.node.tree?.end()
         if context.isReadable { context.isControlReadable = true }
         guard try driver.finish(into: &output, context: &context) else { return false }
-        (self.driver, channel, waitDeadline, entryDeadline) = (nil, nil, nil, nil)
+        leave()
         return close(context: &context)
+    }
+
+    private mutating func leave() {
+        driver = nil
+        channel = nil
+        waitDeadline = nil
+        entryDeadline = nil
     }
 
     /// Ends the source's own coordinator, once the cache has lingered; true when that is done.

@@ -66,6 +66,7 @@ final class BackupThread {
                     options.rounds = 1
                     continue
                 }
+                feed.problem = error.message
                 if error.message != lastFailure {
                     feed.send(notice: "cannot play the backup: \(error.message)")
                 }
@@ -85,6 +86,7 @@ final class BackupThread {
         try input.open(context: &context)
         var hasMore = true
         while true {
+            if context.problem != nil || !batch.isEmpty { feed.problem = context.problem }
             while let event = context.events.popFirst() {
                 feed.send(notice: "the backup: \(EventText.text(event))")
             }

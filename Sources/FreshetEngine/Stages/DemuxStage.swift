@@ -140,6 +140,7 @@ public struct DemuxStage: Stage, ~Copyable {
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         if isAtEnd { return }
+        if let changed = context.changedArguments.take() { medium.returns = changed.flag("reconnect") }
         // They would stay here while a read waits, which after a publisher's last frame may be for ever.
         hasPendingOutput = mayWait && !output.isEmpty
         if hasPendingOutput { return }

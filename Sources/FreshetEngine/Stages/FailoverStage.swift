@@ -3,6 +3,8 @@ internal import FreshetMedia
 internal import FreshetNet
 
 /// `failover`: plays a backup source while the stream from upstream is away.
+///
+/// In a channel the backup can change while the stage runs. Until it has had one, the stream passes untouched.
 struct FailoverStage: Stage, ~Copyable {
     static var descriptor: StageDescriptor {
         StageDescriptor(
@@ -18,61 +20,116 @@ struct FailoverStage: Stage, ~Copyable {
                 + "! udp-send to=rtp://239.77.1.1:5004")
     }
 
+    private struct Backup {
+        let options: MediaInput.Options
+        let timeout: Nanoseconds
+        /// Keeps outputs off the backup's files.
+        let files: InputFiles
+
+        init(_ arguments: StageArguments, rule: FileRule) throws(StageError) {
+            let location = arguments.text("backup")
+            guard location != "-", !URLParts.hasSigner(location), URLParts.scheme(of: location) != "freshet",
+                !SAPSource.isOne(location)
+            else { throw .usage("the backup must be a file or a URL that FFmpeg opens, not '\(location)'") }
+            try FFmpegURL.check(location)
+            let timeout = arguments.duration("after") ?? .zero
+            guard timeout >= .milliseconds(100) else { throw .usage("backup-after must be 100ms or more") }
+            var options = MediaInput.Options(location: location)
+            options.fileRule = rule
+            options.trust = try TLSTrust(arguments: arguments)
+            options.isDemuxed = true
+            if !location.contains("://") { options.rounds = nil }
+            if URLParts.isListener(location) { options.timeout = .zero }
+            // A listener's URL is checked now, though its thread makes it.
+            var checked = options
+            _ = try RTMPListener.attach(to: &checked)
+            self.options = options
+            self.timeout = timeout
+            files = InputFiles(location, rule: rule)
+        }
+
+        /// A file is played from its start each time. Any other backup stays open, so that it can take over at once.
+        var isFile: Bool { options.rounds == nil }
+
+    }
+
     /// How soon a full demuxer is asked again.
     private static let retryInterval = Nanoseconds.milliseconds(5)
     /// How long the end waits for the backup's thread, which a name lookup can hold.
     private static let stopTimeout = Nanoseconds.seconds(1)
 
-    private let options: MediaInput.Options
-    private let timeout: Nanoseconds
-    /// Keeps outputs off the backup's files.
-    private let files: InputFiles
+    private let host = RunHost.current
+    private var backup: Backup?
+    private var check: BackupCheck?
+    private var wakeup: Wakeup?
+    private var past = FailoverSwitch.Past()
     private var failover: FailoverSwitch?
     private var thread: BackupThread?
     private var finishLimit: Instant?
     private(set) var nextDeadline: Instant?
 
     init(arguments: StageArguments) throws(StageError) {
-        let location = arguments.text("backup")
-        guard location != "-", !URLParts.hasSigner(location), URLParts.scheme(of: location) != "freshet",
-            !SAPSource.isOne(location)
-        else { throw .usage("the backup must be a file or a URL that FFmpeg opens, not '\(location)'") }
-        try FFmpegURL.check(location)
-        let timeout = arguments.duration("after") ?? .zero
-        guard timeout >= .milliseconds(100) else { throw .usage("backup-after must be 100ms or more") }
-        var options = MediaInput.Options(location: location)
-        options.fileRule = .current
-        options.trust = try TLSTrust(arguments: arguments)
-        options.isDemuxed = true
-        if !location.contains("://") { options.rounds = nil }
-        if URLParts.isListener(location) { options.timeout = .zero }
-        // A listener's URL is checked now, though its thread makes it.
-        var checked = options
-        _ = try RTMPListener.attach(to: &checked)
-        (self.options, self.timeout) = (options, timeout)
-        files = InputFiles(location, rule: .current)
+        backup =
+            arguments.text("backup").isEmpty && RunHost.current != nil
+            ? nil : try Backup(arguments, rule: .current)
     }
 
-    /// A file is played from its start each time. Any other backup stays open, so that it can take over at once.
-    private var isFile: Bool { options.rounds == nil }
-
     mutating func start(context: inout StageContext) throws(StageError) {
-        if isFile { try options.checkFile() }
-        failover = try FailoverSwitch(timeout: timeout, now: context.now)
-        try updateBackup(now: context.now)
+        // A command has a user who can correct the name.
+        if host == nil, backup?.isFile == true { try backup?.options.checkFile() }
+        do { wakeup = try Wakeup() } catch { throw .failure(error.message) }
+        try use(backup, context: &context)
+    }
+
+    private mutating func use(_ next: Backup?, context: inout StageContext) throws(StageError) {
+        if next?.options.location != backup?.options.location || next?.options.trust != backup?.options.trust
+        {
+            failover?.closeFeed()
+            thread = nil
+            check = nil
+        }
+        backup = next
+        guard let next else {
+            context.counters[.onBackup] = 0
+            context.problem = nil
+            return
+        }
+        if next.isFile, check == nil { check = BackupCheck(next.options) }
+        if failover == nil {
+            failover = try FailoverSwitch(
+                timeout: next.timeout, after: past, wakeup: pollDescriptor, now: context.now)
+        }
+        failover?.setTimeout(next.timeout)
+        try updateBackup(context: &context)
+    }
+
+    private mutating func pass(_ input: inout PacketBatch, into output: inout PacketBatch) {
+        while !output.isFull, let packet = input.popFirst() {
+            past.note(packet)
+            output.append(packet)
+        }
     }
 
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        guard let failover else { return }
+        if let changed = context.changedArguments.take() {
+            let next =
+                changed.text("backup").isEmpty
+                ? nil : try Backup(changed, rule: host?.fileRule ?? .unrestricted)
+            try use(next, context: &context)
+        }
+        guard let failover else { return pass(&input, into: &output) }
+        if failover.needsBackup(at: context.now), let silence = host?.publishPoint?.partialFrameSilence {
+            failover.notePacket(at: context.now - silence)
+        }
         // What the source has read ahead is not played after the user has asked to stop.
         if context.isStopping, !input.isEmpty, !input[0].info.flags.delivery.isFromNetwork {
             input.removeAll()
         }
         failover.take(&input, context: &context)
         if !failover.give(into: &output, context: &context) { context.isReadable = false }
-        try updateBackup(now: context.now)
+        try updateBackup(context: &context)
         // A frame that waits for its time has a deadline of its own.
         if !input.isEmpty, !output.isFull, !failover.holdsFrame {
             nextDeadline = context.now + FailoverStage.retryInterval
@@ -91,17 +148,18 @@ struct FailoverStage: Stage, ~Copyable {
         return isDone
     }
 
-    var pollDescriptor: Int32 { failover?.descriptor ?? -1 }
+    var pollDescriptor: Int32 { wakeup?.number ?? -1 }
 
-    private mutating func updateBackup(now: Instant) throws(StageError) {
+    private mutating func updateBackup(context: inout StageContext) throws(StageError) {
         guard let failover else { return }
-        if isFile, !failover.needsBackup(at: now) {
-            if thread != nil { failover.closeFeed() }
-            thread = nil
-        } else if thread == nil {
-            thread = try BackupThread(options, into: failover.makeFeed())
+        if let backup, !backup.isFile || failover.needsBackup(at: context.now) {
+            if thread == nil { thread = try BackupThread(backup.options, into: failover.makeFeed()) }
+        } else if thread.take() != nil {
+            failover.closeFeed()
         }
-        nextDeadline = failover.deadline(at: now)
+        check?.advance(context: &context)
+        context.problem = check?.problem ?? failover.backupProblem
+        nextDeadline = earliest(failover.deadline(at: context.now), check?.deadline)
     }
 }
 

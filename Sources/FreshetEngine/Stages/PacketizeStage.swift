@@ -53,7 +53,7 @@ public struct PacketizeStage: Stage, ~Copyable {
     private let muxer: SampleMuxer
     private var isMuxerFinished = false
     private var delivery = Delivery.stored
-    private let isImmediate: Bool
+    private var isImmediate: Bool
     private var order = FrameOrder()
 
     /// A stage with the given parameters; opens nothing.
@@ -89,6 +89,7 @@ public struct PacketizeStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
+        if let changed = context.changedArguments.take() { isImmediate = changed.flag("immediate") }
         if !input.isEmpty { delivery = input[0].info.flags.delivery }
         let given = output.count
         defer { delivery.mark(output, from: given) }

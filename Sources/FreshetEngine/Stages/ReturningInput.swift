@@ -11,7 +11,7 @@ struct ReturningInput: ~Copyable {
     private static let noticeInterval = Nanoseconds.milliseconds(20)
 
     private let options: MediaInput.Options
-    private let returns: Bool
+    var returns: Bool
     private let srtLog: SRTLog?
     private let listener: RTMPListener?
     /// Only for a source that is kept open and can be asked again: not a listener or a pipe.
@@ -121,6 +121,8 @@ struct ReturningInput: ~Copyable {
         guard returns, reason.kind == .failure else { throw reason }
         if !isMissed { context.report(.notice("\(reason.message); waiting for it")) }
         isMissed = true
+        // It is no fault that a publisher leaves.
+        if options.publishPoint == nil, !wasOpen { context.problem = reason.message }
         medium = nil
         let duration = MonotonicClock.now - attemptStart
         let hadPublisher = wasOpen || listener?.isListening == true
@@ -139,5 +141,6 @@ struct ReturningInput: ~Copyable {
         wait = ReturningInput.firstWait
         if isMissed { context.report(.notice("\(options.name) is there again")) }
         isMissed = false
+        context.problem = nil
     }
 }

@@ -43,7 +43,8 @@ public struct TeeStage: Stage, ~Copyable {
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         nextDeadline = nil
-        if branches.allSatisfy(\.isClosed) {
+        // While the outputs of a channel change, a tee may have no branch.
+        if !branches.isEmpty, branches.allSatisfy(\.isClosed) {
             input.removeAll()
             return context.requestStop()
         }

@@ -15,11 +15,16 @@ final class StageHealth: Sendable {
         var supervised: Status
         var own: Status?
         var byteCount = 0
+        /// Why it counts as failed although its thread reports nothing, and how often that has happened.
+        var stall: String?
+        var stallCount = 0
     }
 
     /// That of the stage which this thread is making. A stage that retries by itself takes it in its `init`.
     static let current = ThreadLocal<StageHealth>()
 
+    /// How often a recording has written to its files.
+    let writeCount = Atomic(0)
     private let shared: Mutex<Shared>
 
     init(_ state: OutputReport.State = .starting) { shared = Mutex(Shared(supervised: Status(state: state))) }
@@ -41,6 +46,17 @@ final class StageHealth: Sendable {
     /// What the stage says of itself while it runs. It reports its own failures as notices.
     func report(_ status: Status) { shared.withLock { $0.own = status } }
 
+    /// The stage makes no progress, for `reason`; `nil` when it does.
+    func setStall(_ reason: String?) {
+        shared.withLock { shared in
+            if shared.stall == nil, reason != nil { shared.stallCount += 1 }
+            shared.stall = reason
+        }
+    }
+
+    /// What the stage has thrown, until it works again.
+    var failure: String? { shared.withLock { $0.supervised.state == .failed ? $0.supervised.error : nil } }
+
     /// It has output so many more bytes.
     func add(byteCount: Int) { shared.withLock { $0.byteCount += byteCount } }
 
@@ -55,6 +71,11 @@ final class StageHealth: Sendable {
             (report.state, report.error, report.byteCount) = (status.state, status.error, shared.byteCount)
             report.failureCount = shared.supervised.failureCount + (shared.own?.failureCount ?? 0)
             report.hasOwnNotices = own != nil
+            report.failureCount += shared.stallCount
+            guard let stall = shared.stall, report.state != .failed else { return }
+            report.state = .failed
+            report.error = stall
+            report.hasOwnNotices = false
         }
     }
 }

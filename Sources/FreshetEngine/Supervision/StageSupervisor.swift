@@ -12,7 +12,7 @@ final class StageSupervisor {
         let host: RunHost
         let scope: InterruptScope
         /// How long the run may still wait for its outputs to open, so that they get the beginning of the stream.
-        fileprivate let openTimeout: Mutex<Nanoseconds>
+        let openTimeout: Mutex<Nanoseconds>
 
         init(host: RunHost, scope: InterruptScope, openTimeout: Nanoseconds) {
             (self.host, self.scope) = (host, scope)
@@ -36,10 +36,13 @@ final class StageSupervisor {
 
     /// Registers the descriptors of a new stage with the loop.
     var watch: (() throws(StageError) -> Void)?
-    private let planned: PlannedStage
+    private var planned: PlannedStage
     private let health: StageHealth
     private let environment: Environment
     private let isOutput: Bool
+    private let isSource: Bool
+    /// It runs on a thread of its own.
+    private let isBlocking: Bool
     // Unchecked exclusivity: only the loop's thread uses these.
     @exclusivity(unchecked) private(set) var stage: AnyStage?
     @exclusivity(unchecked) private(set) var nextDeadline: Instant?
@@ -60,6 +63,14 @@ final class StageSupervisor {
         self.health = health
         self.environment = environment
         isOutput = OutputKind(of: planned) != nil
+        isSource = planned.input.isEmpty
+        isBlocking = planned.kind.waiting(planned.arguments) != .never
+    }
+
+    /// Changes the parameters of the stage, and of those that follow a failure.
+    func change(to arguments: StageArguments) {
+        planned.arguments = arguments
+        stage?.context.changedArguments = arguments
     }
 
     /// Makes the first attempt, and waits a little for it.
@@ -90,8 +101,8 @@ final class StageSupervisor {
                 }
             }
         }
-        // An output on the network loop may look up a name. One that blocks has a thread of its own already.
-        guard isOutput, planned.kind.waiting(planned.arguments) == .never else {
+        // A source or an output on the network loop may look up a name.
+        guard isOutput || isSource, !isBlocking else {
             make()
             return adopt(made, context: &context)
         }
@@ -119,6 +130,7 @@ final class StageSupervisor {
         do throws(StageError) {
             guard let stage = try made.result.take()?.get() else { return }
             self.stage = stage
+            stage.context.shared = context.shared
             try watch?()
             (context.isReadable, context.isControlReadable) = (true, stage.controlDescriptor >= 0)
             nextDeadline = stage.nextDeadline
@@ -130,6 +142,9 @@ final class StageSupervisor {
         (isFailing, probationDeadline) = (true, nil)
         collect(into: &context)
         if let stage = stage.take() { earlier.addCounts(of: stage.context.counters) }
+        if isSource, error.message != health.failure {
+            context.report(.notice("cannot play the source: \(error.message)"))
+        }
         health.fail(error)
         nextDeadline = context.now + backOff.next(&context.random)
     }
@@ -137,7 +152,7 @@ final class StageSupervisor {
     /// Runs the stage, or stands in for it.
     func process(_ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext) {
         if stage == nil, let nextDeadline, nextDeadline <= context.now { retry(context: &context) }
-        if isFailing, stage != nil, !input.isEmpty { followProbation(now: context.now) }
+        if isFailing, stage != nil, isSource || !input.isEmpty { followProbation(now: context.now) }
         let failure = call(context: &context) { stage throws(StageError) in
             nextDeadline = try stage.run(&input, into: &output, deadline: nextDeadline)
         }
@@ -166,12 +181,17 @@ final class StageSupervisor {
         let failure = call(context: &context) { stage throws(StageError) in
             isDone = try stage.finish(into: &output)
         }
-        // The stage stays until the run is released, which is not on the loop. An earlier failure is the better reason.
+        // On the network loop, the stage stays until it is released. An earlier failure is the better reason.
         if let failure, !isFailing { health.fail(failure) }
         if attempt != nil, !isFailing, !context.isStopping {
             health.fail(.failure("\(planned.name) had not opened when the stream ended"))
         }
         if isDone, failure == nil, stage != nil { health.set(.stopped) }
+        if isDone, isBlocking {
+            // Closing a file may wait for its disk.
+            collect(into: &context)
+            if let stage = stage.take() { earlier.addCounts(of: stage.context.counters) }
+        }
         (attempt, nextDeadline) = (nil, stage?.nextDeadline)
         return isDone
     }
@@ -183,6 +203,7 @@ final class StageSupervisor {
     {
         guard let stage else { return nil }
         (stage.context.now, stage.context.isStopping) = (context.now, context.isStopping)
+        stage.context.isRestarting = context.isRestarting
         stage.context.isReadable = context.isReadable
         stage.context.isControlReadable = context.isControlReadable
         do { try body(stage) } catch { return error }
@@ -190,6 +211,7 @@ final class StageSupervisor {
         context.isControlReadable = stage.context.isControlReadable
         context.isLingering = stage.context.isLingering
         if stage.context.isStopRequested { context.requestStop() }
+        if stage.isSourceFinished { context.finishSource() }
         return nil
     }
 
@@ -197,6 +219,7 @@ final class StageSupervisor {
     func collect(into context: inout StageContext) {
         context.counters = stage?.context.counters ?? Counters()
         context.counters.addCounts(of: earlier)
+        context.problem = stage == nil && isSource ? health.failure : stage?.context.problem
         let (taken, given) = (context.counters[.bytesIn], context.counters[.bytesOut])
         // What a connection takes waits in its ring, also while it is not connected.
         let byteCount = planned.name == "push" ? given : max(taken, given)

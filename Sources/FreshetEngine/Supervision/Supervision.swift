@@ -4,76 +4,54 @@ internal import FreshetNet
 /// Which stages of a channel fail alone, and the outputs that depend on each.
 ///
 /// These are its outputs, and every stage whose failure would otherwise end something that does not depend on it: those
-/// behind a `tee`, another output, or a member of a tree.
+/// behind a `tee`, another output, or a member of a tree, and a source that has a backup.
 package final class Supervision: Sendable {
-    private struct Output {
-        var report: OutputReport
-        var health: StageHealth?
-        /// The supervised stages that its stream passes, and that drop it when they fail.
-        var filters: [StageHealth]
-    }
-
     /// More destinations of one `udp-send` share a stage, unless they have host names.
     private static let separateLimit = 16
 
     /// The channel's stages, with one `udp-send` for each destination.
     let stages: [PlannedStage]
-    /// For each stage in the order of `flattened`; `nil` for one that is not supervised.
-    let healths: [StageHealth?]
-    private let outputs: [Output]
+    /// The same in the order of `flattened`, without the tees.
+    let channelStages: [ChannelStage]
+    /// It reads a file as fast as its outputs take it.
+    let isUnpaced: Bool
 
-    /// The supervision of a run of `pipeline` on `host`, or of none.
-    package init(_ pipeline: Pipeline, on host: RunHost? = nil) {
-        let isUnpaced =
-            pipeline.stages.first?.name == "demux"
-            && !pipeline.stages.flattened.contains { $0.name == "pace" }
-        stages = Supervision.separated(pipeline.stages, waits: isUnpaced)
-        var (healths, outputs, counts): ([StageHealth?], [Output], [String: Int]) = ([], [], [:])
-        func add(_ kind: String, to target: String, _ health: StageHealth?, _ filters: [StageHealth]) {
-            counts[kind, default: 0] += 1
-            let id = counts[kind] == 1 ? kind : "\(kind)-\(counts[kind] ?? 0)"
-            let report = OutputReport(id: id, kind: kind, target: target)
-            outputs.append(Output(report: report, health: health, filters: filters))
-        }
-        func visit(_ line: [PlannedStage], isIsolated: Bool, filters: [StageHealth]) {
-            var (isIsolated, filters) = (isIsolated, filters)
-            for stage in line {
-                let kind = OutputKind(of: stage)
-                let canFail = stage.branches.isEmpty && !["channel-serve", "health"].contains(stage.name)
-                let health = canFail && (isIsolated || kind != nil) ? StageHealth() : nil
-                healths.append(health)
-                if let kind {
-                    for target in kind.targets(of: stage) {
-                        add(kind.name(of: stage, to: target), to: target, health, filters)
-                    }
-                } else if let health {
-                    filters.append(health)
-                }
-                if stage.name.hasPrefix("tree-"), !stage.text(ifAny: "cache").isEmpty {
-                    add("cache", to: stage.text(ifAny: "cache"), host?.treeCacheHealth, filters)
-                }
-                if kind != nil || stage.name == "tree-receive" { isIsolated = true }
-                for branch in stage.branches { visit(branch, isIsolated: true, filters: filters) }
+    /// The supervision of a run of `pipeline`.
+    package init(_ pipeline: Pipeline) {
+        let names = pipeline.stages.flattened.map(\.name)
+        isUnpaced = names.first == "demux" && !names.contains("pace")
+        stages = Supervision.separated(Supervision.withFailover(pipeline.stages), waits: isUnpaced)
+        var all: [ChannelStage] = []
+        func visit(_ line: [PlannedStage], input: ChannelStage?, isIsolated: Bool) {
+            var input = input
+            var isIsolated = isIsolated
+            for planned in line {
+                for branch in planned.branches { visit(branch, input: input, isIsolated: true) }
+                guard planned.branches.isEmpty else { continue }
+                let stage = ChannelStage(
+                    planned, input: input,
+                    isIsolated: isIsolated || input == nil && names.contains("failover"))
+                all.append(stage)
+                if !stage.isOutput { input = stage }
+                if stage.isOutput || planned.name == "tree-receive" { isIsolated = true }
             }
         }
-        visit(stages, isIsolated: false, filters: [])
-        (self.healths, self.outputs) = (healths, outputs)
+        visit(stages, input: nil, isIsolated: false)
+        channelStages = all
     }
 
-    /// The state of each output.
-    package var reports: [OutputReport] {
-        outputs.map { output in
-            var report = output.report
-            output.health?.describe(into: &report)
-            for filter in output.filters.reversed() {
-                var upstream = output.report
-                filter.describe(into: &upstream)
-                report.failureCount += upstream.failureCount
-                guard upstream.state == .failed else { continue }
-                (report.state, report.error, report.hasOwnNotices) = (.failed, upstream.error, false)
-            }
-            return report
-        }
+    /// The state of each output before the run.
+    package var reports: [OutputReport] { ChannelStage.reports(of: channelStages, on: nil) }
+
+    /// `line` with a `failover` that has no backup yet, so that the channel can get one while it runs.
+    private static func withFailover(_ line: [PlannedStage]) -> [PlannedStage] {
+        guard line.map(\.name).starts(with: ["demux", "transcode", "packetize"]),
+            let arguments = try? StageArguments(descriptor: FailoverStage.descriptor, texts: [("backup", "")])
+        else { return line }
+        let failover = PlannedStage(
+            kind: StageKind(FailoverStage.self), arguments: arguments, argumentTexts: [],
+            location: line[1].location, input: line[0].output, output: line[0].output, branches: [])
+        return [line[0], failover] + line.dropFirst()
     }
 
     /// `line` with a `tee` in place of each `udp-send` that has several destinations.

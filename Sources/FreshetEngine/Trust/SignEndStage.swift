@@ -41,7 +41,7 @@ struct SignEndStage: Stage, ~Copyable {
     mutating func finish(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
-        guard let pair else { return true }
+        guard let pair, !context.isRestarting else { return true }
         return closer.close(by: PacketSigner(pair), into: &output, context: &context)
     }
 }

@@ -102,6 +102,7 @@ struct SignStage: Stage, ~Copyable {
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
         guard give(into: &output) else { return false }
+        if context.isRestarting { return true }
         switch signer {
         case .some(let signer): return closer.close(by: signer, into: &output, context: &context)
         case .none: return true

@@ -16,7 +16,17 @@ struct SilentFrame {
     /// How long it lasts, in seconds.
     let duration: AVRational
 
-    /// Silence for `track` of a transport stream; `nil` for another codec, such as DTS or AAC in LATM.
+    /// This frame at `time`, in microseconds, on `track`.
+    func copy(at time: Int64, of track: MediaTrack) throws(StageError) -> Sample {
+        let ffmpeg = track.ffmpeg
+        let frame = try sample.copy(ffmpeg)
+        frame.packet.pointee.dts = ffmpeg.calls.av_rescale_q(time, .microseconds, track.timeBase)
+        frame.packet.pointee.pts = frame.packet.pointee.dts
+        frame.packet.pointee.duration = ffmpeg.calls.av_rescale_q(1, duration, track.timeBase)
+        return frame
+    }
+
+    /// Silence for `track`; `nil` for another codec, such as DTS or AAC in LATM.
     static func make(like track: MediaTrack) -> SilentFrame? {
         let ffmpeg = track.ffmpeg
         var known = track.parameters.pointee
@@ -37,6 +47,9 @@ struct SilentFrame {
         } else {
             _ = ffmpeg.calls.av_channel_layout_copy(&context.pointee.ch_layout, &known.ch_layout)
             if known.bit_rate > 0 { context.pointee.bit_rate = known.bit_rate }
+            if track.codec == AV_CODEC_ID_AAC {
+                context.pointee.sample_rate /= max(1, known.frame_size / 1024)
+            }
         }
         var settings = OptionDictionary(ffmpeg, [("flags", "+bitexact"), ("reservoir", "0")])
         guard ffmpeg.calls.avcodec_open2(context, codec, &settings.pointer) >= 0,

@@ -24,12 +24,18 @@ package struct FileRule: Sendable {
         /// The channel that last wrote each index, by its resolved path.
         fileprivate let indexWriters = Mutex<[String: String]>([:])
 
+        /// For each channel: its last recording without an index, and the files that this has completed.
+        fileprivate let unlisted = Mutex<[String: (name: String, files: [RecordedFile])]>([:])
+
         /// Allows the API no files.
         package init() {}
 
         /// Applies `limits` to every file that is opened from now on, also by channels that are running.
         package func apply(_ limits: FileLimits) { self.limits.withLock { $0 = limits } }
     }
+
+    /// So many files of a recording without an index are remembered.
+    private static let unlistedLimit = 10_000
 
     /// The rule of a command.
     package static let unrestricted = FileRule()
@@ -75,5 +81,20 @@ package struct FileRule: Sendable {
     /// True when this channel was the last to write the index at `path` since the service started.
     func hasWrittenIndex(_ path: String) -> Bool {
         shared?.indexWriters.withLock { $0[path] == channel } ?? false
+    }
+
+    /// Remembers a `file` of the recording `name`, so that a retention which is set later can free its space.
+    func noteUnlisted(_ file: RecordedFile, of name: String) {
+        guard let channel else { return }
+        shared?.unlisted.withLock { all in
+            if all[channel]?.name != name { all[channel] = (name, []) }
+            if all[channel]?.files.count ?? 0 < Self.unlistedLimit { all[channel]?.files.append(file) }
+        }
+    }
+
+    /// The files that were noted for the recording `name` since the service started, the oldest first.
+    func unlistedFiles(of name: String) -> [RecordedFile] {
+        let noted = shared?.unlisted.withLock { $0[channel ?? ""] }
+        return noted?.name == name ? noted?.files ?? [] : []
     }
 }

@@ -28,6 +28,8 @@ package struct ChannelList {
     package private(set) var entries: [Entry] = []
     /// Those that could not, and why.
     package private(set) var problems: [(line: Int, reason: String)] = []
+    /// True if it has a line `#EXTM3U` or `#EXTINF`.
+    package private(set) var isExtended = false
     /// The attributes of `#EXTM3U`.
     package private(set) var attributes: [String: String] = [:]
     /// The absolute path of the list, with the links in its folder's path resolved.
@@ -91,14 +93,20 @@ package struct ChannelList {
             if number == 1, line.lowercased() == "[playlist]" {
                 throw .usage("\(name) is a PLS list, not M3U")
             }
+            if !isExtended, entries.isEmpty, ["<", "{"].contains(line.first) {
+                throw .usage("\(name) is a web page or an error message, not an M3U list")
+            }
             return add(line, number: number)
         }
         let bytes = Array(line.utf8)
         let end = bytes.firstIndex { $0 == UInt8(ascii: ":") || $0 <= 0x20 } ?? bytes.count
         let rest = bytes.dropFirst(end + 1)
         switch String(decoding: bytes[..<end], as: UTF8.self).uppercased() {
-        case "#EXTM3U": attributes.merge(ExtendedInfo(rest).attributes) { first, _ in first }
+        case "#EXTM3U":
+            isExtended = true
+            attributes.merge(ExtendedInfo(rest).attributes) { first, _ in first }
         case "#EXTINF":
+            isExtended = true
             closeOpenEntry()
             let info = ExtendedInfo(rest)
             (openLine, next.title, next.attributes) = (number, info.title, info.attributes)

@@ -56,4 +56,7 @@ package final class InterruptScope: @unchecked Sendable {
 
     /// Ends every wait in the scope, now and from now on. Any thread.
     package func request() { event.withLock { cffmpeg_request_thread_interrupt(flag, $0.descriptor) } }
+
+    /// True after ``request()``. Any thread.
+    var isRequested: Bool { event.withLock { _ in flag.pointee != 0 } }
 }

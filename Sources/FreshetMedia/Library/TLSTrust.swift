@@ -2,7 +2,7 @@ package import FreshetCore
 import Glibc
 
 /// Which TLS servers an input or output accepts.
-package struct TLSTrust: Sendable {
+package struct TLSTrust: Equatable, Sendable {
     /// A PEM file of the certificate authorities; "" for the system's.
     package var caFile = ""
     /// False to accept any certificate.

@@ -76,15 +76,10 @@ struct SilenceFiller {
     /// The silent frames that are still missing in the `span` after the source's audio.
     private mutating func fill(_ span: Int64) throws(StageError) -> [Sample] {
         guard let audioEnd, let silence else { return [] }
-        let ffmpeg = track.ffmpeg
         var frames: [Sample] = []
         while duration(of: silentCount + 1) <= span + 1000 {
-            let frame = try silence.sample.copy(ffmpeg)
+            let frame = try silence.copy(at: audioEnd + duration(of: silentCount), of: track)
             frame.track = SilenceFiller.trackNumber
-            frame.packet.pointee.dts = ffmpeg.calls.av_rescale_q(
-                audioEnd + duration(of: silentCount), .microseconds, track.timeBase)
-            frame.packet.pointee.pts = frame.packet.pointee.dts
-            frame.packet.pointee.duration = ffmpeg.calls.av_rescale_q(1, silence.duration, track.timeBase)
             frames.append(frame)
             silentCount += 1
         }

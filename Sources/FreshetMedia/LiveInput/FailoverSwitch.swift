@@ -1,3 +1,4 @@
+import FreshetWire
 import CFFmpeg
 package import FreshetCore
 import Glibc
@@ -6,8 +7,24 @@ import Glibc
 ///
 /// The frames leave in real time. Their timestamps go on across each change, by the time that has passed.
 package final class FailoverSwitch {
-    /// Becomes readable when there is something to give.
-    package let descriptor: Int32
+    /// What has passed of a stream before it gets a switch.
+    package struct Past {
+        fileprivate var format: MediaFormat?
+
+        /// Nothing has passed.
+        package init() {}
+
+        /// `packet` passes.
+        package mutating func note(_ packet: borrowing Packet) {
+            if packet.unsafeAttachment == nil {
+                format = nil
+            } else if let next = MediaFormat.attached(to: packet) {
+                format = next
+            }
+        }
+    }
+
+    private let descriptor: Int32
     private let ffmpeg: FFmpeg
     private var rule: FailoverRule
     private var packer: FramePacker
@@ -20,7 +37,12 @@ package final class FailoverSwitch {
     private var demuxerFailure: String?
     private let primaryQueue = FrameQueue(capacity: 64)
     private var backup = TimedFrames()
+    private var backupTracks = BackupTracks()
+    /// The tracks of the primary when it was last on air.
+    private var programme: MediaFormat?
     private var feed: FrameFeed?
+    /// No frame of the present feed has passed.
+    private var isBackupNew = true
     /// Events that are ready, in order.
     private var ready: [FrameEvent] = []
     /// Microseconds that are added to the active source's times, and the time at which it took over.
@@ -30,11 +52,14 @@ package final class FailoverSwitch {
     private var end = Int64.min
     private var last: (time: Int64, instant: Instant)?
 
-    /// A switch that waits for `timeout` from `now`, and from each frame of the primary.
-    package init(timeout: Nanoseconds, now: Instant) throws(StageError) {
+    /// A switch that waits for `timeout` from `now`, and from each frame of the primary. It signals the event descriptor
+    /// `wakeup` when there is something to give.
+    package init(timeout: Nanoseconds, after past: Past, wakeup: Int32, now: Instant) throws(StageError) {
         ffmpeg = try FFmpeg.load()
-        (rule, packer) = (FailoverRule(timeout: timeout, now: now), FramePacker(ffmpeg))
-        descriptor = cffmpeg_make_event()
+        rule = FailoverRule(timeout: timeout, active: past.format == nil ? nil : .primary, now: now)
+        packer = FramePacker(ffmpeg)
+        if let format = past.format { primaryQueue.append(.format(format)) }
+        descriptor = fcntl(wakeup, F_DUPFD_CLOEXEC, 0)
         guard descriptor >= 0 else {
             throw .failure("cannot make an event descriptor: \(FileBytes.errorText())")
         }
@@ -48,6 +73,15 @@ package final class FailoverSwitch {
 
     /// True while the backup plays, or is to take over.
     package func needsBackup(at now: Instant) -> Bool { rule.needsBackup(at: now) }
+
+    /// Changes how long the primary may be silent.
+    package func setTimeout(_ timeout: Nanoseconds) { rule.timeout = timeout }
+
+    /// A part of a frame of the primary has arrived at `time`.
+    package func notePacket(at time: Instant) { rule.notePacket(at: time) }
+
+    /// Why the open backup cannot be played.
+    package var backupProblem: String? { feed?.problem }
 
     /// True while a frame of the primary waits for its time.
     package var holdsFrame: Bool { primary.deadline != nil }
@@ -64,6 +98,7 @@ package final class FailoverSwitch {
     package func closeFeed() {
         feed.take()?.queue.close()
         backup = TimedFrames()
+        isBackupNew = true
     }
 
     /// When ``give(into:context:)`` is to be called if nothing comes.
@@ -110,6 +145,8 @@ package final class FailoverSwitch {
     /// The primary has ended; true when all of it has been given. Else call again.
     package func finish(into batch: inout PacketBatch, context: inout StageContext) -> Bool {
         closeFeed()
+        // A probe that is cut short would give a format without video, which ends the viewers of the next run.
+        if context.isRestarting, primary.format == nil { return true }
         let isDemuxed = (try? demuxer?.worker.finish(waiting: 0)) ?? true
         if context.isStopping, !primaryDelivery.isFromNetwork { return true }
         return !give(into: &batch, context: &context) && isDemuxed && !holdsFrame
@@ -121,6 +158,7 @@ package final class FailoverSwitch {
 
     /// False when the demuxer has no space for all of `packet`.
     private func demux(_ packet: inout Packet, context: inout StageContext) -> Bool {
+        if demuxerFailure == nil, FailoverSwitch.hasMedia(packet.bytes) { rule.notePacket(at: context.now) }
         do throws(StageError) { return try startedDemuxer().write(&packet, waiting: 0) } catch {
             if error.message != demuxerFailure {
                 context.report(.notice("cannot play the source: \(error.message)"))
@@ -129,6 +167,19 @@ package final class FailoverSwitch {
             endDemuxer()
             return true
         }
+    }
+
+    /// False for tables and padding, which a multiplexer goes on sending when its input has failed.
+    private static func hasMedia(_ bytes: RawSpan) -> Bool {
+        for offset in stride(from: 0, to: bytes.byteCount, by: TSPacket.byteCount) {
+            guard let packet = TSPacket(parsing: bytes, at: offset) else { continue }
+            if (0x20..<TSPacket.nullPID).contains(packet.pid), packet.flags.contains(.hasPayload),
+                !packet.flags.contains(.startsUnit)
+            {
+                return true
+            }
+        }
+        return false
     }
 
     private func endDemuxer() {
@@ -150,11 +201,15 @@ package final class FailoverSwitch {
     private func take(_ event: TimedFrames.Event, of side: FailoverRule.Side, context: inout StageContext) {
         switch event {
         case .notice(let text): context.report(.notice(text))
-        case .format: if side == rule.active { appendFormat(of: side, at: end) }
+        case .format:
+            if side == rule.active, side == .primary || !isBackupNew { appendFormat(of: side, at: end) }
         case .frame(let frame):
             let before = rule.active
             guard rule.take(side, isStart: frame.isStart, now: context.now) else { return }
-            if side != before { change(to: side, from: before, at: frame, context: &context) }
+            if side != before || side == .backup && isBackupNew {
+                guard frame.isStart || before == nil else { return }
+                change(to: side, from: before, at: frame, context: &context)
+            }
             let time = frame.time + offset
             guard time >= begin, let format = side == .primary ? primary.format : backup.format else {
                 return
@@ -165,6 +220,13 @@ package final class FailoverSwitch {
                 let stop = ffmpeg.calls.av_rescale_q(packet.pointee.pts, base, .microseconds) + frame.span
                 end = max(end, min(stop, time + TimestampLine.jumpLimit))
                 last = (time, context.now)
+            }
+            if side == .backup {
+                guard let number = backupTracks.numbers[frame.sample.track] else { return }
+                if format.tracks[frame.sample.track].movesClock {
+                    ready += backupTracks.silence(upTo: time).map(FrameEvent.frame)
+                }
+                frame.sample.track = number
             }
             ready.append(.frame(frame.sample))
         }
@@ -178,20 +240,36 @@ package final class FailoverSwitch {
             begin = max(end, last.time + (context.now - last.instant).count / 1000)
             offset = begin - frame.time
         }
+        if side == .backup {
+            backupTracks = BackupTracks()
+            isBackupNew = false
+        }
         appendFormat(of: side, at: frame.time + offset)
+        context.shared.isOnBackup = side == .backup
         context.counters[.onBackup] = side == .backup ? 1 : 0
+        if side == before { return }
         if side == .backup {
             context.counters.add(.failovers)
             context.report(.notice("the source is away; the backup plays"))
+            if zip(backup.format?.tracks ?? [], backupTracks.numbers).contains(where: {
+                $0.movesClock && $1 == nil
+            }) {
+                context.report(.notice("the tracks of the backup that the source lacks are left out"))
+            }
         } else if before != nil {
-            context.report(.notice("the source is steady; it replaces the backup"))
+            context.report(.notice("the source is there; it replaces the backup"))
         }
     }
 
     private func appendFormat(of side: FailoverRule.Side, at start: Int64) {
-        guard let format = side == .primary ? primary.format : backup.format else { return }
+        guard var format = side == .primary ? primary.format : backup.format else { return }
+        if side == .primary {
+            programme = format
+        } else {
+            format = backupTracks.begin(format, programme: programme)
+        }
         var medium = format.medium
-        medium.startMicroseconds = start
+        if start != .min { medium.startMicroseconds = start }
         medium.isStored = false
         ready.append(.format(MediaFormat(format.entries, medium)))
     }

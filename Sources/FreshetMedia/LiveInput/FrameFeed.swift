@@ -6,6 +6,8 @@ package final class FrameFeed: Sendable {
     let queue: FrameQueue
     private let lastDelivery = Atomic<UInt16>(Delivery.stored.rawValue)
 
+    private let lastProblem = Mutex<String?>(nil)
+
     /// A feed that signals the event descriptor `wakeup`, until it is closed.
     init(wakeup: Int32) { queue = FrameQueue(capacity: 64, wakeup: wakeup) }
 
@@ -25,4 +27,9 @@ package final class FrameFeed: Sendable {
     /// Hands over a notice.
     package func send(notice: String) { queue.append(.notice(notice)) }
 
+    /// Why the source cannot be played now.
+    package var problem: String? {
+        get { lastProblem.withLock { $0 } }
+        set { lastProblem.withLock { $0 = newValue } }
+    }
 }

@@ -13,6 +13,8 @@ final class FileOutput: MuxedBytes {
     private(set) var failure: StageError?
     /// Called with a line for the user when the file's former content is replaced.
     var report: ((String) -> Void)?
+    /// Called whenever the system has taken bytes.
+    var onWrite: (() -> Void)?
     private let reservation: OutputReservation
     private let descriptor: Int32
     private var position: Int64 = 0
@@ -187,6 +189,7 @@ final class FileOutput: MuxedBytes {
                 rest = rest.dropFirst(count)
                 position += Int64(count)
                 size = max(size, position)
+                onWrite?()
                 continue
             }
             if count < 0 && errno == EINTR { continue }

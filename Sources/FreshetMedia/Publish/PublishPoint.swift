@@ -128,6 +128,15 @@ package final class PublishPoint: Sendable {
     /// Lets the input wait again; true if ``endWait()`` was called since the last time.
     package func takeWaitRequest() -> Bool { mustEndWait.exchange(false, ordering: .acquiring) }
 
+    /// How long ago a part of a frame has come from the last publisher.
+    package var partialFrameSilence: Nanoseconds? { state.withLock { $0.latest }?.partialFrameSilence }
+
+    /// Makes `publisher`, whose run has stopped, the first that the next run reads.
+    func keep(_ publisher: Publisher) {
+        state.withLock { $0.unread.insert(publisher, at: 0) }
+        event.signal()
+    }
+
     /// Waits for the next publisher, up to `timeout` unless that is zero.
     func nextPublisher(timeout: Nanoseconds) throws(StageError) -> (Publisher.Container, MediaBytes) {
         let limit = SilenceTimeout(timeout)
@@ -136,7 +145,10 @@ package final class PublishPoint: Sendable {
                 let silence = timeout > .zero ? timeout : PublishPoint.defaultTimeout
                 // A channel logs the disconnection, and waits for the next publisher.
                 let name = location == PublishPoint.channelLocation ? nil : location
-                return (next.peer.container, PublisherBytes(next, timeout: silence, name: name))
+                return (
+                    next.peer.container,
+                    PublisherBytes(next, timeout: silence, name: name, point: name == nil ? self : nil)
+                )
             }
             if mustEndWait.load(ordering: .acquiring) { throw PublishPoint.endedWait }
             guard !limit.isOver, event.wait(milliseconds: limit.milliseconds(upTo: -1)) else {

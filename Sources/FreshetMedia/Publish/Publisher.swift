@@ -34,6 +34,8 @@ package final class Publisher: Sendable {
         var lastWrite = SilenceTimeout.now()
         var isEnded = false
         var isDropping = false
+        /// When a part of a frame last came.
+        var lastPart: Int64?
     }
 
     /// With so many unread bytes it ``isFull``.
@@ -68,6 +70,21 @@ package final class Publisher: Sendable {
     package func writeOrDrop(_ bytes: UnsafeRawBufferPointer) {
         append(bytes, limit: Publisher.dropByteCount)
     }
+
+    /// A part of a frame has come, which the server holds until it is whole.
+    package func notePartialFrame() {
+        state.withLock { state in
+            state.lastWrite = SilenceTimeout.now()
+            state.lastPart = state.lastWrite
+        }
+    }
+
+    var partialFrameSilence: Nanoseconds? {
+        state.withLock { $0.lastPart }.map { Nanoseconds(SilenceTimeout.now() - $0) }
+    }
+
+    /// Puts `bytes` in front of the unread ones.
+    func prepend(_ bytes: [UInt8]) { state.withLock { $0.bytes.insert(contentsOf: bytes, at: 0) } }
 
     /// Counts packets that were lost on the network.
     package func countLoss(packetCount: Int) { log.lostPacketCount.add(packetCount, ordering: .relaxed) }

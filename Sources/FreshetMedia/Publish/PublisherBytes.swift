@@ -1,6 +1,6 @@
 import FreshetCore
 
-/// The reading side of a ``Publisher``. It disconnects one that stays silent, and one that is no longer read.
+/// The reading side of a ``Publisher``. It disconnects one that stays silent, and one that cannot be read.
 final class PublisherBytes: MediaBytes {
     private let publisher: Publisher
     private let timeout: Nanoseconds
@@ -8,15 +8,27 @@ final class PublisherBytes: MediaBytes {
     private var position = 0
     private let name: String?
     private var failure: StageError?
+    private var configuration = FLVConfiguration()
+    private let scope = InterruptScope.current
+    private let point: PublishPoint?
 
     /// Reads `publisher`, which may be silent for `timeout`. With a `name`, longer silence is a failure of that input.
-    init(_ publisher: Publisher, timeout: Nanoseconds, name: String?) {
+    /// When its run is stopped, `point` keeps the publisher for the next run.
+    init(_ publisher: Publisher, timeout: Nanoseconds, name: String?, point: PublishPoint?) {
+        self.point = point
         self.name = name
         self.publisher = publisher
         self.timeout = timeout
     }
 
-    deinit { publisher.end("its stream is no longer read") }
+    deinit {
+        guard let point, scope?.isRequested == true, !publisher.isEnded else {
+            publisher.end("its stream is no longer read")
+            return
+        }
+        publisher.prepend(configuration.bytes)
+        point.keep(publisher)
+    }
 
     override func read(into buffer: UnsafeMutableRawBufferPointer) throws(StageError) -> Int {
         while !fill(within: .max) {}
@@ -51,6 +63,8 @@ final class PublisherBytes: MediaBytes {
         // The memory that a burst has needed is given back.
         bytes.removeAll(keepingCapacity: bytes.capacity <= Publisher.backPressureByteCount)
         position = 0
-        return !publisher.take(into: &bytes) || !bytes.isEmpty
+        let hasMore = publisher.take(into: &bytes)
+        if publisher.peer.container == .flv { configuration.take(bytes) }
+        return !hasMore || !bytes.isEmpty
     }
 }

@@ -38,6 +38,9 @@ public final class Recorder {
         /// Gets each file when it is complete, on the stage's thread.
         package var onComplete: (@Sendable (RecordedFile) -> Void)?
 
+        /// Is called after each write to a file, on any thread.
+        package var onWrite: (@Sendable () -> Void)?
+
         /// A recording to `path`.
         public init(path: String) { self.path = path }
     }
@@ -69,6 +72,19 @@ public final class Recorder {
     public init(_ options: Options) throws(StageError) {
         self.options = options
         selection = SampleSelection(options.streams)
+        container = try Recorder.container(options)
+        files = try RecordingFiles(
+            name: options.path, isSegmented: options.segment.count > 0, indexPath: options.indexPath,
+            noOverwrite: options.noOverwrite, keepsExisting: options.keepsExisting, rule: options.fileRule
+        ) { [board] in board.post([$0]) }
+        files.onComplete = { [board] in board.post($0) }
+        files.onWrite = options.onWrite
+    }
+
+    /// Throws for a path or a format that no recorder takes.
+    package static func check(_ options: Options) throws(StageError) { _ = try container(options) }
+
+    private static func container(_ options: Options) throws(StageError) -> MediaContainer {
         if options.path.isEmpty { throw .usage("record needs the path of a file") }
         if options.path == "-" {
             throw .usage("record writes files; to send a stream on to another program use watch … --out -")
@@ -84,15 +100,10 @@ public final class Recorder {
                     "\(options.path): .\(ending) is not written here; format= takes "
                         + MediaContainer.names.joined(separator: ", "))
             }
-            container = MediaContainer.ofFile(options.path) ?? .transportStream
+            return MediaContainer.ofFile(options.path) ?? .transportStream
         } else {
-            container = try MediaContainer(named: options.formatName)
+            return try MediaContainer(named: options.formatName)
         }
-        files = try RecordingFiles(
-            name: options.path, isSegmented: options.segment.count > 0, indexPath: options.indexPath,
-            noOverwrite: options.noOverwrite, keepsExisting: options.keepsExisting, rule: options.fileRule
-        ) { [board] in board.post([$0]) }
-        files.onComplete = { [board] in board.post($0) }
     }
 
     /// Opens and locks the files whose names are known, so that a second recorder is refused before a packet comes.
@@ -100,7 +111,9 @@ public final class Recorder {
         try files.open()
         if options.retention != RecordingRetention.Limits() {
             retention = RecordingRetention(
-                options.retention, name: options.path, earlier: files.listedFiles(), rule: options.fileRule)
+                options.retention, name: options.path,
+                earlier: options.fileRule.unlistedFiles(of: options.path) + files.listedFiles(),
+                rule: options.fileRule)
             retentionDeadline = .zero
         }
         guard options.keepsExisting else { return }
@@ -199,6 +212,7 @@ public final class Recorder {
     public func report(context: inout StageContext) {
         for file in board.takeFiles() {
             options.onComplete?(file)
+            if !files.hasIndex { options.fileRule.noteUnlisted(file, of: options.path) }
             outage?.beginSegment(now: context.now)
             retention?.add(file)
             if retention != nil { retentionDeadline = .zero }

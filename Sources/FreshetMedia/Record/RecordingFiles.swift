@@ -15,6 +15,8 @@ final class RecordingFiles {
     private let errorName: String?
     /// Gets each file when it is complete and listed.
     var onComplete: (RecordedFile) -> Void = { _ in }
+    /// Is called after each write to one of the files.
+    var onWrite: (() -> Void)?
     /// The wall-clock time of the next file's first packet, where that file is opened later.
     var nextSeconds: Int?
     /// The first file, where it has an exact name and was not handed out yet.
@@ -84,6 +86,7 @@ final class RecordingFiles {
         if let exact, first == nil, includingPipes || !NamedPipe.isThere(exact.path) {
             first = try FileOutput(exact)
             first?.report = report
+            first?.onWrite = onWrite
         }
         if let file = indexReservation, index == nil, includingPipes || !NamedPipe.isThere(file.path) {
             try rule.check(file.path, for: .output)
@@ -120,7 +123,10 @@ final class RecordingFiles {
             } else {
                 lastPath = path
             }
-            if let file = try FileOutput.create(path: path, name: errorName, rule: rule) { return file }
+            if let file = try FileOutput.create(path: path, name: errorName, rule: rule) {
+                file.onWrite = onWrite
+                return file
+            }
         }
     }
 

@@ -5,6 +5,7 @@ import FreshetWire
 /// Makes the renditions of a transport stream: decodes its first video once, and encodes it at each size.
 ///
 /// A rendition begins at the first keyframe at which the source is known to have its size and more than its bit rate.
+/// A backup says nothing about the source. If it plays first, all renditions begin with it.
 final class RenditionScaler {
     /// What to tell the user, until it is taken.
     var notices: [String] = []
@@ -14,6 +15,9 @@ final class RenditionScaler {
     private var lag = Nanoseconds.zero
     /// When they came, and when the last frame began.
     private var (arrival, frameArrival) = (Instant.zero, Instant.zero)
+    /// The packets that are being taken are those of the backup.
+    var isOnBackup = false
+    private var hasMeasuredSource = false
     /// The renditions that have begun.
     private(set) var encoders: [RenditionEncoder] = []
     private var waiting: [RenditionPlan]
@@ -119,9 +123,16 @@ final class RenditionScaler {
 
     /// Begins the renditions that are below the source.
     private func admit() {
+        if isOnBackup {
+            if hasMeasuredSource { return }
+            encoders += exchange(&waiting, with: []).map {
+                RenditionEncoder($0, pid: finder.pid, tables: tables.packets)
+            }
+        }
         guard let height = decoder?.track?.parameters.pointee.height, let rate = video.rates?.bits else {
             return
         }
+        hasMeasuredSource = true
         waiting.removeAll { plan in
             if plan.rendition.height ?? 0 > height {
                 tell("the rendition \(plan.rendition) is left out: the source has only \(height) lines")

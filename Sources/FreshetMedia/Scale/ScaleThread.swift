@@ -11,7 +11,7 @@ package final class ScaleThread {
     /// What the two threads share. Safe to share: it is accessed with the condition locked.
     private final class Exchange: @unchecked Sendable {
         let condition = Condition()
-        var input: [(bytes: [UInt8], time: Instant)] = []
+        var input: [(bytes: [UInt8], time: Instant, isBackup: Bool)] = []
         var inputByteCount = 0
         var now = Instant.zero
         var isClosed = false
@@ -64,8 +64,9 @@ package final class ScaleThread {
             let next: [UInt8]? = exchange.condition.withLock {
                 exchange.condition.wait { !exchange.input.isEmpty || exchange.isClosed }
                 guard !exchange.input.isEmpty else { return nil }
-                let (bytes, time) = exchange.input.removeFirst()
+                let (bytes, time, isBackup) = exchange.input.removeFirst()
                 exchange.inputByteCount -= bytes.count
+                scaler.isOnBackup = isBackup
                 scaler.note(arrival: time, lag: exchange.now - time)
                 return bytes
             }
@@ -107,7 +108,7 @@ package final class ScaleThread {
         let isTaken = exchange.condition.withLock {
             guard exchange.inputByteCount < ScaleThread.inputByteLimit else { return false }
             if exchange.isClosed { return true }
-            exchange.input.append((bytes, now))
+            exchange.input.append((bytes, now, context.shared.isOnBackup))
             (exchange.inputByteCount, exchange.now) = (exchange.inputByteCount + bytes.count, now)
             exchange.condition.broadcast()
             return true

@@ -27,11 +27,13 @@ final class HTTPDispatcher {
 
     /// Any thread may change them.
     let proxies = Mutex(TrustedProxies())
+    let connectionLimit: Atomic<Int>
     private let handler: any HTTPHandler
     private var connections: SharedPlaces
 
     init(_ handler: any HTTPHandler, connectionLimit: Int) {
         self.handler = handler
+        self.connectionLimit = Atomic(connectionLimit)
         connections = SharedPlaces(limit: connectionLimit)
     }
 
@@ -73,6 +75,7 @@ final class HTTPDispatcher {
 
     private func admit(_ address: UnsafeRawPointer) -> Admission {
         guard let peer = SocketAddress(copying: address) else { return .refused }
+        connections.limit = connectionLimit.load(ordering: .relaxed)
         if proxies.withLock({ $0.contains(peer) }) { return connections.takeForProxy() ? .proxy : .refused }
         guard connections.hasRoom(for: peer) else { return .refused }
         connections.take(for: peer)

@@ -58,6 +58,11 @@ package final class HTTPServer: @unchecked Sendable {
     /// Believes the forwarding headers of `proxies` from now on, and does not limit their connections by address.
     package func trust(_ proxies: TrustedProxies) { dispatcher.proxies.withLock { $0 = proxies } }
 
+    /// Changes the most connections. Those that are open stay.
+    package func setConnectionLimit(_ limit: Int) {
+        dispatcher.connectionLimit.store(limit, ordering: .relaxed)
+    }
+
     /// Serves until ``stop()``.
     package func run() { chttp_run(server) }
 

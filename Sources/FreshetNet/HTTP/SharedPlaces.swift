@@ -4,7 +4,8 @@
 /// that there is from everybody else. Addresses of IPv6 count as one where their first 64 bits are the same: a host has
 /// all of those.
 public struct SharedPlaces: Sendable {
-    private let limit: Int
+    /// Below ``count``, it admits nobody until enough have left.
+    package var limit: Int
     private var counts: [SocketAddress: Int] = [:]
     /// Places that are taken.
     public private(set) var count = 0

@@ -16,4 +16,15 @@ package final class TLSIdentity: @unchecked Sendable {
     }
 
     deinit { chttp_tls_close(context) }
+
+    /// The Unix seconds between which the certificate is valid.
+    package var validity: (start: Int64, end: Int64) {
+        var start: Int64 = 0
+        var end: Int64 = 0
+        chttp_tls_validity(context, &start, &end)
+        return (start, end)
+    }
+
+    /// True when a browser takes the certificate for that of `host`.
+    package func isFor(host: String) -> Bool { chttp_tls_is_for(context, host) }
 }

@@ -223,7 +223,7 @@ package struct SenderNode: ~Copyable {
             fec.finish()
             sendFEC(fec, by: output, counters: &context.counters)
         }
-        guard hasControl, reports.hasSaidAnything else { return true }
+        guard hasControl, reports.hasSaidAnything, !context.isRestarting else { return true }
         if !isEnding {
             isEnding = true
             sendReport(by: output, context: &context)

@@ -1,3 +1,4 @@
+import FreshetEngine
 import FreshetNet
 import FreshetWeb
 
@@ -35,7 +36,14 @@ struct AccessGate {
         -> HTTPAnswer
     {
         let permit = AccessPermit(request.tokens, to: resource, in: directory)
-        if let refusal = permit.check() { return AccessGate.answer(refusal, of: request, for: resource) }
+        if let refusal = permit.check() {
+            if refusal == .invalid, request.query["site-token"] != nil, case .outputs(let name) = resource {
+                directory[name]?.read(\.routes).board.post(
+                    notice: "cannot verify the link of a page that another service has sent here; "
+                        + "set token-signer as that service's log says")
+            }
+            return AccessGate.answer(refusal, of: request, for: resource)
+        }
         // A change is made with the API's token, and its outcome is reported also if it closes the channel.
         return request.isReading ? AccessGate.guarded(route(), to: request, by: permit) : route()
     }

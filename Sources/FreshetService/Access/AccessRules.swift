@@ -1,3 +1,4 @@
+import FreshetTrust
 import FreshetEngine
 import FreshetNet
 import FreshetWire
@@ -7,10 +8,14 @@ import FreshetWire
 /// The API's token opens everything. A token of `freshet token` opens one channel: its outputs for the roles `viewer` and
 /// `relay`, and its details for `inspect`.
 struct AccessRules: Sendable {
+    private static let secondsPerDay: Int64 = 86_400
+
     /// True when the service file has `access: "token"`.
     let isServiceClosed: Bool
     private let apiToken: [UInt8]
     private let key: ScopedTokenKey?
+    /// The key of the first service, if this one is the gateway of a site.
+    private let tokenSigner: SignerKey?
     private let imports: ImportedChannels
     /// Whether each of the service's present channels is closed.
     private var closedByName: [String: Bool] = [:]
@@ -23,6 +28,7 @@ struct AccessRules: Sendable {
         apiToken = Array(configuration.token.utf8)
         imports = configuration.imports
         self.key = key
+        tokenSigner = configuration.tokenSigner
         for channel in channels where channel.origin != .udpxy {
             closedByName[channel.name] = isClosed(by: channel.access)
             if channel.access == .token { closedGroups.formUnion(channel.plan.groups) }
@@ -71,6 +77,16 @@ struct AccessRules: Sendable {
         isClosed(channel: name) ? key?.viewerToken(stream: name, expiry: expiry) : nil
     }
 
+    /// What admits the holder of `tokens` to the channel `name` at the gateway of a site, for as long as here.
+    func siteToken(for tokens: [String], of name: String, at now: Int64) -> String? {
+        // The API's token does not expire. Whole days keep the page's URL the same when it reconnects.
+        let expiry =
+            hasAPIToken(tokens)
+            ? (now / Self.secondsPerDay + 2) * Self.secondsPerDay
+            : try? expiry(of: tokens, for: name, roles: [.viewer, .relay], at: now)
+        return expiry.flatMap { key?.signedToken(stream: name, expiry: $0) }
+    }
+
     /// True when one of `tokens` was made for the channel `name`, whatever its role and expiry.
     func isAuthentic(_ tokens: [String], for name: String) -> Bool {
         tokens.contains { key?.claims(of: $0, stream: name) != nil }
@@ -89,7 +105,12 @@ struct AccessRules: Sendable {
     private func expiry(of tokens: [String], for name: String, roles: [TokenRole], at now: Int64)
         throws(AccessRefusal) -> Int64
     {
-        let claims = tokens.compactMap { key?.claims(of: $0, stream: name) }
+        let claims = tokens.compactMap { token in
+            key?.claims(of: token, stream: name)
+                ?? tokenSigner.flatMap { key?.expiry(of: token, stream: name, signedBy: $0) }.map {
+                    (role: .viewer, expiry: $0)
+                }
+        }
         if claims.isEmpty { throw .invalid }
         guard let expiry = claims.filter({ roles.contains($0.role) }).map(\.expiry).max() else { throw .role }
         if now >= expiry { throw .expired }

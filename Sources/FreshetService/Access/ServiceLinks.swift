@@ -1,3 +1,4 @@
+import FreshetMedia
 import FreshetCore
 package import FreshetEngine
 
@@ -21,6 +22,10 @@ package struct ServiceLinks {
     private let root: JSON5Value
     private let isClosed: Bool
     private let baseURL: String
+    private let listen: ListenAddress
+    private var channels: [JSON5Member]
+    /// Where the state file is by default; `nil` until the saved changes have been read.
+    private var defaultStatePath: String?
 
     /// Reads `text`, the service file at `path`.
     package init(_ text: String, path: String) throws(PipelineError) {
@@ -32,8 +37,28 @@ package struct ServiceLinks {
         var settings = try Settings(root, of: "a service file")
         isClosed = try settings.choice("access") == Access.token
         let isSecure = settings.take("tls") != nil
-        let listen = try HTTPSettings.address(in: &settings, isSecure: isSecure)
-        baseURL = try settings.value("public-url", ServiceConfiguration.baseURL) ?? listen.reachableURL
+        channels = root["channels"]?.members ?? []
+        listen = try HTTPSettings.address(in: &settings, isSecure: isSecure)
+        let ownURL = listen.reachableURL
+        baseURL = try settings.value("public-url", ServiceConfiguration.baseURL) ?? ownURL
+    }
+
+    /// Applies the API's changes of the service that has its state in `folder`.
+    package mutating func applySavedChanges(in folder: String) throws(PipelineError) {
+        let usual = StateFile.defaultPath(ofServiceFile: path, listen: listen, in: folder)
+        defaultStatePath = usual
+        let given = root["api"]?["state-file"]?.scalarText ?? "true"
+        if given == "false" { return }
+        // The unit's working directory is its state folder.
+        let places = given == "true" ? [usual] : [given, folder + "/" + given]
+        guard let place = places.first(where: MediaInput.isFile) else { return }
+        for change in try StateFile(path: place).read(isOwner: false).all {
+            let original = root["channels"]?[change.name]
+            guard let rest = change.rebased(on: original) else { continue }
+            channels.removeAll { $0.name == change.name }
+            guard let settings = rest.settings(over: original) else { continue }
+            channels.append(JSON5Member(name: change.name, location: settings.location, value: settings))
+        }
     }
 
     /// True when the file closes the service, a channel or a list. The service then has a key.
@@ -52,7 +77,8 @@ package struct ServiceLinks {
                 name: channel.name, isClosed: isClosed(channel.value),
                 hasPage: channel.value["http"]?.scalarText != "false")
         }
-        let lists = root["import"].flatMap { try? ImportedChannels($0, ofServiceFile: path, taken: []) }
+        var lists = root["import"].flatMap { try? ImportedChannels($0, ofServiceFile: path, taken: []) }
+        if let defaultStatePath { lists?.keepNames(ofStateFile: defaultStatePath) }
         if let entry = lists?[name] {
             return Stream(name: name, isClosed: entry.access.map { $0 == .token } ?? isClosed)
         }
@@ -65,8 +91,6 @@ package struct ServiceLinks {
     package func link(to stream: Stream, token: String) -> String {
         "\(baseURL)\(PercentText.encode(stream.name))/?token=\(token)"
     }
-
-    private var channels: [JSON5Member] { root["channels"]?.members ?? [] }
 
     private func isClosed(_ channel: JSON5Value) -> Bool {
         channel["access"]?.scalarText.flatMap(Access.init).map { $0 == .token } ?? isClosed

@@ -2,6 +2,8 @@ import FreshetCore
 import FreshetEngine
 
 /// Checks the API's changes to channels, and saves each before it takes effect.
+///
+/// On a full disk a change takes effect unsaved, since it may be the one that frees space or closes a channel.
 final class ChannelEditor {
     typealias Outcome = ChannelDirectory.Request.Outcome
 
@@ -22,6 +24,7 @@ final class ChannelEditor {
     private var configuration: ServiceConfiguration
     private var changes = SavedChanges()
     private var hasStarted = false
+    private(set) var hasUnsavedChanges = false
 
     init(_ configuration: ServiceConfiguration, log: ServiceLog) {
         (self.configuration, self.log) = (configuration, log)
@@ -30,8 +33,9 @@ final class ChannelEditor {
 
     /// The channels of `next` with the API's changes. The state file is read each time, as at a start.
     func lineup(for next: ServiceConfiguration) throws(PipelineError) -> ChannelLineup {
+        if hasUnsavedChanges { return ChannelLineup(next, changes) }
         // Without a state file, a reload restores the service file's channels.
-        ChannelLineup(
+        return ChannelLineup(
             next, try file?.read(isOwner: true) ?? SavedChanges(changes.all.filter { $0.base == nil }))
     }
 
@@ -42,7 +46,7 @@ final class ChannelEditor {
                 log.write(.info, "the service file's settings apply again", channel: change.name)
             }
         }
-        file?.adopt()
+        if !hasUnsavedChanges { file?.adopt() }
         (configuration, changes) = (next, lineup.kept)
         if let file, !hasStarted, !next.token.isEmpty || !changes.all.isEmpty {
             let problem = file.writeProblem
@@ -56,9 +60,18 @@ final class ChannelEditor {
         }
         for sentence in lineup.discarded { log.write(.warning, sentence) }
         for sentence in lineup.refused { log.write(.error, sentence) }
-        guard let file, !lineup.discarded.isEmpty else { return }
-        if let copy = file.keepCopy() { log.write(.info, "the API's changes as they were are in \(copy)") }
-        do { try file.write(changes.text) } catch { log.write(.error, error.message) }
+        guard let file, lineup.isRebased else { return }
+        if let copy = file.keepCopy(), !lineup.discarded.isEmpty {
+            log.write(.info, "the API's changes as they were are in \(copy)")
+        }
+        do { hasUnsavedChanges = try !file.write(changes.text) } catch { log.write(.error, error.message) }
+    }
+
+    /// Saves what a full disk has not taken, if it has space now.
+    func saveAgain() {
+        guard hasUnsavedChanges, (try? file?.write(changes.text)) == true else { return }
+        hasUnsavedChanges = false
+        log.write(.info, "the API's changes are saved now")
     }
 
     /// Saves `edit` of the channel `name`, which is now `earlier`. Returns what it is to be; `nil` to remove it. `admit`
@@ -107,7 +120,8 @@ final class ChannelEditor {
             let original = configuration.channels.first { $0.name == name }?.value
             let former = earlier?.value ?? changes[name]?.settings(over: original)
             return try configuration.channelOfAPI(
-                name, configuration.keepingAccess(of: former, in: settings, request: restored))
+                name, configuration.keepingAccess(of: former, in: settings, request: restored),
+                original: original)
         } catch { throw Outcome(status: 400, message: error.message) }
     }
 
@@ -122,9 +136,15 @@ final class ChannelEditor {
                     status: 409,
                     message: "the API's changes may take at most \(StateFile.byteLimit >> 20) MiB")
             }
-            do { try file.write(text) } catch {
+            do { hasUnsavedChanges = try !file.write(text) } catch {
                 log.write(.error, "channel \(name) is not changed: \(error.message)")
                 throw Outcome(status: 500, message: "nothing is changed: \(error.message)")
+            }
+            if hasUnsavedChanges {
+                log.write(
+                    .error,
+                    "the disk of \(file.path) is full; the change of channel \(name) is saved when there is space"
+                )
             }
         }
         changes = next

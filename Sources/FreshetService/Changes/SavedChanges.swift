@@ -3,7 +3,7 @@ import FreshetEngine
 
 /// All changes of the API, one for each channel, and their format in the state file.
 struct SavedChanges {
-    private static let version = 1
+    private static let version = 2
 
     /// In the order in which the channels were first changed.
     var all: [ChannelChange] = []
@@ -46,7 +46,9 @@ struct SavedChanges {
 
     /// The content of the state file: JSON, with a line for each channel.
     var text: String {
-        "{\"version\":\(SavedChanges.version),\"channels\":[\n" + all.map(\.text).joined(separator: ",\n")
+        // Earlier releases can read a file that needs nothing of version 2.
+        let version = all.contains { $0.replaced != nil } ? SavedChanges.version : 1
+        return "{\"version\":\(version),\"channels\":[\n" + all.map(\.text).joined(separator: ",\n")
             + "\n]}\n"
     }
 

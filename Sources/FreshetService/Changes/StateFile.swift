@@ -12,7 +12,8 @@ final class StateFile {
     static let byteLimit = 16 << 20
 
     /// What the default paths of all services begin with, before a dot.
-    static var defaultStem: String { ControlCertificate.stateDirectory + "/api-changes" }
+    static var defaultStem: String { ControlCertificate.stateDirectory + "/" + stemName }
+    private static let stemName = "api-changes"
 
     let path: String
     private var lock: Int32?
@@ -30,7 +31,10 @@ final class StateFile {
     }
 
     /// The state file of the service with the file at `path`. Links are not resolved, since a deployment may move them.
-    static func defaultPath(ofServiceFile path: String, listen: ListenAddress) -> String {
+    static func defaultPath(
+        ofServiceFile path: String, listen: ListenAddress,
+        in folder: String = ControlCertificate.stateDirectory
+    ) -> String {
         var parts: [Substring] = []
         for part in ((path.hasPrefix("/") ? "" : RealPath.of(".") + "/") + path).split(separator: "/") {
             if part == ".." { _ = parts.popLast() } else if part != "." { parts.append(part) }
@@ -38,7 +42,7 @@ final class StateFile {
         // A name such as /dev/stdin does not tell services apart.
         let isPipe = ["dev", "proc"].contains(parts.first)
         let key = isPipe ? listen.url(port: listen.port) : "/" + parts.joined(separator: "/")
-        return "\(defaultStem).\(digest(of: key)).json"
+        return "\(folder)/\(stemName).\(digest(of: key)).json"
     }
 
     /// FNV-1a with 64 bits, in hexadecimal. Saved files depend on it.
@@ -51,8 +55,8 @@ final class StateFile {
     /// Why changes cannot be saved, as far as that can be told without writing.
     var writeProblem: String? {
         var existing = folder
-        while access(existing, F_OK) != 0, errno == ENOENT, existing != StateFile.folder(of: existing) {
-            existing = StateFile.folder(of: existing)
+        while access(existing, F_OK) != 0, errno == ENOENT, existing != DurableFile.folder(of: existing) {
+            existing = DurableFile.folder(of: existing)
         }
         return access(existing + "/", W_OK | X_OK) == 0 ? nil : cannotWrite(Errno(errno)).message
     }
@@ -100,31 +104,22 @@ final class StateFile {
     func adopt() { known = lastRead }
 
     /// Replaces the file's content by `text`, and returns when that is on the disk. After a failure it is as it was.
-    func write(_ text: String) throws(PipelineError) {
-        StateFile.create(folder: folder)
-        if let error = takeLock() { throw error == .wouldBlock ? inUse : cannotWrite(error) }
+    /// Returns false if the disk is full.
+    func write(_ text: String) throws(PipelineError) -> Bool {
+        func outcome(of error: Errno) throws(PipelineError) -> Bool {
+            if [ENOSPC, EDQUOT].contains(error.code) { return false }
+            throw error == .wouldBlock ? inUse : cannotWrite(error)
+        }
+        if let error = DurableFile.create(folder: folder) ?? takeLock() { return try outcome(of: error) }
         var status = stat()
         if stat(path, &status) == 0, StateFile.identity(status) != known {
             throw PipelineError(
                 .failure,
                 "the API's state file \(path) was changed by another program; reload the service first")
         }
-        // A link stays, and the file that it leads to is replaced.
-        let target = RealPath.of(path)
-        let temporary = target + ".new"
-        unlink(temporary)
-        let file = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard file >= 0 else { throw cannotWrite(Errno(errno)) }
-        defer { close(file) }
-        guard StateFile.write(Array(text.utf8), to: file), fsync(file) == 0, fstat(file, &status) == 0,
-            rename(temporary, target) == 0
-        else {
-            let error = Errno(errno)
-            unlink(temporary)
-            throw cannotWrite(error)
-        }
+        if let error = DurableFile.replace(path, by: text, status: &status) { return try outcome(of: error) }
         known = StateFile.identity(status)
-        StateFile.sync(folder: StateFile.folder(of: target))
+        return true
     }
 
     /// Keeps the present content as `PATH.old`, and returns that path; `nil` if it cannot.
@@ -134,7 +129,7 @@ final class StateFile {
         return link(target, target + ".old") == 0 ? target + ".old" : nil
     }
 
-    private var folder: String { StateFile.folder(of: path) }
+    private var folder: String { DurableFile.folder(of: path) }
 
     private var inUse: PipelineError {
         PipelineError(
@@ -168,34 +163,4 @@ final class StateFile {
         ]
     }
 
-    private static func write(_ bytes: [UInt8], to file: Int32) -> Bool {
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { Glibc.write(file, $0.baseAddress, $0.count) }
-            if count < 0, errno != EINTR { return false }
-            rest = rest.dropFirst(max(0, count))
-        }
-        return true
-    }
-
-    private static func folder(of path: String) -> String {
-        guard let slash = path.lastIndex(of: "/") else { return "." }
-        return slash == path.startIndex ? "/" : String(path[..<slash])
-    }
-
-    /// A failure shows when the file is opened.
-    private static func create(folder: String) {
-        let parent = self.folder(of: folder)
-        guard access(folder, F_OK) != 0, parent != folder else { return }
-        create(folder: parent)
-        if mkdir(folder, 0o700) == 0 { sync(folder: parent) }
-    }
-
-    /// Puts the names in `folder` on the disk. Not every file system can.
-    private static func sync(folder: String) {
-        let descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard descriptor >= 0 else { return }
-        fsync(descriptor)
-        close(descriptor)
-    }
 }

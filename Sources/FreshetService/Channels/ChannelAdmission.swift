@@ -6,7 +6,7 @@ final class ChannelAdmission {
     /// What a run is expected to take. It is given back with the run.
     final class Claim {
         private let admission: ChannelAdmission
-        private let byteCount: Int
+        private var byteCount: Int
         private var isStarting = true
 
         fileprivate init(byteCount: Int, of admission: ChannelAdmission) {
@@ -18,6 +18,13 @@ final class ChannelAdmission {
         deinit {
             noteStarted()
             admission.claimedByteCount -= byteCount
+        }
+
+        /// The run goes on with an HTTP buffer of another size.
+        func setBuffer(byteCount next: Int) {
+            admission.claimedByteCount -= byteCount
+            byteCount = ChannelAdmission.baseByteCount.channel + next
+            admission.claimedByteCount += byteCount
         }
 
         /// The run has opened its sockets, which the process's usage shows from now on.

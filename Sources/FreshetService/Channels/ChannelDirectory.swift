@@ -51,6 +51,10 @@ final class ChannelDirectory: Sendable {
     let wakeup: Wakeup
     let contents: Mutex<Contents>
     let refusals = RefusalCounts()
+    /// The service file on the disk is not in force.
+    let isReloadRefused = Atomic(false)
+    /// The state file lacks changes of the API, because its disk is full.
+    let hasUnsavedChanges = Atomic(false)
     let siteRegistry = SiteRegistry()
     private let publicationCount = Atomic(0)
     private let requests = Mutex<[Request]>([])

@@ -8,10 +8,10 @@ struct ChannelOutputs {
 
     /// As last updated, with the counts of earlier runs.
     private(set) var reports: [OutputReport]
-    private var earlier: [OutputReport]
+    private var earlier: [OutputReport?]
     /// The failure that was logged for each output, until that has worked again.
     private var logged: [String?]
-    private let requiresHTTP: Bool
+    var requiresHTTP: Bool
 
     /// The outputs of `plan`, before its first run.
     init(_ plan: ChannelPlan) {
@@ -40,9 +40,17 @@ struct ChannelOutputs {
     /// Takes the `current` reports of a run. Returns the news: a failure that repeats is told once.
     mutating func update(_ current: [OutputReport], httpByteCount: Int) -> [Line] {
         var lines: [Line] = []
-        for (index, var report) in zip(reports.indices, current) {
-            report.byteCount += earlier[index].byteCount
-            report.failureCount += earlier[index].failureCount
+        if !current.elementsEqual(reports, by: { $0.kind == $1.kind && $0.target == $1.target }) {
+            let places = current.map { output in
+                reports.firstIndex { $0.kind == output.kind && $0.target == output.target }
+            }
+            logged = places.map { $0.flatMap { logged[$0] } }
+            earlier = places.map { $0.flatMap { earlier[$0] } }
+            reports = current
+        }
+        for (index, var report) in current.enumerated() {
+            report.byteCount += earlier[index]?.byteCount ?? 0
+            report.failureCount += earlier[index]?.failureCount ?? 0
             if report.kind == "http", report.target.isEmpty {
                 report.byteCount = httpByteCount
                 if report.lacksSecret, !requiresHTTP {

@@ -30,7 +30,8 @@ final class ChannelResources {
     /// HTTP buffers grow into half of the memory that admission leaves free.
     private let buffers = BufferPolicy(
         history: ByteBudget(16 << 20), growth: ByteBudget(ProcessUsage.current.memory.limit / 16))
-    private let clientLimit: ClientLimit
+    /// For the clients of all channels together.
+    let clientLimit = ClientLimit(0)
     private let threadLimit: Int
     private var loops: [SharedLoop] = []
 
@@ -38,7 +39,6 @@ final class ChannelResources {
         do { wakeup = try Wakeup() } catch { throw PipelineError(.failure, error.description) }
         hooks = HookRunner(log: log)
         publishing = Publishing(log: log, wakeup: wakeup)
-        clientLimit = ClientLimit(fixed.clientLimit)
         threadLimit = fixed.threadCount ?? min(8, max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))))
     }
 
@@ -58,14 +58,16 @@ final class ChannelResources {
         return loop
     }
 
-    /// New routes for the clients of a channel, in place of the `earlier` ones.
-    func routes(for definition: ChannelDefinition, after earlier: StreamRoutes? = nil) -> StreamRoutes {
+    /// The routes for the clients of a channel that has a `limit` of its own.
+    func routes(for definition: ChannelDefinition, limit: ClientLimit) -> StreamRoutes {
         StreamRoutes(
             StreamBoard(
-                ringByteCount: definition.ringByteCount,
-                policy: definition.bufferPolicy(among: channelCount, shared: buffers), waker: waker),
-            limits: (definition.clientLimit.map { [ClientLimit($0)] } ?? []) + [clientLimit],
-            startTimeout: ChannelResources.startTimeout, transcodes: transcodes, after: earlier)
+                ringByteCount: definition.ringByteCount, policy: bufferPolicy(for: definition), waker: waker),
+            limits: [limit, clientLimit], startTimeout: ChannelResources.startTimeout, transcodes: transcodes)
+    }
+
+    func bufferPolicy(for definition: ChannelDefinition) -> BufferPolicy {
+        definition.bufferPolicy(among: channelCount, shared: buffers)
     }
 
     /// Queues the channel's hook, if it has one.

@@ -1,3 +1,4 @@
+import FreshetTrust
 import FreshetCore
 import FreshetEngine
 import FreshetNet
@@ -46,6 +47,10 @@ final class ChannelSet {
     /// Reads what `configuration` needs beside itself: the API's changes, and the key of viewers' tokens.
     func prepare(_ configuration: ServiceConfiguration) throws(PipelineError) -> ChannelLineup {
         let lineup = try editor.lineup(for: configuration)
+        for definition in lineup.channels {
+            guard let problem = channel(definition.name)?.keyProblem(of: definition) else { continue }
+            throw .usage("channel \(definition.name): \(problem)", at: definition.value.location)
+        }
         if key != nil || configuration.usesTokens || lineup.channels.contains(where: { $0.access == .token })
         {
             try loadKey()
@@ -76,6 +81,10 @@ final class ChannelSet {
             if isNew { added += 1 } else if restarts { changed += 1 }
         }
         editor.adopt(lineup, of: configuration)
+        if let key, configuration.sites.table.sites.contains(where: { $0.gateway != nil }) {
+            resources.log.write(.info, "the gateways of sites need \"token-signer\": \"\(key.signer.text)\"")
+        }
+        if let problem = configuration.imports.saveNames() { resources.log.write(.warning, problem) }
         let (imports, former) = (configuration.imports, directory.configuration.imports)
         changed += apply(imports) + present.count { $0.reloadKeys() }
         added += imports.channels.count { former[$0.name] == nil }
@@ -163,6 +172,7 @@ final class ChannelSet {
         }
         // Publishing takes time for every channel, so it is done once for all requests.
         if !isStopping { publish() }
+        directory.hasUnsavedChanges.store(editor.hasUnsavedChanges, ordering: .relaxed)
         for (request, outcome) in zip(requests, outcomes) { request.outcome.withLock { $0 = outcome } }
         resources.waker.wake()
     }
@@ -215,6 +225,7 @@ final class ChannelSet {
     /// Throws unless `definition` can run beside the other channels.
     private func admit(_ definition: ChannelDefinition) throws(Outcome) {
         let earlier = channel(definition.name)
+        if let problem = earlier?.keyProblem(of: definition) { throw Outcome(status: 400, message: problem) }
         guard earlier != nil || channels.count(where: { !$0.isRemoved }) < ServiceConfiguration.channelLimit
         else {
             throw Outcome(status: 409, message: ServiceConfiguration.channelLimitText)
@@ -288,5 +299,6 @@ final class ChannelSet {
     /// Publishes every channel's counters.
     func sample(at now: Instant) {
         for channel in channels { channel.sample(at: now) }
+        editor.saveAgain()
     }
 }

@@ -22,7 +22,7 @@ struct ChannelStatus: Sendable {
     }
 
     var definition: ChannelDefinition
-    var routes: StreamRoutes
+    let routes: StreamRoutes
     /// That of the current run.
     var host: RunHost?
     /// Where encoders publish to it.
@@ -30,6 +30,9 @@ struct ChannelStatus: Sendable {
     var state = State.starting
     /// The last failure, without secrets; empty once packets come again.
     var error = ""
+    /// Why its source and its backup cannot be played while it runs, with secrets.
+    var sourceError: String?
+    var backupError: String?
     var outputs: [OutputReport] = []
     var restartCount = 0
     /// The counters of all runs together.

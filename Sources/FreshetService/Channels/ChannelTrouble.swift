@@ -3,6 +3,8 @@ import FreshetEngine
 
 /// Why a channel needs an operator's attention, from the least to the worst.
 enum ChannelTrouble: Comparable {
+    /// Its backup cannot be played.
+    case unusableBackup
     /// Its transport stream has had so many errors that are damage in the last ten seconds.
     case damage(Int)
     /// It has lost this share of its packets in the last ten seconds.
@@ -33,6 +35,8 @@ enum ChannelTrouble: Comparable {
             } else if !status.error.isEmpty, status.publishPoint == nil {
                 // It tries again after a failure, and no packet has come since.
                 self = .failed
+            } else if status.backupError != nil {
+                self = .unusableBackup
             } else {
                 return nil
             }
@@ -51,8 +55,8 @@ enum ChannelTrouble: Comparable {
             let hasLost = status.recent.lostCount > 0 || status.totals.counters[.lost] > 0
             let isStray = hasLost && health[.continuity] <= RecentErrors.Counts.datagram.packetCount
             let count = health.damageCount - (isStray ? health[.continuity] : 0)
-            guard count > 0 else { return nil }
-            self = .damage(count)
+            guard count > 0 || status.backupError != nil else { return nil }
+            self = count > 0 ? .damage(count) : .unusableBackup
         }
     }
 
@@ -62,7 +66,13 @@ enum ChannelTrouble: Comparable {
         case .failed:
             return status.error.isEmpty
                 ? "the source has failed" : shown(status.error).cut(toByteCount: ChannelTrouble.byteLimit)
-        case .sourceLost: return "the source is lost"
+        case .sourceLost:
+            return "the source is lost"
+                + (status.sourceError.map { ": " + shown($0).cut(toByteCount: ChannelTrouble.byteLimit) }
+                    ?? "")
+        case .unusableBackup:
+            return "the backup cannot be played: "
+                + shown(status.backupError ?? "").cut(toByteCount: ChannelTrouble.byteLimit)
         case .degraded:
             let output = status.outputs.first { $0.state == .failed }
             return output.map { "output \($0.id) has failed" } ?? "the source is away; the backup plays"

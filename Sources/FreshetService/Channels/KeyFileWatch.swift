@@ -11,12 +11,20 @@ struct KeyFileWatch {
     private var hashes: [String: Int?] = [:]
 
     /// Looks at the files of `plan` as they are now.
-    init(_ plan: ChannelPlan) {
-        var paths = plan.keyFiles
-        if plan.hostsTree {
-            paths.append(ControlCertificate.keptPath(in: ControlCertificate.stateDirectory))
+    init(_ plan: ChannelPlan) { follow(plan) }
+
+    /// The files that `stage` reads.
+    static func paths(of stage: PlannedStage) -> [String] {
+        KeyFiles.parameters.map(stage.text(ifAny:)).filter { !$0.isEmpty }
+            + (stage.hostsTree ? [ControlCertificate.keptPath(in: ControlCertificate.stateDirectory)] : [])
+    }
+
+    /// Goes on with the files of `plan`, and looks at the new ones.
+    mutating func follow(_ plan: ChannelPlan) {
+        let former = exchange(&hashes, with: [:])
+        for path in plan.allStages.flatMap(KeyFileWatch.paths) {
+            hashes[path] = .some(former[path] ?? KeyFileWatch.hash(of: path))
         }
-        for path in paths { hashes[path] = KeyFileWatch.hash(of: path) }
     }
 
     /// Takes the files that were missing as they are now. The run makes them, or tries them again.
@@ -24,9 +32,9 @@ struct KeyFileWatch {
         for (path, hash) in hashes where hash == nil { hashes[path] = KeyFileWatch.hash(of: path) }
     }
 
-    /// A file that has another content now, or is gone.
-    var changedPath: String? {
-        hashes.filter { $0.value != nil && $0.value != KeyFileWatch.hash(of: $0.key) }.keys.min()
+    /// The files that have another content now, or are gone.
+    var changedPaths: [String] {
+        hashes.filter { $0.value != nil && $0.value != KeyFileWatch.hash(of: $0.key) }.keys.sorted()
     }
 
     private static func hash(of path: String) -> Int? {

@@ -9,6 +9,8 @@ struct ChannelDefinition: Sendable {
     enum Author {
         /// The service file, which may do anything.
         case file(ServiceConfiguration.FileReader)
+        /// The service file, of whose channel the API has changed only who may watch and publish.
+        case protectedFile(ServiceConfiguration.FileReader)
         /// A client of the API, who may start no program and is held to the folders.
         case api(FolderRule)
         /// A request for a multicast group.
@@ -37,6 +39,8 @@ struct ChannelDefinition: Sendable {
 
     let name: String
     let origin: Origin
+    /// It may use only the files in the folders of the API or of its list.
+    let isConfined: Bool
     /// The limits of an imported channel's files.
     private(set) var listFiles: FileRule.Shared?
     /// The settings as they were given.
@@ -46,10 +50,10 @@ struct ChannelDefinition: Sendable {
     let linger: Nanoseconds?
     let restart: Restart
     let hook: String?
-    /// The most HTTP clients; `nil`: as many as the service has room for.
-    let clientLimit: Int?
+    /// The most HTTP clients, beside the limit of the service.
+    let clientLimit: Int
     /// `http-buffer`, where it is given.
-    private let bufferByteCount: Int?
+    let bufferByteCount: Int?
     /// The stream key of a channel that encoders publish to.
     let publishKey: String?
     /// What its callers on the service's SRT port must know; `nil`: the service's.
@@ -59,6 +63,8 @@ struct ChannelDefinition: Sendable {
     let plan: ChannelPlan
     /// The paths of its recordings and their indexes.
     let recordedPaths: [String]
+    /// The settings that it has looked for, beside the options of its pipeline.
+    let settingNames: [String]
     /// The pipeline as text.
     let stagesText: String
     /// What readers without the API's token may see of it.
@@ -78,26 +84,34 @@ struct ChannelDefinition: Sendable {
         let restart: Restart? = try settings.choice("restart")
         let hook = try settings.text("hook")
         self.hook = hook?.text
-        clientLimit = try settings.integer("clients", in: 1...50_000)
+        clientLimit = try settings.integer("clients", in: 1...50_000) ?? Int(Int32.max)
         bufferByteCount = try settings.value("http-buffer", ChannelDefinition.ringSize)
         let pipeline = try settings.text("pipeline")
         let key = try settings.text("publish-key")
+        if let key { SafeText.learn(secret: key.text) }
         srtPassphrase = try SRTOptions.passphrase(&settings)
         let access: Access? = try settings.choice("access")
         self.access = access == .open && value.isRequested("access") ? nil : access
         var rule: FolderRule?
+        var reader: ServiceConfiguration.FileReader?
         switch author {
-        case .file: origin = .file
+        case .file(let read):
+            origin = .file
+            reader = read
+        case .protectedFile(let read):
+            origin = .api
+            reader = read
         case .api(let folders): (origin, rule) = (.api, folders.forChannel(value))
         case .udpxy: origin = .udpxy
         case .list(let files): (origin, listFiles) = (.list, files)
         }
-        if origin != .file, origin != .list, let program = hook ?? pipeline {
+        isConfined = reader == nil
+        if isConfined, origin != .list, let program = hook ?? pipeline {
             throw .usage(
                 "\(program.name) can start programs, so only the service file may set it",
                 at: program.location)
         }
-        if let pipeline, case .file(let read) = author {
+        if let pipeline, let read = reader {
             plan = try ChannelPlan(name, pipeline: pipeline, &settings, read: read)
         } else {
             plan = try ChannelPlan(name, at: location, &settings, rule: rule)
@@ -116,6 +130,7 @@ struct ChannelDefinition: Sendable {
         self.restart = restart ?? (plan.readsFiles && linger == nil ? .onFailure : .always)
         recordedPaths = plan.allStages.filter { $0.kind.descriptor.name == "record" }
             .flatMap { ["output", "index"].map($0.arguments.text) }.filter { !$0.isEmpty }
+        settingNames = settings.known
         stagesText = PipelineDiagram.text(plan.pipeline.stages)
         redaction = Redaction(plan.pipeline.stages)
     }
@@ -186,12 +201,6 @@ struct ChannelDefinition: Sendable {
 
     /// True when a run of `other` is also a run of this.
     func runsLike(_ other: ChannelDefinition) -> Bool {
-        stagesText == other.stagesText && plan.requiresHTTP == other.plan.requiresHTTP && servesLike(other)
-    }
-
-    /// True when the HTTP clients of `other` can stay.
-    func servesLike(_ other: ChannelDefinition) -> Bool {
-        clientLimit == other.clientLimit && bufferByteCount == other.bufferByteCount
-            && plan.servesHTTP == other.plan.servesHTTP
+        stagesText == other.stagesText
     }
 }

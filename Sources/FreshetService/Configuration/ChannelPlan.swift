@@ -18,6 +18,8 @@ struct ChannelPlan: Sendable {
     /// Its pages forward to each other.
     private(set) var hasPeers = false
     private var allowsPlain = false
+    /// True when HTTP clients can watch it.
+    private(set) var servesHTTP = false
     /// How late its timers may be.
     private(set) var slack = Nanoseconds.zero
     /// The multicast groups that it receives or sends.
@@ -42,6 +44,7 @@ struct ChannelPlan: Sendable {
         (sources, destinations) = (options.sources.map(\.text), options.destinations.map(\.text))
         requiresHTTP = options.requiresHTTP
         groups = findGroups()
+        servesHTTP = has(stage: "channel-serve")
     }
 
     /// The plan of a channel that is a pipeline: stages as text, or a file whose parameters are the other settings.
@@ -72,11 +75,16 @@ struct ChannelPlan: Sendable {
             try HostedRun.check(pipeline)
         } catch { throw PipelineError(error.kind, error.message, at: error.location ?? text.location) }
         groups = findGroups()
+        servesHTTP = has(stage: "channel-serve")
     }
 
     private func findGroups() -> [SocketAddress] {
-        allStages.flatMap(\.argumentTexts).flatMap { StreamURL.split(list: $0.text) }.compactMap(
-            GroupSet.group)
+        let stages = allStages
+        let named = stages.flatMap(\.argumentTexts).flatMap { StreamURL.split(list: $0.text) }
+        let derived = stages.filter { !$0.text(ifAny: "rendition").isEmpty }.flatMap {
+            OutputKind(of: $0)?.groups(of: $0) ?? []
+        }
+        return (named + derived).compactMap(GroupSet.group)
     }
 
     /// The stages of all branches.
@@ -93,8 +101,8 @@ struct ChannelPlan: Sendable {
     /// True when its stream must not reach the network unencrypted, other than by HTTP.
     var isConfidential: Bool { !allowsPlain && ProtectionCheck.isConfidential(pipeline.stages) }
 
-    /// True when HTTP clients can watch it.
-    var servesHTTP: Bool { has(stage: "channel-serve") }
+    /// False for a channel that is given as a pipeline.
+    var isComposed: Bool { !sources.isEmpty }
 
     /// The scaled renditions that HTTP clients can have.
     var renditions: [Rendition] {
@@ -104,9 +112,7 @@ struct ChannelPlan: Sendable {
     }
 
     /// True when it opens a tree with a coordinator of its own.
-    var hostsTree: Bool {
-        allStages.contains { $0.name == "tree-send" && $0.text(ifAny: "coordinator").isEmpty }
-    }
+    var hostsTree: Bool { allStages.contains(where: \.hostsTree) }
 
     /// What its `demux` stage opens; `nil` when it has another source.
     var inputs: [String]? {

@@ -114,7 +114,7 @@ struct FolderRule: Sendable {
         }
         if limits.isSecret(checked.text, isFolder: true), isRequested || !inheritedKeys.contains(setting.text)
         {
-            let use = isRequested ? "use it" : "use it with another source or coordinator"
+            let use = isRequested ? "use it" : "use it with another source, backup or coordinator"
             throw .usage(
                 "\(setting.name) names a file that is private to the service, so the API cannot \(use)",
                 at: setting.location)

@@ -69,7 +69,6 @@ struct PublishSettings: Equatable {
                 "channel \(name): publish-key has at most 128 ASCII characters, and no space or any of / ? # & , %",
                 at: setting.location)
         }
-        SafeText.learn(secret: setting.text)
         return setting.text
     }
 }

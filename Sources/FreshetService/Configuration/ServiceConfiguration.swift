@@ -1,3 +1,4 @@
+import FreshetTrust
 import FreshetCore
 package import FreshetEngine
 import FreshetMedia
@@ -15,14 +16,14 @@ package struct ServiceConfiguration: Sendable {
     /// What cannot change while the service runs.
     struct Fixed: Equatable {
         var listen: ListenAddress
-        /// The most HTTP clients of all channels together.
-        var clientLimit: Int
         /// The most threads for the channels' network loops; `nil`: by the number of processors.
         var threadCount: Int?
         var publish: PublishSettings
     }
 
     let fixed: Fixed
+    /// The most HTTP clients of all channels together.
+    let clientLimit: Int
     let http: HTTPSettings
     let sites: SiteSettings
     /// Where each member of the file stands.
@@ -33,6 +34,10 @@ package struct ServiceConfiguration: Sendable {
     let browserTranscodeLimit: Int
     /// Whether the service, and each channel without a setting of its own, needs a token.
     let access: Access
+    /// The public key of the service whose viewers this one admits too, as the gateway of their site.
+    let tokenSigner: SignerKey?
+    /// Reads the pipeline files of its channels.
+    let read: FileReader
     let logFormat: ServiceLog.Format
     let logLevel: ServiceLog.Level
     /// The command for events of channels that have none of their own.
@@ -69,9 +74,16 @@ package struct ServiceConfiguration: Sendable {
         self.http = http
         fixed = Fixed(
             listen: try HTTPSettings.address(in: &settings, isSecure: http.identity != nil),
-            clientLimit: try settings.integer("clients", in: 1...50_000) ?? 1000,
             threadCount: try settings.integer("threads", in: 1...256),
             publish: try PublishSettings(settings.take("publish")))
+        clientLimit = try settings.integer("clients", in: 1...50_000) ?? 1000
+        tokenSigner = try settings.value("token-signer") { text throws(StageError) in
+            do { return try SignerKey(text) } catch {
+                throw .usage(
+                    "token-signer is not a public key; copy it whole from the log of the first service")
+            }
+        }
+        self.read = read
         publicURL = try settings.value("public-url", ServiceConfiguration.baseURL)
         sites = try SiteSettings(
             &settings, isSecure: http.identity != nil || publicURL?.lowercased().hasPrefix("https") == true)
@@ -90,9 +102,13 @@ package struct ServiceConfiguration: Sendable {
         statePath = StateFile.defaultPath(ofServiceFile: path, listen: fixed.listen)
         try readAPI(api)
         if let proxy { udpxy = try GroupProxy(proxy) }
-        if let list { try readChannels(list, read: read) }
+        if let list { try readChannels(list) }
         if let lists {
             imports = try ImportedChannels(lists, ofServiceFile: path, taken: Set(channels.map(\.name)))
+            if access == .token || imports.closedCount > 0 {
+                imports.keepNames(
+                    ofStateFile: StateFile.defaultPath(ofServiceFile: path, listen: fixed.listen))
+            }
         }
         folders.limits.addSecrets(ofServiceFile: path, channels: channels + imports.samples)
         folders.limits.secrets.formUnion(imports.paths)
@@ -127,8 +143,7 @@ package struct ServiceConfiguration: Sendable {
         }
     }
 
-    private mutating func readChannels(_ value: JSON5Value, read: @escaping FileReader) throws(PipelineError)
-    {
+    private mutating func readChannels(_ value: JSON5Value) throws(PipelineError) {
         let members = try Settings(value, of: "channels").members
         if members.count > ServiceConfiguration.channelLimit {
             throw .usage(ServiceConfiguration.channelLimitText, at: value.location)
@@ -152,7 +167,6 @@ package struct ServiceConfiguration: Sendable {
         }
         let changes = [
             ("listen", fixed.listen != running.fixed.listen),
-            ("clients", fixed.clientLimit != running.fixed.clientLimit),
             ("threads", fixed.threadCount != running.fixed.threadCount),
             ("publish", !fixed.publish.hasPorts(of: running.fixed.publish)),
         ]
@@ -183,7 +197,8 @@ package struct ServiceConfiguration: Sendable {
                 "the service: HTTP is for this host only, but any host can read its channels by SRT; set srt-passphrase"
             ]
             : []
-        return warnings.lines + exposure + accessWarnings + peerWarnings + imports.notices
+        return warnings.lines + exposure + accessWarnings + peerWarnings
+            + ShowWarnings.ofCertificate(of: self) + imports.notices
     }
 
     /// Why the pages of a channel with `peers` would not forward. A trusted proxy may add the TLS.

@@ -22,7 +22,7 @@ extension ChannelDefinition {
     /// The rule for the files of its runs.
     func fileRule(of shared: FileRule.Shared) -> FileRule {
         FileRule(
-            channel: name, of: listFiles ?? shared, isConfined: origin != .file,
+            channel: name, of: listFiles ?? shared, isConfined: isConfined,
             grantedKeys: ChannelDefinition.inheritedKeys(in: value))
     }
 
@@ -37,9 +37,9 @@ extension ChannelDefinition {
             return text.lowercased().contains("freshet://")
         }
         var inherited: Set<String> = []
-        for member in settings.members ?? [] where member.name != "title" {
+        for member in settings.members ?? [] where !["title", "publish-key"].contains(member.name) {
             if member.value.location.file == FolderRule.bodyName {
-                let isOwn = ["source", "fallback", "backup", "publish-key"].contains(member.name)
+                let isOwn = ["source", "fallback", "backup"].contains(member.name)
                 if isOwn || namesTree(member.value) { return [] }
             } else if case .string(let text) = member.value.content {
                 inherited.insert(text)

@@ -12,7 +12,8 @@ struct Setting: Sendable {
 struct Settings {
     private(set) var members: [JSON5Member]
     private let owner: String
-    private var known: [String] = []
+    /// The names that have been asked for.
+    private(set) var known: [String] = []
 
     /// The members of `value`, which errors call `owner`. A member that is `null` counts as left out.
     init(_ value: JSON5Value, of owner: String) throws(PipelineError) {
@@ -21,6 +22,7 @@ struct Settings {
         }
         self.members = members.filter { if case .null = $0.value.content { false } else { true } }
         self.owner = owner
+        MisplacedKeys.learn(in: value)
     }
 
     /// The value of `name`; `nil` when it is left out.

@@ -1,3 +1,4 @@
+import Synchronization
 import FreshetCore
 import FreshetEngine
 import FreshetNet
@@ -218,11 +219,14 @@ struct ChannelAPI {
     /// Has the service make `change` to the channel `name`.
     private func ask(_ change: ChannelDirectory.Request.Change, about name: String) -> HTTPAnswer {
         directory.request(change) { outcome in
-            switch outcome.status {
-            case 200, 201: channel(name, hasToken: true, status: outcome.status)
-            case 204: .content(status: 204, type: "application/json", body: [])
-            default: ChannelAPI.error(outcome.status, outcome.message)
-            }
+            let answer: HTTPAnswer =
+                switch outcome.status {
+                case 200, 201: channel(name, hasToken: true, status: outcome.status)
+                case 204: .content(status: 204, type: "application/json", body: [])
+                default: ChannelAPI.error(outcome.status, outcome.message)
+                }
+            return directory.hasUnsavedChanges.load(ordering: .relaxed)
+                ? answer.with(header: "freshet-saved", "false") : answer
         }
     }
 

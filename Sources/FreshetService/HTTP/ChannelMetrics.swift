@@ -91,6 +91,12 @@ enum ChannelMetrics {
         write("channel_up", .gauge, "1 while packets come and all outputs run.") {
             $0.state == .running ? 1 : 0
         }
+        write("backup_unusable", .gauge, "1 while the backup cannot be played.") {
+            $0.backupError == nil ? 0 : 1
+        }
+        write(
+            "loss_ratio", .gauge, "Share of the packets lost in the last 10 s, also without sequence numbers."
+        ) { $0.recent.lossShare }
         write("channel_restarts_total", .counter, "Restarts after a failure or an end.") { $0.restartCount }
         write("stream_bytes_total", .counter, "Bytes of the stream.") { $0.totals.byteCount }
         write("latency_seconds", .gauge, "Latency of the jitter buffer.", seconds(.latencyNanoseconds))

@@ -1,3 +1,4 @@
+import Synchronization
 import FreshetCore
 import FreshetEngine
 import FreshetNet
@@ -79,26 +80,36 @@ struct ChannelRoutes {
         guard case .later(let poll) = answer.body else { return answer }
         return .later {
             demand()
-            return poll()
+            let answer = poll()
+            guard answer?.status == 503, case let status = handle.status, !status.error.isEmpty,
+                status.state != .degraded, status.routes.board.refusal.withLock({ $0 == nil })
+            else { return answer }
+            return .sentence(
+                503, "channel \(name) has no stream: \(status.definition.redaction.message(status.error))")
         }
     }
 
-    /// The client stays while the channel has these `routes`. It reconnects after that, and is admitted afresh.
+    /// The client stays while the channel exists and serves HTTP.
     private func live(_ handle: ChannelHandle, _ routes: StreamRoutes, for request: HTTPRequest) -> HTTPAnswer
     {
         if request.isWebSocket { directory.demand(handle) }
         if request.query["status"] != nil { directory.demand(handle, atLeast: ChannelRoutes.hlsLinger) }
         let port = "\(server.port)"
+        let name = handle.read(\.definition.name)
+        let siteToken = directory.access.siteToken(
+            for: request.tokens, of: name, at: WallTime.now.nanoseconds / 1_000_000_000)
         return routes.live(request) { [directory] in
             let status = handle.status
-            guard status.routes === routes, directory[status.definition.name] === handle else { return nil }
+            guard status.definition.plan.servesHTTP, directory[status.definition.name] === handle else {
+                return nil
+            }
             let (definition, sites) = (status.definition, directory.sites)
             return Programme(
                 title: definition.title.isEmpty ? definition.name : definition.title,
                 hasEnded: status.state == .ended,
                 peers: PeerSettings(
                     isOn: definition.plan.hasPeers, sites: sites.table, stun: sites.stun ?? port,
-                    registry: directory.siteRegistry))
+                    registry: directory.siteRegistry, siteToken: siteToken))
         }
     }
 

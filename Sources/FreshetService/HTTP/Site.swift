@@ -84,6 +84,9 @@ extension Site {
                     help: "Refused connections at the ports for publishers, also those that named no channel."
                 )
                 writer.add(publishing.refusedCount)
+                writer.begin(
+                    "freshet_reload_refused", .gauge, help: "1 while the last reload has been refused.")
+                writer.add(directory.isReloadRefused.load(ordering: .relaxed) ? 1 : 0)
             },
             health: { request, writer in
                 let access = directory.access

@@ -26,12 +26,15 @@ struct ImportedChannels: Sendable {
     /// Each list's guides, and the positions of its channels.
     private var lists: [(guides: String, channels: Range<Int>)] = []
     private var indices: [String: Int] = [:]
+    private var taken: Set<String> = []
+    private var keptNames: KeptNames?
     private var limits: [(files: FileRule.Shared, limits: FileLimits)] = []
 
     init() {}
 
     /// Reads the lists that `value` names, in the service file at `path`. That file's own channels are `taken`.
     init(_ value: JSON5Value, ofServiceFile path: String, taken: Set<String>) throws(PipelineError) {
+        self.taken = taken
         var names = EntryNames()
         let folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
         for item in value.items {
@@ -45,7 +48,7 @@ struct ImportedChannels: Sendable {
                 throw .usage("a service imports at most \(ChannelList.entryLimit) entries", at: item.location)
             }
             let start = channels.count
-            try add(list, at: file, &settings, &names, taken: taken)
+            try add(list, at: file, &settings, &names)
             lists.append((ImportedChannels.guides(of: list), start..<channels.count))
             guard settings.access == .token else { continue }
             closedCount += channels.count - start
@@ -53,6 +56,23 @@ struct ImportedChannels: Sendable {
             closedGroups.formUnion(settings.samples.flatMap(\.plan.groups))
         }
     }
+
+    /// Gives the entries the names that they have had in the service whose state file is at `path` by default.
+    mutating func keepNames(ofStateFile path: String) {
+        var kept = KeptNames(path: path + ".names")
+        indices = [:]
+        for (index, name) in kept.assign(channels.map(KeptNames.record), taken: taken).enumerated() {
+            indices[name] = index
+            guard name != channels[index].name else { continue }
+            channels[index].name = name
+            channels[index].playlistLine = channels[index].labels.line(
+                name: name, title: channels[index].title)
+        }
+        keptNames = kept
+    }
+
+    /// Keeps the present names for the next start or reload. Returns why it cannot.
+    func saveNames() -> String? { keptNames?.save() }
 
     /// The guides of the lists that have a channel that `isShown`.
     func guides(where isShown: (ImportedChannel) -> Bool) -> [String] {
@@ -81,8 +101,7 @@ struct ImportedChannels: Sendable {
     }
 
     private mutating func add(
-        _ list: ChannelList, at path: String, _ settings: inout ListSettings, _ names: inout EntryNames,
-        taken: Set<String>
+        _ list: ChannelList, at path: String, _ settings: inout ListSettings, _ names: inout EntryNames
     ) throws(PipelineError) {
         let (files, folder) = (FileRule.Shared(), FileLimits(folders: [list.folder]))
         var found = list.problems.map { (line: $0.line, text: "skipped: \($0.reason)") }
@@ -120,6 +139,7 @@ struct ImportedChannels: Sendable {
                     ))
             }
         }
+        try ImportedChannels.checkIsList(list, at: path, settings.file.location)
         try settings.check()
         found += settings.refusals.map {
             (
@@ -143,6 +163,15 @@ struct ImportedChannels: Sendable {
         limits.append((files, allowed))
         paths.append(path)
         samples += settings.samples
+    }
+
+    /// Throws for what a failed download leaves, such as an error page.
+    private static func checkIsList(_ list: ChannelList, at path: String, _ location: SourceLocation)
+        throws(PipelineError)
+    {
+        let isSource = { (text: String) in URLParts.scheme(of: text) != nil || MediaInput.isFile(text) }
+        if list.isExtended || list.entries.contains(where: { isSource($0.location) }) { return }
+        throw .usage("\(path) is not an M3U list: it has neither #EXTM3U nor a source", at: location)
     }
 
     /// Returns false if a guide is left out.

@@ -28,7 +28,7 @@ package struct LiveSchedule: Sendable {
     /// The longest pause within a backlog, and how much of a backlog leaves in one burst.
     private static let burstLimit = Nanoseconds.milliseconds(5)
 
-    private let isSmooth: Bool
+    var isSmooth: Bool
     private var anchor: (instant: Instant, time: MediaTime)?
     private var lastArrived = MediaTime(ticks: 0)
     private var lastDeparted: (instant: Instant, time: MediaTime)?

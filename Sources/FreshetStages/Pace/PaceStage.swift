@@ -129,6 +129,7 @@ public struct PaceStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
+        if let changed = context.changedArguments.take() { live?.isSmooth = changed.flag("smooth") }
         if beginning == .none, held.isEmpty, !input.isEmpty {
             if !context.isStopping { try requireTime(of: input[0]) }
             let flags = input[0].info.flags

@@ -30,6 +30,9 @@ package struct ProgramFilter: ~Copyable {
         selector.tracker.search.hasFound ? nil : selector.tracker.alternatives
     }
 
+    /// True from the notice that the program is missing until it is there.
+    var isMissing: Bool { selector.tracker.search.isReported }
+
     /// What to report, once: that the program is missing, or is there after all.
     package mutating func takeNotice() -> String? { selector.tracker.notice.take() }
 

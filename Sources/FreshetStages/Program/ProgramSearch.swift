@@ -11,7 +11,8 @@ struct ProgramSearch {
 
     /// The program's PMT has come at some time.
     private(set) var hasFound = false
-    private var isReported = false
+    /// It has been reported as missing, and has not come since.
+    private(set) var isReported = false
     private var associationCount = 0
     private var packetCount = 0
     private var names: [UInt16: String] = [:]

@@ -37,7 +37,10 @@ package struct ProgramStage: Stage, ~Copyable {
             offset = 0
         }
         datagram.sendIfDue(into: &output, now: context.now)
-        if let notice = filter.takeNotice() { context.report(.notice(notice)) }
+        if let notice = filter.takeNotice() {
+            context.report(.notice(notice))
+            context.problem = filter.isMissing ? notice : nil
+        }
     }
 
     /// Returns true when all of `packet` has been taken.

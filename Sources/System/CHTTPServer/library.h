@@ -5,6 +5,7 @@
 #include <openssl/err.h>
 #include <openssl/sha.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <wslay/wslay.h>
 
 #define PARSER_FUNCTIONS(F) \
@@ -30,6 +31,7 @@
 
 // Some are in libcrypto, which libssl brings along.
 #define OPENSSL_FUNCTIONS(F) \
+    F(ASN1_TIME_to_tm) \
     F(BIO_get_data) \
     F(BIO_meth_new) \
     F(BIO_meth_set_ctrl) \
@@ -45,6 +47,7 @@
     F(SSL_CTX_check_private_key) \
     F(SSL_CTX_ctrl) \
     F(SSL_CTX_free) \
+    F(SSL_CTX_get0_certificate) \
     F(SSL_CTX_new) \
     F(SSL_CTX_set_default_passwd_cb) \
     F(SSL_CTX_set_options) \
@@ -60,7 +63,11 @@
     F(SSL_set_rfd) \
     F(SSL_shutdown) \
     F(SSL_write) \
-    F(TLS_server_method)
+    F(TLS_server_method) \
+    F(X509_check_host) \
+    F(X509_check_ip_asc) \
+    F(X509_get0_notAfter) \
+    F(X509_get0_notBefore)
 
 #define FIELD(name) __typeof__(name) *name;
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { FILE_BYTE_LIMIT = 1024 * 1024 };
@@ -69,6 +70,25 @@ struct chttp_tls *chttp_tls_open(const char *certificate_path, const char *key_p
     if (is_usable) return (struct chttp_tls *)context;
     chttp_lib.SSL_CTX_free(context);
     return NULL;
+}
+
+static int64_t unix_seconds(const ASN1_TIME *time) {
+    struct tm fields;
+    return chttp_lib.ASN1_TIME_to_tm(time, &fields) == 1 ? timegm(&fields) : 0;
+}
+
+void chttp_tls_validity(struct chttp_tls *tls, int64_t *start, int64_t *end) {
+    X509 *certificate = chttp_lib.SSL_CTX_get0_certificate((SSL_CTX *)tls);
+    *start = unix_seconds(chttp_lib.X509_get0_notBefore(certificate));
+    *end = unix_seconds(chttp_lib.X509_get0_notAfter(certificate));
+}
+
+bool chttp_tls_is_for(struct chttp_tls *tls, const char *host) {
+    X509 *certificate = chttp_lib.SSL_CTX_get0_certificate((SSL_CTX *)tls);
+    int match = chttp_lib.X509_check_ip_asc(certificate, host, 0);
+    // The host is no address. Browsers ignore the subject's common name.
+    if (match == -2) match = chttp_lib.X509_check_host(certificate, host, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL);
+    return match == 1;
 }
 
 void chttp_tls_close(struct chttp_tls *tls) { chttp_lib.SSL_CTX_free((SSL_CTX *)tls); }

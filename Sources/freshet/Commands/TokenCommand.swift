@@ -62,9 +62,10 @@ enum TokenCommand {
         let hasOwnFiles = options.certificatePath != nil || options.keyPath != nil
         if let path = given.text("service") {
             if hasOwnFiles { throw .usage("token: --service cannot be used with --certificate or --key") }
-            let links = try ServiceLinks(try ServeCommand.read(path), path: path)
-            let found = links.stream(stream)
+            var links = try ServiceLinks(try ServeCommand.read(path), path: path)
             options.stateDirectory = try TokenKey.folder(ofService: path, mayMakeKey: links.usesTokens)
+            try links.applySavedChanges(in: options.stateDirectory)
+            let found = links.stream(stream)
             notices = [
                 TokenKey.creationNotice(forService: options.stateDirectory), notice(about: found, in: path),
             ]

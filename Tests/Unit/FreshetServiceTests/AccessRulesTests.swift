@@ -101,4 +101,32 @@ struct TestTokens {
         let group = AccessResource.group(try #require(SocketAddress(host, port: port)), channel: "udp")
         #expect(refusal(rules, [try tokens.make("a")], group) == (isClosed ? .invalid : nil))
     }
+
+    @Test func `the gateway of a site admits the viewers of the first service by its public key`() throws {
+        let first = try rules("access: 'token'")
+        let read = try configuration("{ access: 'token', 'token-signer': '\(tokens.key.signer.text)' }")
+        let site = AccessRules(read, channels: [], key: try TestTokens().key)
+        let signed = try #require(first.siteToken(for: [try tokens.make("a", expiry: 100)], of: "a", at: 0))
+        #expect(try site.admit([signed], to: .outputs("a"), at: 99) == 100)
+        #expect(refusal(site, [signed], .outputs("a"), at: 100) == .expired)
+        #expect(
+            refusal(site, [signed], .outputs("b")) == .invalid
+                && refusal(site, [signed], .details("a")) == .role)
+        #expect(refusal(site, [signed.replacing(".100.", with: ".900.")], .outputs("a")) == .invalid)
+        #expect(refusal(first, [signed], .outputs("a")) == .invalid)
+        #expect(
+            first.siteToken(for: [try tokens.make("b"), try tokens.make("a", .inspect)], of: "a", at: 0)
+                == nil)
+    }
+
+    @Test func `the groups of a closed channel's renditions are closed too`() throws {
+        let rules = try rules(
+            "channels: { a: { source: 'a.ts', access: 'token', tree: true, to: 'rtp://239.77.1.1:5004', "
+                + "island: 'rtp://239.77.2.1:5004', renditions: ['90p:90k', '48p:20k@239.77.9.9'] } }")
+        let open = try ["1.2", "1.3", "2.2", "2.3", "9.9"].filter { end in
+            refusal(rules, [], .group(try #require(SocketAddress("239.77.\(end)", port: 5004)), channel: "x"))
+                == nil
+        }
+        #expect(open == ["1.3"])
+    }
 }

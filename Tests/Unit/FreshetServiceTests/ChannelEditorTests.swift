@@ -51,7 +51,7 @@ import Testing
 
     private func start(_ channels: String = "", folders: Bool = true) throws -> Started {
         let api = "api: { 'state-file': '\(path)', folders: [\(folders ? "'\(scratch.path)'" : "")] }"
-        return try Started(configuration("{ \(api), channels: { \(channels) } }"))
+        return try Started(configuration("{ \(api), publish: { rtmp: 1935 }, channels: { \(channels) } }"))
     }
 
     private func store(_ text: String) throws {
@@ -113,9 +113,9 @@ import Testing
         let before = saved
         let changed = ["b", "d", "e"].map { "\($0): { source: '\(Self.source)', title: 'File' }," }.joined()
         let lineup = try start("a: { /* The same. */ source: \"\(Self.source)\" }, " + changed).lineup
-        #expect(lineup.channels.map(\.title) == ["API", "File", "File", "File"])
-        #expect(lineup.discarded.map { $0.prefix(9) } == ["b", "c", "d", "e"].map { "channel \($0)"[...] })
-        #expect(scratch.text("state/changes.json.old") == before && saved.split(separator: "\n").count == 3)
+        #expect(lineup.channels.map(\.title) == ["API", "File", "File"])
+        #expect(lineup.discarded.map { $0.prefix(9) } == ["b", "c", "e"].map { "channel \($0)"[...] })
+        #expect(scratch.text("state/changes.json.old") == before && saved.split(separator: "\n").count == 4)
     }
 
     @Test func `a closed channel that does not run stays closed when it is replaced`() throws {
@@ -146,7 +146,7 @@ import Testing
     @Test(arguments: [
         ("", "is empty"), ("{\"version\":1,\"channels\":[\n{\"na", "damaged in line 2"),
         ("[]", "no format version"),
-        (#"{"version":2,"streams":{}}"#, "has format version 2"), (#"{"version":1}"#, "a list of channels"),
+        (#"{"version":3,"streams":{}}"#, "has format version 3"), (#"{"version":1}"#, "a list of channels"),
         (#"{"version":1,"channels":[{"name":"a"}]}"#, "damaged"),
         (#"{"version":1,"channels":[{"name":"a","settings":{}},{"name":"a","settings":{}}]}"#, "damaged"),
     ])
@@ -227,5 +227,59 @@ import Testing
             try service.send("patch", "a", "{ \(other), header: ['X-Key: ***', 'X-B: ***'] }").hasPrefix(
                 "400"))
         #expect(try service.send("patch", "a", "{ \(other), header: 'X-Key: ***' }").contains(mask))
+    }
+
+    @Test func `an edit of the service file overrides only the settings that it changes`() throws {
+        func file(_ more: String) -> String { "a: { source: 'publish', 'publish-key': 'leaked', \(more) }" }
+        try start(file("title: 'Tlak', clients: 5")).send(
+            "patch", "a", "{ access: 'token', 'publish-key': 'new', clients: null, group: 'API' }")
+        var channel = try start(file("title: 'Talk', clients: 5, group: 'File'")).channels["a"]
+        #expect(channel?.access == .token && channel?.publishKey == "new" && channel?.value["clients"] == nil)
+        #expect(channel?.title == "Talk" && channel?.plan.labels["group"] == "File")
+        // The key does not fit the new source.
+        channel = try start("a: '\(Self.source)'").channels["a"]
+        #expect(channel?.access == .token && channel?.publishKey == nil)
+        #expect(try start("a: { source: '\(Self.source)', access: 'open' }").channels["a"]?.access == .open)
+    }
+
+    @Test func `a state file of format version 1 merges by setting once it has been opened`() throws {
+        let text = try Repository.text("Tests/Support/Fixtures/api-changes-1/changes.json")
+        let file = try Repository.text("Tests/Support/Fixtures/api-changes-1/service.json5").replacing(
+            "channels:", with: "api: { 'state-file': '\(path)' }, channels:")
+        try store(text)
+        let settings = try Started(configuration(file)).settings
+        #expect(
+            try Started(configuration(file)).settings == settings
+                && scratch.text("state/changes.json.old") == text)
+        let edited = try Started(configuration(file.replacing("latency", with: "clients: 7, latency"))).lineup
+        #expect(
+            edited.discarded == [] && edited.channels[0].title == "Late news"
+                && edited.channels[0].clientLimit == 7)
+    }
+
+    @Test(arguments: ["hook: 'true'", "sign: '/etc/a.key', to: 'rtp://127.0.0.1:9'", "record: '/srv/a.ts'"])
+    func `the API can close any channel and replace its key, and gains nothing else`(more: String) throws {
+        let file = "a: { source: 'publish', 'publish-key': 'leaked', \(more) }"
+        #expect(
+            try start(file, folders: false).send("patch", "a", "{ access: 'token', 'publish-key': 'new' }")
+                == "")
+        let service = try start(file, folders: false)
+        #expect(service.channels["a"]?.access == .token && service.channels["a"]?.publishKey == "new")
+        #expect(try service.send("put", "a", service.shown("a")) == "")
+        for body in ["{ hook: 'false' }", "{ record: '/srv/b.ts' }", "{ backup: '\(Self.source)' }"] {
+            #expect(try service.send("patch", "a", body).hasPrefix("400"), "\(body)")
+        }
+    }
+
+    @Test func `links follow the saved changes`() throws {
+        let channels = "a: { source: '\(Self.source)', tree: 'other' }"
+        try start(channels).send("patch", "a", "{ access: 'token' }")
+        try start(channels).send("put", "b", "'\(Self.source)'")
+        var links = try ServiceLinks(
+            "{ api: { 'state-file': '\(path)' }, channels: { \(channels) } }", path: "s")
+        try links.applySavedChanges(in: scratch.path)
+        #expect(
+            links.stream("other") == ServiceLinks.Stream(name: "a", isClosed: true)
+                && links.stream("b").isKnown)
     }
 }

@@ -169,4 +169,26 @@ import Testing
             read.channels[0].plan.labels.line(name: "a", title: "A")
                 == "#EXTINF:-1 tvg-id=\"a\" tvg-chno=\"7\",A\n")
     }
+
+    @Test(arguments: ["\n<html>\nhttp://tv.test/help\n</html>", "{\"error\": 403}", "Access denied\n", " \n"])
+    func `an error page is no list`(page: String) throws {
+        #expect(throws: PipelineError.self) { try load(page) }
+    }
+
+    @Test func `entries with alike titles keep their names when they change places`() throws {
+        func names(_ entries: [(group: String, path: String)]) throws -> [String] {
+            var imports = try load(
+                entries.map { "#EXTINF:-1 group-title=\"\($0)\",News\nhttp://tv.test/\($1)\n" }.joined())
+            imports.keepNames(ofStateFile: scratch.file("state"))
+            #expect(
+                imports.saveNames() == nil
+                    && imports.channels.allSatisfy { imports[$0.name]?.source == $0.source })
+            return imports.channels.map(\.name)
+        }
+        let before = try names([("UK", "1?t=a"), ("UK", "2?t=a"), ("US", "3")])
+        let after = try names([("FR", "4"), ("US", "moved"), ("UK", "2?t=b"), ("UK", "1?t=b")])
+        #expect(
+            before.prefix(2) == ["news", "news_2"] && after.dropFirst().reversed() == before
+                && Set(after).count == 4)
+    }
 }

@@ -48,7 +48,7 @@ import Testing
         let text = """
             { channels: {
               a: { \(Self.group), tree: true, cache: 'c', record: '%05d.ts', segment: '10min' },
-              b: { \(Self.group), tree: true, listen: '127.0.0.1:7401', cache: 'd' },
+              b: { \(Self.group), tree: true, listen: '127.0.0.1:7403', cache: 'd' },
               c: { \(Self.group), to: 'rtp://239.77.1.1:5004?interface=lo' },
               d: { source: 'rtmp://127.0.0.1/live/a', to: 'rtmp://127.0.0.1/live/b' },
               e: 'srt://127.0.0.1:8080?mode=listener', f: '\(TestMedia.clip("clip.ts"))',

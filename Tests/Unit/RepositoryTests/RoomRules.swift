@@ -31,7 +31,7 @@ enum RoomRules {
         ],
         "FreshetService": [
             "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetNet", "FreshetMedia",
-            "FreshetCoordinator", "FreshetEngine", "FreshetWeb", "CLinux",
+            "FreshetCoordinator", "FreshetTrust", "FreshetEngine", "FreshetWeb", "CLinux",
         ],
         "freshet": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",

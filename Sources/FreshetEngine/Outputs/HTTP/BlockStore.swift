@@ -3,7 +3,7 @@ internal import Glibc
 /// The newest bytes of a stream in equal blocks, each addressed by its position in the stream.
 ///
 /// The block that was freed last is used first, so only as much of the storage becomes resident as was ever needed at
-/// once. Only `init` and ``grow(to:)`` allocate.
+/// once. Only `init` and ``resize(to:)`` allocate.
 struct BlockStore: ~Copyable {
     private static let largestBlock = 16 << 10
     private static let pageSize = sysconf(Int32(_SC_PAGESIZE))
@@ -13,6 +13,7 @@ struct BlockStore: ~Copyable {
     /// The position behind the newest byte.
     private(set) var end: Int64 = 0
     private let blockSize: Int64
+    private var allocatedCapacity: Int
     private var allocations: [UnsafeMutableRawPointer]
     /// Where each block is, by its number modulo the count.
     private var places: [UnsafeMutableRawPointer]
@@ -23,6 +24,7 @@ struct BlockStore: ~Copyable {
     /// An empty store for `capacity` bytes.
     init(capacity: Int) {
         self.capacity = capacity
+        allocatedCapacity = capacity
         blockSize = Int64(min(capacity, BlockStore.largestBlock))
         // The first and the last block may be in use only in part.
         let count = capacity / Int(blockSize) + 2
@@ -42,9 +44,10 @@ struct BlockStore: ~Copyable {
         return posix_memalign(&storage, pageSize, byteCount) == 0 ? storage : nil
     }
 
-    /// Raises the capacity to about `wanted`, if the system has the memory.
-    mutating func grow(to wanted: Int) {
+    /// Changes the capacity to about `wanted`, if the system has the memory.
+    mutating func resize(to wanted: Int) {
         let size = Int(blockSize)
+        capacity = min(wanted, allocatedCapacity)
         let count = (wanted - capacity + size - 1) / size
         guard count > 0, let storage = BlockStore.allocate(count * size) else { return }
         var moved = Array(repeating: storage, count: places.count + count)
@@ -54,6 +57,7 @@ struct BlockStore: ~Copyable {
         freePlaces = (0..<count).reversed().map { storage + $0 * size } + freePlaces
         freePlaces.reserveCapacity(places.count)
         capacity += count * size
+        allocatedCapacity = capacity
     }
 
     /// Gives the memory of the free blocks back to the system.

@@ -69,9 +69,9 @@ final class BroadcastRing: @unchecked Sendable {
 
     private let condition = Condition()
     private var store: BlockStore
-    private let policy: BufferPolicy?
-    private let initialCapacity: Int
-    private let growthShare: ByteBudget.Share?
+    private var policy: BufferPolicy?
+    private var initialCapacity: Int
+    private var growthShare: ByteBudget.Share?
     /// `nil` while no history is kept.
     private var historyShare: ByteBudget.Share?
     private var pins: [Pin] = []
@@ -141,11 +141,23 @@ final class BroadcastRing: @unchecked Sendable {
         guard byteCount > store.capacity / 3 * 2, MonotonicClock.now - keyframe < FrameRing.longestHistory
         else { return }
         let wanted = min(store.capacity / 2 * 3, BufferPolicy.growthLimit)
-        if growthShare?.raise(to: wanted - initialCapacity) == true { store.grow(to: wanted) }
+        if growthShare?.raise(to: wanted - initialCapacity) == true { store.resize(to: wanted) }
     }
 
     /// False for a ring that keeps no more than the newest GOP for new readers.
-    var hasHistory: Bool { policy == nil || policy?.history != nil }
+    var hasHistory: Bool { condition.withLock { policy == nil || policy?.history != nil } }
+
+    /// Goes on with another `capacity` and `policy`. Readers keep their places, as far as those still fit.
+    func resize(to capacity: Int, policy next: BufferPolicy) {
+        condition.withLock {
+            let isSuspended = policy?.history != nil && historyShare == nil
+            policy = next
+            initialCapacity = capacity
+            growthShare = next.growth.map(ByteBudget.Share.init)
+            historyShare = isSuspended ? nil : next.history.map(ByteBudget.Share.init)
+            store.resize(to: capacity)
+        }
+    }
 
     /// Frees the history, which a ``FrameRing`` keeps from now on.
     func suspendHistory() {

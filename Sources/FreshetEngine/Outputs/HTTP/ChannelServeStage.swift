@@ -21,6 +21,8 @@ struct ChannelServeStage: Stage, ~Copyable {
     /// The second that is being measured, and the mean rate in kilobits a second.
     private var second: (start: Instant, byteCount: Int)?
     private var kilobits = 0
+    /// When the last GOP of the backup began.
+    private var backupGOPStart = Int64.min
 
     init(arguments: StageArguments) throws(StageError) {
         guard let host = RunHost.current else {
@@ -47,13 +49,19 @@ struct ChannelServeStage: Stage, ~Copyable {
         context.needsLowDelay = board.pageCount.load(ordering: .relaxed) > 0
         board.notePackets(at: context.now)
         board.wakeClients()
-        measure(context.counters[.bytesIn], now: context.now)
+        measure(context.counters[.bytesIn], isOnBackup: context.shared.isOnBackup, now: context.now)
     }
 
-    private mutating func measure(_ total: Int, now: Instant) {
+    private mutating func measure(_ total: Int, isOnBackup: Bool, now: Instant) {
         guard let (start, former) = second else { return second = (now, total) }
         guard now - start >= .seconds(1) else { return }
         board.peakVideoRate.max(feed?.peakRate.bitsPerSecond ?? 0, ordering: .relaxed)
+        if let gops = feed?.gops {
+            if isOnBackup { backupGOPStart = gops.start }
+            let isOfSource = gops.start - gops.last - gops.earlier > backupGOPStart
+            board.gopMilliseconds.store(
+                isOfSource ? Int(min(gops.earlier, gops.last) / 1000) : 0, ordering: .relaxed)
+        }
         let sample = (total - former) * 8_000 / Int((now - start).count / 1_000)
         (second, kilobits) = ((now, total), kilobits == 0 ? sample : kilobits + (sample - kilobits) / 4)
         // Each change is a message to every page.

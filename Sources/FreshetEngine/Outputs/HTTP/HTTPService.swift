@@ -77,8 +77,9 @@ package final class HTTPService: Sendable {
 
     deinit { stop() }
 
-    /// Renews the certificate of an HTTPS server, and replaces the trusted proxies. Open connections stay.
-    package func update(identity: TLSIdentity?, proxies: TrustedProxies) {
+    /// Renews the certificate of an HTTPS server, and replaces the trusted proxies and the limit. Open connections stay.
+    package func update(identity: TLSIdentity?, proxies: TrustedProxies, connectionLimit: Int) {
+        server.setConnectionLimit(connectionLimit)
         if let identity { server.use(identity) }
         server.trust(proxies)
     }

@@ -11,10 +11,8 @@ package final class StreamBoard: Sendable {
     /// Without packets for so long, the source is away.
     private static let silenceLimit = Nanoseconds.milliseconds(2500)
 
-    /// The size of the stream's ring.
-    let ringByteCount: Int
-    /// What a channel's ring keeps; `nil` for a ring that keeps all that fits.
-    private let policy: BufferPolicy?
+    /// The size of the stream's ring, and what it keeps. Without a policy it keeps all that fits.
+    private let buffer: Mutex<(byteCount: Int, policy: BufferPolicy?)>
     let waker: ServerWaker
     /// The stream's ring, from its first packet on.
     let source = Mutex<(ring: BroadcastRing, kind: StreamFeed.Kind)?>(nil)
@@ -42,6 +40,8 @@ package final class StreamBoard: Sendable {
     let hlsDeadline = Atomic<Int64>(0)
     /// The highest bit rate that its video has had, or that its encoder allows.
     let peakVideoRate = Atomic<Int>(0)
+    /// The shorter of the last two GOPs, in milliseconds; 0 before. A pause of the source lengthens only one.
+    package let gopMilliseconds = Atomic(0)
     let notices = StreamNotices()
     private let reader = Mutex(Reader())
     /// Why clients cannot have the stream.
@@ -59,9 +59,18 @@ package final class StreamBoard: Sendable {
 
     /// A board for a stream that has not begun.
     package init(ringByteCount: Int, policy: BufferPolicy? = nil, waker: ServerWaker) {
-        self.policy = policy
-        self.ringByteCount = ringByteCount / 188 * 188
+        buffer = Mutex((ringByteCount / 188 * 188, policy))
         self.waker = waker
+    }
+
+    var ringByteCount: Int { buffer.withLock { $0.byteCount } }
+    private var policy: BufferPolicy? { buffer.withLock { $0.policy } }
+
+    /// Changes the ring of the stream and those of its renditions, while their clients read on.
+    package func resize(to byteCount: Int, policy: BufferPolicy) {
+        buffer.withLock { $0 = (byteCount / 188 * 188, policy) }
+        source.withLock { $0?.ring }?.resize(to: ringByteCount, policy: policy)
+        for board in scaledBoards { board.resize(to: byteCount, policy: policy) }
     }
 
     /// The counts as they are now, those of its renditions included.
@@ -180,6 +189,9 @@ package final class StreamBoard: Sendable {
     package func setOpen(_ isOpen: Bool) {
         for board in [self] + scaledBoards { board.isOpen.store(isOpen, ordering: .releasing) }
     }
+
+    /// Adds a line for the log, unless that has had it.
+    package func post(notice: String) { notices.post(notice) }
 
     /// The next line that a person should be told, once.
     package func takeNotice() -> String? { notices.pop() }

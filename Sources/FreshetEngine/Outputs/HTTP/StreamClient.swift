@@ -4,21 +4,24 @@ internal import Synchronization
 
 /// Limits the clients of one or several streams. No single address gets all places: see ``SharedPlaces``.
 package final class ClientLimit: Sendable {
-    /// The most clients.
-    let limit: Int
     private let places: Mutex<SharedPlaces>
 
     /// Room for `limit` clients.
     package init(_ limit: Int) {
-        self.limit = limit
         places = Mutex(SharedPlaces(limit: limit))
+    }
+
+    /// The most clients. A lower number disconnects nobody.
+    package var limit: Int {
+        get { places.withLock { $0.limit } }
+        set { places.withLock { $0.limit = newValue } }
     }
 
     /// Why a client at `address` has no room; `nil` when it has.
     func refusal(of address: SocketAddress) -> String? {
         places.withLock { places in
-            guard places.count < limit else {
-                return "the limit of \(limit) clients is reached; try again later"
+            guard places.count < places.limit else {
+                return "the limit of \(places.limit) clients is reached; try again later"
             }
             // A proxy on this host speaks for many.
             if places.hasRoom(for: address) || address.isLoopback { return nil }

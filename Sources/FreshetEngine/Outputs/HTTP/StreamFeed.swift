@@ -27,6 +27,8 @@ struct StreamFeed: ~Copyable {
     /// The highest rate of the track that has the keyframes, and its bytes so far.
     private(set) var peakRate = PeakRate()
     private var leadingByteCount = 0
+    /// How long the last two GOPs were, and when the present one began, in microseconds of the stream.
+    private(set) var gops: (earlier: Int64, last: Int64, start: Int64) = (0, 0, 0)
     private var cutter = StreamCutter(lengthMicroseconds: 0)
     private var continuity = ContinuityChecker()
     /// The source whose counters those are.
@@ -129,6 +131,7 @@ struct StreamFeed: ~Copyable {
 
     private mutating func markStart() {
         hasStart = true
+        if let time = cutter.playedMicroseconds { gops = (gops.last, time - gops.start, time) }
         ring.setHead(cutter.tables)
         ring.mark(
             back: tableRunByteCount ?? 0, isStart: true, needsHead: tableRunByteCount == nil,

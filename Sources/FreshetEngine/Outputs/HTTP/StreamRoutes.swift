@@ -20,18 +20,15 @@ package final class StreamRoutes: Sendable {
     private let hls: HLSOutput
     private let scaled = Mutex<[Rendition: StreamRoutes]>([:])
 
-    /// Routes for the stream of `board`. A request waits `startTimeout` for its first packet. They take over the
-    /// HLS playlist of the `earlier` routes, whose stream must then be ended.
+    /// Routes for the stream of `board`. A request waits `startTimeout` for its first packet.
     package convenience init(
         _ board: StreamBoard, limits: [ClientLimit], servesMP4: Bool = true,
         startTimeout: Nanoseconds = .zero,
-        transcodes: TranscodeLimit = TranscodeLimit(1), after earlier: StreamRoutes? = nil
+        transcodes: TranscodeLimit = TranscodeLimit(1)
     ) {
         self.init(
             board, limits: limits, servesMP4: servesMP4, startTimeout: startTimeout, transcodes: transcodes,
-            hls: earlier?.hls ?? HLSOutput(board))
-        for rendition in (earlier?.board.renditionBoards ?? [:]).keys { _ = board.makeBoard(of: rendition) }
-        hls.follow(board)
+            hls: HLSOutput(board))
     }
 
     private init(

@@ -7,7 +7,7 @@ import { Feed } from "./feed.js";
 /** @import { Disconnection, Run } from "./feed.js" */
 /** @import { Instruction } from "../peers/peers.js" */
 /** @import { Status } from "./sentences.js" */
-/** @typedef {{ gateway: string | null, key: string | null, stun: string, budget?: boolean }} Site */
+/** @typedef {{ gateway: string | null, token?: string, key: string | null, stun: string, budget?: boolean }} Site */
 /** @typedef {{ type: "padding" } | { type: "switch", rendition: string, shift: number }} QualityMessage */
 
 /**
@@ -124,7 +124,7 @@ export class Gateways {
     if (message.type === "site") gateway.site = message;
     else gateway.status = message;
     gateway.hasRefused ||= gateway.status?.refused;
-    if (gateway === this.home) this.#follow(gateway.site?.gateway ?? undefined);
+    if (gateway === this.home) this.#follow(gateway.site?.gateway ?? undefined, gateway.site?.token);
     this.#choose();
     if (this.active !== before || !gateway.status) return;
     this.#listener.site();
@@ -134,9 +134,11 @@ export class Gateways {
   /**
    * Connects to the site's gateway at `base`; to none without one.
    * @param {string} [base]
+   * @param {string} [token] Admits the page at a gateway that cannot verify the token of its link.
    */
-  #follow(base) {
-    const url = base === undefined ? undefined : this.#url(base);
+  #follow(base, token) {
+    let url = base === undefined ? undefined : this.#url(base);
+    if (url && token) url += `${url.includes("?") ? "&" : "?"}site-token=${encodeURIComponent(token)}`;
     if (url === this.#local?.url) return;
     clearInterval(this.#checking);
     this.#local?.feed.close();

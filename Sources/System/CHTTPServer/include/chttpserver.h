@@ -100,6 +100,12 @@ struct chttp_tls;
 struct chttp_tls *_Nullable chttp_tls_open(
     const char *_Nonnull certificate_path, const char *_Nonnull key_path, char *_Nonnull message, size_t capacity);
 
+/// Gives the Unix seconds between which the server's certificate is valid.
+void chttp_tls_validity(struct chttp_tls *_Nonnull tls, int64_t *_Nonnull start, int64_t *_Nonnull end);
+
+/// True when `host`, a name or an address, is among the alternative names of the server's certificate.
+bool chttp_tls_is_for(struct chttp_tls *_Nonnull tls, const char *_Nonnull host);
+
 /// Gives up the caller's reference. Servers and connections have their own.
 void chttp_tls_close(struct chttp_tls *_Nonnull tls);
 

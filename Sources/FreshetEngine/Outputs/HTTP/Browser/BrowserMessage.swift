@@ -44,9 +44,10 @@ enum BrowserMessage {
     }
 
     /// What holds for a page's site. With a `key`, the page may share.
-    static func site(gateway: String?, key: [UInt8]?, stun: String) -> WebSocketMessage {
+    static func site(gateway: String?, token: String?, key: [UInt8]?, stun: String) -> WebSocketMessage {
         text("site") { writer in
             writer.member("gateway", orNull: gateway)
+            if gateway != nil, let token { writer.member("token", token) }
             writer.member("key", orNull: key.map(Base64URL.encode))
             writer.member("stun", stun)
             writer.member("budget", true)

@@ -4,8 +4,8 @@ internal import FreshetNet
 internal import FreshetWire
 internal import Synchronization
 
-/// Answers the requests of HLS players, and runs a segmenter while there are some. The playlists outlive the segmenter,
-/// the stream and its board.
+/// Answers the requests of HLS players, and runs a segmenter while there are some. The playlists outlive the segmenter
+/// and the stream.
 final class HLSOutput: Sendable {
     /// The name of the playlist.
     static let playlistName = "index.m3u8"
@@ -18,7 +18,7 @@ final class HLSOutput: Sendable {
     private static let reloadTimeout = Nanoseconds.seconds(3)
 
     private struct State {
-        var board: StreamBoard
+        let board: StreamBoard
         /// The last segmenter. It stays after its end, until players are gone.
         var segmenter: LiveHLS?
         var players = RecentHosts(interval: .milliseconds(Int64(HLSPlaylist.shortestMilliseconds)))
@@ -43,9 +43,6 @@ final class HLSOutput: Sendable {
     init(_ board: StreamBoard) { state = Mutex(State(board: board)) }
 
     deinit { state.withLock { $0.segmenter?.stop() } }
-
-    /// Goes on with the stream of `board`, once the stream before it has ended.
-    func follow(_ board: StreamBoard) { state.withLock { $0.board = board } }
 
     /// Why the last segmenter failed.
     var error: StageError? { state.withLock { $0.segmenter?.error } }

@@ -16,7 +16,10 @@ enum MasterPlaylist {
     /// The playlist file, with `query` after each URI.
     static func text(_ variants: [(rendition: Rendition, variant: Variant)], query: String) -> String {
         var text = "#EXTM3U\n#EXT-X-VERSION:3\n"
-        for (rendition, variant) in variants {
+        // A slate or a still picture may need less than a rendition, and a player reads this list only once.
+        let scaledRate = variants.filter { $0.rendition != .source }.map(\.variant.peakRate).max() ?? 0
+        for (rendition, var variant) in variants {
+            if rendition == .source, variant.peakRate <= scaledRate { variant.peakRate = scaledRate * 2 }
             // A later segment may be larger than those so far. The mean of what is still to come is not known, and a
             // player that was told the mean of a still picture would choose too high a variant.
             var attributes = [

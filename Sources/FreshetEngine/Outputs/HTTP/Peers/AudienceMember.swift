@@ -169,7 +169,8 @@ final class AudienceMember {
         let new = Terms(gateway: nextSite.gateway, key: key, stun: next.stun)
         if new == terms, nextSite.id == site.id { return }
         terms = new
-        outbox.append(BrowserMessage.site(gateway: new.gateway, key: key, stun: new.stun))
+        outbox.append(
+            BrowserMessage.site(gateway: new.gateway, token: next.siteToken, key: key, stun: new.stun))
         // The page loses its links, and gets new ones.
         leaveSite(at: now)
     }

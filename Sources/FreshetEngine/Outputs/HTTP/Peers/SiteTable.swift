@@ -99,12 +99,15 @@ package struct PeerSettings: Equatable, Sendable {
     /// A `stun:` URL, or a port of the gateway's host.
     let stun: String
     let registry: SiteRegistry
+    /// What admits this page at the gateway of its site.
+    let siteToken: String?
 
     /// Pages forward if `isOn`. They ask `stun` for their addresses: a `stun:` URL, or a port of the gateway's host.
     package init(
         isOn: Bool = false, sites: SiteTable = .empty, stun: String = "",
-        registry: SiteRegistry = SiteRegistry()
+        registry: SiteRegistry = SiteRegistry(), siteToken: String? = nil
     ) {
+        self.siteToken = siteToken
         self.isOn = isOn
         self.sites = sites
         self.stun = stun

@@ -48,35 +48,34 @@ import Testing
         throw TimedOut("the playlist")
     }
 
-    @Test func `the playlist goes on with new routes, ends with the stream, and starts again after that`()
+    @Test func `the playlist goes on after a restart, ends with the stream, and starts again after that`()
         throws
     {
-        let first = StreamRoutes(board, limits: [])
+        let routes = StreamRoutes(board, limits: [])
         play(on: board)
-        let before = try playlist(of: first) { !$0.items.isEmpty }
+        let before = try playlist(of: routes) { !$0.items.isEmpty }
         #expect(before.items[0].uri == "segment-\(before.sequence).ts?token=a")
 
-        let second = StreamRoutes(HLSOutputTests.newBoard(), limits: [], after: first)
         board.endStream()
-        let whole = try playlist(of: second) { $0.milliseconds >= 11_900 }
+        let whole = try playlist(of: routes) { $0.milliseconds >= 11_900 }
         #expect(whole.sequence == before.sequence && !whole.hasEnded)
 
-        play(on: second.board)
-        _ = try playlist(of: second) { $0.numbers.upperBound > whole.numbers.upperBound }
-        second.board.endStream()
-        second.board.setOpen(false)
-        let last = try playlist(of: second, until: \.hasEnded)
+        play(on: board)
+        _ = try playlist(of: routes) { $0.numbers.upperBound > whole.numbers.upperBound }
+        board.endStream()
+        board.setOpen(false)
+        let last = try playlist(of: routes, until: \.hasEnded)
         #expect(last.numbers.upperBound == whole.numbers.upperBound + whole.items.count)
         #expect(last.items.last?.discontinuityNumber == before.items[0].discontinuityNumber + 1)
 
-        second.board.setOpen(true)
-        play(on: second.board)
-        let again = try playlist(of: second) { !$0.hasEnded }
+        board.setOpen(true)
+        play(on: board)
+        let again = try playlist(of: routes) { !$0.hasEnded }
         #expect(again.sequence >= last.numbers.upperBound)
         for number in before.sequence..<last.numbers.upperBound {
-            #expect(get("segment-\(number).ts", of: second).status == 200)
+            #expect(get("segment-\(number).ts", of: routes).status == 200)
         }
-        #expect(get("segment-1.ts", of: second).status == 404)
+        #expect(get("segment-1.ts", of: routes).status == 404)
     }
 
     @Test func `the last frames before an outage are listed without waiting for its end`() throws {

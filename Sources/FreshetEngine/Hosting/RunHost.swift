@@ -13,17 +13,25 @@ package final class RunHost: Sendable {
 
     /// Where `channel-serve` puts the stream.
     let board: StreamBoard
-    /// Which files its stages may use.
-    let fileRule: FileRule
+    /// Which files the stages that are made from now on may use.
+    package var fileRule: FileRule {
+        get { rule.withLock { $0 } }
+        set { rule.withLock { $0 = newValue } }
+    }
     /// What the input `publish:` reads.
     let publishPoint: PublishPoint?
     /// The name of the channel, if its viewers need a token. Its trees then admit only those.
-    let closedChannel: String?
+    package var closedChannel: String? {
+        get { closed.withLock { $0 } }
+        set { closed.withLock { $0 = newValue } }
+    }
     /// The service's named sites, for its trees.
     let sites: CurrentSites?
     /// That of a cache which a stage of a tree keeps.
     let treeCacheHealth = StageHealth(.running)
     private let files = Mutex<[RecordedFile]>([])
+    private let closed: Mutex<String?>
+    private let rule: Mutex<FileRule>
     private let opened = Mutex<Tree?>(nil)
 
     /// A host whose stream goes to `board`.
@@ -32,10 +40,10 @@ package final class RunHost: Sendable {
         closedChannel: String? = nil, sites: CurrentSites? = nil
     ) {
         self.sites = sites
-        self.closedChannel = closedChannel
+        closed = Mutex(closedChannel)
         self.publishPoint = publishPoint
         self.board = board
-        self.fileRule = fileRule
+        rule = Mutex(fileRule)
     }
 
     /// The host of the stages that this thread is making; `nil` outside a service.

@@ -1,0 +1,123 @@
+internal import FreshetCore
+internal import FreshetNet
+
+/// What turns the stages that a channel runs into those of another pipeline, without a restart of its source.
+///
+/// An output stays if it has the same parameters and gets the same stream. Any other stage stays while an output needs it.
+struct StageChanges {
+    /// The parameters that a stage can change while it runs. Most of them follow from which outputs there are.
+    private static let changeable: [String: Set<String>] = [
+        "demux": ["reconnect"], "multicast-receive": ["batch", "batch-max"], "packetize": ["immediate"],
+        "pace": ["smooth"],
+        "failover": ["backup", "after", "ca-file", "insecure"],
+    ]
+
+    /// All stages afterwards, with the outputs in the order of the new pipeline.
+    private(set) var stages: [ChannelStage] = []
+    /// One that `isReplaced` has a successor with the same destination.
+    private(set) var removed: [(stage: ChannelStage, isReplaced: Bool)] = []
+    /// Rows of new stages that each end with an output. A row's input runs already, or is in an earlier row.
+    private(set) var added: [[ChannelStage]] = []
+    private(set) var changedArguments: [(stage: ChannelStage, arguments: StageArguments)] = []
+    /// The stages that a new output may share, and their keys.
+    private var usable: [(stage: ChannelStage, key: [String])]
+
+    /// The changes from `running` to `wanted`, which also replace the `outdated` stages; `nil` if the source must restart.
+    init?(from running: [ChannelStage], to wanted: [ChannelStage], outdated: [ChannelStage] = []) {
+        let current = running.filter { stage in
+            !stage.path.contains { own in outdated.contains { $0 === own } }
+        }
+        usable = current.filter { !$0.isOutput }.map { ($0, Self.key(of: $0.planned)) }
+        guard let source = counterpart(of: wanted[0]) else { return nil }
+        stages = [source]
+        for stage in wanted where Self.changeable[stage.planned.name] != nil {
+            if let own = counterpart(of: stage) { changedArguments.append((own, stage.planned.arguments)) }
+        }
+        let outputs = wanted.filter(\.isOutput).map { (stage: $0, key: Self.streamKey(of: $0)) }
+        var kept = Dictionary(grouping: current.filter(\.isOutput), by: Self.streamKey)
+        // Announcements and the trees of renditions depend on the coordinator of the source's tree.
+        let hasNewTree = outputs.contains { stage, key in
+            stage.planned.hostsTree && stage.planned.text(ifAny: "rendition").isEmpty && kept[key] == nil
+        }
+        for (output, key) in outputs {
+            let isDependent = hasNewTree && (output.planned.hostsTree || output.planned.name == "announce")
+            let own = (isDependent ? nil : kept[key]?.popLast()) ?? add(output)
+            stages += own.path.filter { stage in !stages.contains { $0 === stage } }
+        }
+        // Coded frames cannot be joined in the middle, since their format comes only once.
+        guard !added.joined().contains(where: { $0.planned.input.contains(.samples) }) else { return nil }
+        let destinations = Set(added.joined().flatMap(Self.destinations))
+        removed = running.filter { stage in !stages.contains { $0 === stage } }.map {
+            ($0, !destinations.isDisjoint(with: Self.destinations(of: $0)))
+        }
+    }
+
+    /// The stage that does the work of `wanted`, on the same packets.
+    private func counterpart(of wanted: ChannelStage) -> ChannelStage? {
+        let input = wanted.input.flatMap(counterpart)
+        if input == nil, wanted.input != nil { return nil }
+        let key = Self.key(of: wanted.planned)
+        return usable.first { $0.stage.input === input && $0.key == key }?.stage
+    }
+
+    /// Adds a row with `output`, and the stages in front of it that have no counterpart.
+    private mutating func add(_ output: ChannelStage) -> ChannelStage {
+        var row: [ChannelStage] = []
+        var input: ChannelStage?
+        for wanted in output.path.dropLast() {
+            if let own = counterpart(of: wanted) {
+                input = own
+                continue
+            }
+            let stage = ChannelStage(wanted.planned, input: input, isIsolated: true)
+            usable.append((stage, Self.key(of: stage.planned)))
+            row.append(stage)
+            input = stage
+        }
+        let last = ChannelStage(Self.sink(output.planned), input: input, isIsolated: true)
+        added.append(row + [last])
+        return last
+    }
+
+    /// `output` as the end of a line.
+    private static func sink(_ output: PlannedStage) -> PlannedStage {
+        let texts = output.arguments.givenTexts.filter { $0.name != "pass" } + [("pass", "false")]
+        guard let arguments = try? StageArguments(descriptor: output.kind.descriptor, texts: texts) else {
+            return output
+        }
+        return PlannedStage(
+            kind: output.kind, arguments: arguments, argumentTexts: output.argumentTexts,
+            location: output.location, input: output.input, output: .none, branches: [])
+    }
+
+    private static func destinations(of stage: ChannelStage) -> [String] {
+        stage.targets.map {
+            "\($0.kind) \($0.target.prefix { $0 != "?" }) \(stage.planned.text(ifAny: "listen"))"
+        }
+    }
+
+    /// Equal for two stages if one can go on as the other.
+    private static func key(of stage: PlannedStage) -> [String] {
+        let texts = stage.arguments.givenTexts.compactMap { name, text -> String? in
+            switch (stage.name, name) {
+            case (_, "pass"): nil
+            case ("tree-send", "renditions") where stage.text(ifAny: "rendition").isEmpty: nil
+            case ("tree-send", "destinations"), ("rendition-send", "to"):
+                AnnouncedGroups.group(among: text).map { "\(name)=\($0)" }
+            default: changeable[stage.name]?.contains(name) == true ? nil : "\(name)=\(text)"
+            }
+        }
+        return [stage.name] + texts
+    }
+
+    /// Equal for two outputs that are alike and get the same bytes.
+    private static func streamKey(of output: ChannelStage) -> [[String]] {
+        output.path.compactMap { stage in
+            switch stage.planned.name {
+            case "depacketize", "health": nil
+            case "reorder", "jitter": Array(key(of: stage.planned).dropFirst())
+            default: key(of: stage.planned)
+            }
+        }
+    }
+}

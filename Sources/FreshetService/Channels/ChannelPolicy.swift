@@ -1,0 +1,57 @@
+import FreshetCore
+import FreshetEngine
+import Synchronization
+
+/// Who may watch a channel over HTTP, and what they may cost. A change restarts nothing.
+struct ChannelPolicy {
+    /// Pages that forward start and recover at a keyframe, so a longer GOP is a warning.
+    private static let longestGOPMilliseconds = 4500
+
+    /// They last as long as the channel.
+    let routes: StreamRoutes
+    /// Whether its viewers need a token; `nil` until the service has said.
+    private(set) var isClosed: Bool?
+    private let clientLimit: ClientLimit
+    /// The outputs that its tokens do not guard are in the log.
+    private var hasCheckedOutputs = false
+    private var hasLongGOP = false
+
+    init(_ definition: ChannelDefinition, _ resources: ChannelResources) {
+        clientLimit = ClientLimit(definition.clientLimit)
+        routes = resources.routes(for: definition, limit: clientLimit)
+    }
+
+    mutating func change(
+        from former: ChannelDefinition, to next: ChannelDefinition, _ resources: ChannelResources
+    ) {
+        clientLimit.limit = next.clientLimit
+        if next.bufferByteCount != former.bufferByteCount {
+            routes.board.resize(to: next.ringByteCount, policy: resources.bufferPolicy(for: next))
+        }
+        if former.plan.servesHTTP, !next.plan.servesHTTP { routes.board.endStream() }
+        if !next.runsLike(former) { hasCheckedOutputs = false }
+    }
+
+    /// Returns what the log is to be told.
+    mutating func setClosed(_ next: Bool, plan: ChannelPlan) -> [ChannelOutputs.Line] {
+        var lines: [ChannelOutputs.Line] = []
+        if isClosed == !next {
+            lines.append(next ? (.info, "viewers need a token now") : (.warning, "viewers need no token now"))
+            hasCheckedOutputs = false
+        }
+        isClosed = next
+        guard next, !exchange(&hasCheckedOutputs, with: true) else { return lines }
+        return lines + UnguardedOutputs.warnings(of: plan).map { (.warning, $0) }
+    }
+
+    /// A warning for a channel with `peers`, once, when the keyframes of its source are far apart.
+    mutating func gopWarning() -> String? {
+        let milliseconds = routes.board.gopMilliseconds.load(ordering: .relaxed)
+        guard milliseconds > Self.longestGOPMilliseconds, !exchange(&hasLongGOP, with: true) else {
+            return nil
+        }
+        return
+            "the GOP lasts \((milliseconds + 500) / 1000) s, so pages on a thin uplink start and recover slowly; "
+            + "set the encoder's keyframe interval to 2 s"
+    }
+}

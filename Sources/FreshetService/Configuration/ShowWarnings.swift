@@ -1,0 +1,63 @@
+import FreshetCore
+import FreshetEngine
+import FreshetNet
+
+/// What lets a service start, and would fail its viewers on the day of a show.
+enum ShowWarnings {
+    private static let secondsPerDay: Int64 = 86_400
+    /// A certificate expires soon in its last two weeks.
+    private static let expiryNotice = 14 * secondsPerDay
+    /// The stream keys in the manual.
+    private static let exampleKeys = ["replace-this-key", "KEY"]
+
+    /// The warnings about the certificate at the Unix second `now`.
+    static func ofCertificate(
+        of service: ServiceConfiguration, at now: Int64 = WallTime.now.nanoseconds / 1_000_000_000
+    ) -> [String] {
+        guard let identity = service.http.identity else { return [] }
+        func day(_ seconds: Int64) -> Substring {
+            WallTime(nanoseconds: min(max(0, seconds), 9_000_000_000) * 1_000_000_000).text.prefix(10)
+        }
+        let (start, end) = identity.validity
+        var problems: [String] = []
+        if now >= end {
+            problems.append("has expired on \(day(end)); renew it and reload")
+        } else if now < start {
+            problems.append("is not valid before \(day(start))")
+        } else if end - now < expiryNotice {
+            problems.append("expires on \(day(end)); renew it and reload")
+        }
+        // A proxy shows viewers a certificate of its own.
+        if service.http.proxies.isEmpty, let host = service.publicURL.flatMap({ try? URLParts($0) })?.host,
+            !identity.isFor(host: host)
+        {
+            problems.append("is not for \(host), the host of public-url, so browsers refuse it")
+        }
+        return problems.map { "the TLS certificate \(service.http.paths[0]) \($0)" }
+    }
+
+    /// The warnings about `channels`, which are those of `service` with the API's changes.
+    static func of(_ channels: [ChannelDefinition], in service: ServiceConfiguration) -> [String] {
+        channels.compactMap { channel in
+            if exampleKeys.contains(channel.publishKey ?? "") {
+                return
+                    "channel \(channel.name): its publish-key is that of the example, so anybody can publish; replace it"
+            }
+            guard channel.access ?? service.access == .token, service.tokenSigner == nil,
+                channel.plan.servesHTTP,
+                let source = channel.plan.sources.first, let url = try? ControlURL(source),
+                url.name == channel.name,
+                let pin = url.pin, pin != ownPin
+            else { return nil }
+            return
+                "channel \(channel.name): it cannot verify the links of the service that it takes the stream from; "
+                + "as the gateway of a site, it needs token-signer"
+        }
+    }
+
+    /// That of this service's key, which an earlier set-up has copied from the first service.
+    private static var ownPin: [UInt8]? {
+        let path = ControlCertificate.keptPath(in: ControlCertificate.stateDirectory)
+        return (try? ControlCertificate(certificatePath: path, keyPath: path))?.pin
+    }
+}
