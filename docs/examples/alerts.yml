@@ -45,12 +45,28 @@ groups:
         annotations:
           summary: "Channel {{ $labels.channel }} plays its backup."
 
+      - alert: FreshetBackupUnusable
+        expr: freshet_backup_unusable == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup of channel {{ $labels.channel }} cannot be played."
+
+      - alert: FreshetReloadRefused
+        expr: freshet_reload_refused == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Freshet at {{ $labels.instance }} has refused its service file, and would not start with it."
+
+      # A udp:// source has no sequence numbers, so its loss is estimated from continuity errors.
       - alert: FreshetPacketLoss
         expr: |
           rate(freshet_lost_packets_total[2m])
           / (rate(freshet_lost_packets_total[2m]) + (rate(freshet_received_packets_total[2m]) > 0
             or rate(freshet_stream_bytes_total[2m]) / 1316))
           > 0.001
+          or avg_over_time(freshet_loss_ratio[2m]) > 0.001
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -100,3 +100,28 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, channel: a, site: oslo}
             exp_annotations: {summary: "The uplink of site oslo is too small for the viewers of channel a."}
+
+  - interval: 30s
+    input_series:
+      - {series: 'freshet_backup_unusable{channel="a"}', values: "1x20"}
+      - {series: 'freshet_backup_unusable{channel="b"}', values: "0x20"}
+      - {series: 'freshet_reload_refused{instance="a"}', values: "0 1x19"}
+      - {series: 'freshet_reload_refused{instance="b"}', values: "0 1 0x18"}
+      - {series: 'freshet_loss_ratio{channel="udp"}', values: "0.02x20"}
+      - {series: 'freshet_loss_ratio{channel="once"}', values: "0 0.02 0x18"}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: FreshetBackupUnusable
+        exp_alerts:
+          - exp_labels: {severity: warning, channel: a}
+            exp_annotations: {summary: "The backup of channel a cannot be played."}
+      - eval_time: 8m
+        alertname: FreshetReloadRefused
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: "Freshet at a has refused its service file, and would not start with it."}
+      - eval_time: 8m
+        alertname: FreshetPacketLoss
+        exp_alerts:
+          - exp_labels: {severity: warning, channel: udp}
+            exp_annotations: {summary: "Channel udp loses 2% of its packets."}

@@ -98,7 +98,7 @@ class Company(ExitStack):
     def start(self, words: list[str], host: str | None = None, log: str = "log") -> subprocess.Popen[bytes]:
         with on(host), open(os.path.join(self.folder, log), "a") as file:
             process = subprocess.Popen([self.program, *words], stdin=subprocess.DEVNULL, stdout=file, stderr=file,
-                                       env=os.environ | {"XDG_STATE_HOME": self.folder})
+                                       env=os.environ | {"XDG_STATE_HOME": os.path.join(self.folder, host or "")})
         self.callback(process.wait)
         self.callback(process.kill)
         self.processes.append(process)

@@ -189,7 +189,8 @@ def gateway(company):
     token = shell(f"XDG_STATE_HOME='{company.folder}' '{company.program}' token --service '{company.folder}/None.json5' "
                   f"--stream show 2>/dev/null | tee '{path}'").strip()
     channel = {"source": join, "token-file": path, "latency": 500, "peers": True}
-    settings = {"access": "token", "channels": {"show": channel}}
+    signer = re.search(r'"token-signer": "(.*)"', company.log())[1]
+    settings = {"access": "token", "token-signer": signer, "channels": {"show": channel}}
     service = company.serve(settings, "r1")
 
     def member():
@@ -211,7 +212,9 @@ def gateway(company):
     assert fallbacks >= 2
     company.expect_timing(fallbacks == 2, f"{fallbacks} fallbacks of two pages")
     play(company, pages, 20)
-    company.serve(settings, "r1")
+    # A gateway that has a copy of the first service's key needs no setting.
+    shell(f"cp '{company.folder}/freshet/coordinator.pem' '{company.folder}/r1/freshet/'")
+    company.serve(settings | {"token-signer": None}, "r1")
     company.wait("the return", lambda: states(GATEWAY) == ["local"] * 2)
     play(company, pages)
 

@@ -185,4 +185,49 @@ struct BackupTests {
         #expect(ended.status == 0 && ended.errorLines.count < 10, "\(ended)")
         _ = try await recorder.stop()
     }
+
+    @Test(arguments: [0, 2])
+    func `a still picture has the audio tracks of the programme, and its renditions`(audioCount: Int)
+        async throws
+    {
+        let show = scratch.file("show.ts")
+        let maps = (0..<audioCount).flatMap {
+            ["-map", "1", "-metadata:s:a:\($0)", "language=\($0 == 0 ? "deu" : "fra")"]
+        }
+        let input = ["-v", "error", "-f", "lavfi", "-i"]
+        _ = try await run(
+            "ffmpeg",
+            input + ["testsrc2=s=160x96:r=10:d=2", "-f", "lavfi", "-i", "sine=d=2", "-map", "0"] + maps + [
+                "-c:v", "libx264", "-g", "5", show,
+            ])
+        _ = try await run("ffmpeg", input + ["color=s=128x96", "-frames:v", "1", scratch.file("a.png")])
+        let source = Place.local()
+        let served = try await Served(
+            "channels: { a: { source: '\(source.url())', backup: '\(scratch.file("a.png"))', renditions: '48p:20k' } }",
+            in: scratch)
+        func tracks() async throws -> Set<Substring> {
+            let entries = "stream=codec_name,id,channels:stream_tags=language"
+            return Set(
+                try await run(
+                    "ffprobe",
+                    [
+                        "-v", "quiet", "-analyzeduration", "1M", "-show_entries", entries, "-of", "csv=p=0",
+                        served.url("/a/stream.ts"),
+                    ]
+                ).output.split(separator: "\n"))
+        }
+        #expect(try await served.request("/a/master.m3u8").body.contains("48p/"))
+        #expect(try await tracks().contains { $0.hasPrefix("aac,2") })
+        let sender = try Freshet.start("send", show, "--loop", "--to", source.url())
+        try await served.channel("a", is: "running")
+        let viewer = try Running(
+            "curl", ["-sN", "-m", "300", served.url("/a/stream.ts"), "-o", scratch.file("http.ts")])
+        try await waitForWidths([160], in: ["http.ts"], served.process)
+        let programme = try await tracks()
+        try await sender.stop()
+        try await waitForWidths([160, 128], in: ["http.ts"], served.process)
+        #expect(
+            try await tracks() == programme && programme.contains { $0.contains("fra") } == (audioCount > 0))
+        for process in [viewer, served.process] { try await process.stop(within: 30) }
+    }
 }

@@ -135,7 +135,9 @@ import Testing
         for use in uses {
             let label = use.2.map { $0 + "=" } ?? ""
             #expect(
-                metrics.contains { $0.hasPrefix(use.1 + "{") && (label.isEmpty || $0.contains(label)) },
+                metrics.contains {
+                    $0.prefix { !"{ ".contains($0) } == use.1 && (label.isEmpty || $0.contains(label))
+                },
                 "\(use.0)")
         }
         for alert in text.matches(of: #/alert: (\w+)/#) { #expect(tests.contains("alertname: \(alert.1)\n")) }
