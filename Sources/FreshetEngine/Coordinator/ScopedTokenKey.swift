@@ -1,6 +1,6 @@
-package import FreshetTrust
 package import FreshetCore
 internal import FreshetNet
+package import FreshetTrust
 package import FreshetWire
 
 /// Makes and checks the tokens of `freshet token` outside a coordinator, with the key that a coordinator would use.

@@ -1,7 +1,7 @@
-internal import Synchronization
 public import FreshetCore
 import FreshetMedia
 internal import FreshetNet
+internal import Synchronization
 
 /// `record`: writes the line to a file that can be played, or to several.
 public struct RecordStage: Stage, ~Copyable {

@@ -1,6 +1,6 @@
-import FreshetWire
 import CFFmpeg
 package import FreshetCore
+import FreshetWire
 import Glibc
 
 /// Makes one sequence of frames of a primary source and a backup, as a ``FailoverRule`` decides.

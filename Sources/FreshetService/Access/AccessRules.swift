@@ -1,6 +1,6 @@
-import FreshetTrust
 import FreshetEngine
 import FreshetNet
+import FreshetTrust
 import FreshetWire
 
 /// Decides who may have what of a service. It does not change; new rules are made whenever the channels change.

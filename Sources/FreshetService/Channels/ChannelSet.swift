@@ -1,7 +1,7 @@
-import FreshetTrust
 import FreshetCore
 import FreshetEngine
 import FreshetNet
+import FreshetTrust
 import Synchronization
 
 /// The channels of a service, and the changes to them: by the file, by the API and by requests for groups.

@@ -1,4 +1,5 @@
 import FreshetCore
+import FreshetEngine
 import FreshetNet
 
 /// Finds keys that were typed into the wrong place, before an error quotes them.
@@ -11,7 +12,7 @@ enum MisplacedKeys {
     }
 
     /// The words like keys at the end of a destination, or in place of a token's file, an access rule or a source.
-    static func keys(in settings: JSON5Value) -> [String] {
+    private static func keys(in settings: JSON5Value) -> [String] {
         (settings.members ?? []).flatMap { member -> [Substring] in
             let values = texts(of: member.value)
             switch member.name {

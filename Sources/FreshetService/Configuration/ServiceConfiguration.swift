@@ -1,8 +1,8 @@
-import FreshetTrust
 import FreshetCore
 package import FreshetEngine
 import FreshetMedia
 import FreshetNet
+import FreshetTrust
 
 /// A service file, read and checked.
 package struct ServiceConfiguration: Sendable {

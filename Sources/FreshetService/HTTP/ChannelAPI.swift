@@ -1,8 +1,8 @@
-import Synchronization
 import FreshetCore
 import FreshetEngine
 import FreshetNet
 import FreshetWire
+import Synchronization
 
 /// The JSON API under `/api`, which `openapi.json` describes. Changes, settings, viewers, whole URLs and the closed
 /// channels in its lists need its token. ``AccessGate`` decides who may read at all.

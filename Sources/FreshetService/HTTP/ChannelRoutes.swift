@@ -1,9 +1,9 @@
-import Synchronization
 import FreshetCore
 import FreshetEngine
 import FreshetNet
 import FreshetWeb
 import FreshetWire
+import Synchronization
 
 /// The paths for players: the page and the files of each channel, `/channels.m3u`, and udpxy's `/udp/…` and `/rtp/…`.
 struct ChannelRoutes {

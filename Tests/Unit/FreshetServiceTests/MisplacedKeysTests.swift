@@ -1,3 +1,4 @@
+import FreshetEngine
 import FreshetNet
 import Testing
 
