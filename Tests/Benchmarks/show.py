@@ -1,0 +1,114 @@
+"""Measures how soon a publisher replaces a backup, and how long a reload of 1,000 channels takes.
+
+  scripts/bench show
+  --repeats N (default 5)
+
+The first time runs from the publisher's first keyframe on its RTMP connection until that is in stream.ts. The second runs
+from SIGHUP to the line in the log, when one channel gets another destination. With FRESHET_OTHER, that build runs too.
+"""
+import contextlib
+import ctypes
+import json
+import os
+import select
+import signal
+import socket
+import statistics
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator
+from types import ModuleType
+
+CLONE_NEWNET = 0x40000000
+# x264 writes this into its first keyframe alone.
+MARK = b"x264 - "
+TIMEOUT = 60
+
+
+def wait_for_log(text: str, count: int = 1) -> None:
+    deadline = time.monotonic() + TIMEOUT
+    with open("log") as file:
+        log = ""
+        while log.count(text) < count:
+            if time.monotonic() > deadline:
+                raise SystemExit(f"bench show: the service has not logged '{text}'")
+            time.sleep(0.002)
+            log += file.read()
+
+
+def write_service(channels: object) -> None:
+    with open("service.json5", "w") as file:
+        json.dump({"publish": {"rtmp": "127.0.0.1:1935"}, "channels": channels}, file)
+
+
+@contextlib.contextmanager
+def running(command: list[str], log_path: str) -> Iterator[subprocess.Popen[bytes]]:
+    with open(log_path, "w") as log, subprocess.Popen(command, stderr=log) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def time_to_air(tools: ModuleType, program: str) -> float:
+    """Passes the publisher's bytes on to the service, to see when the keyframe is among them."""
+    write_service({"a": {"source": "publish", "publish-key": "k", "backup": "slate.mp4"}})
+    with contextlib.ExitStack() as stack:
+        stack.enter_context(running([program, "serve", "service.json5"], "log"))
+        wait_for_log("the backup plays")
+        viewer, server = (stack.enter_context(socket.create_connection(("127.0.0.1", port))) for port in (8080, 1935))
+        viewer.sendall(b"GET /a/stream.ts HTTP/1.0\r\n\r\n")
+        listener = stack.enter_context(socket.create_server(("127.0.0.1", 1936)))
+        listener.settimeout(TIMEOUT)
+        words = "-re -i talk.mp4 -c copy -f flv rtmp://127.0.0.1:1936/a/k".split()
+        stack.enter_context(running(tools.FFMPEG + words, os.devnull))
+        publisher = stack.enter_context(listener.accept()[0])
+        seen: dict[socket.socket, float] = {}
+        deadline = time.monotonic() + TIMEOUT
+        while viewer not in seen:
+            if time.monotonic() > deadline:
+                return float("inf")
+            for ready in select.select([viewer, server, publisher], [], [], 1)[0]:
+                piece = ready.recv(1 << 20)
+                if not piece:
+                    return float("inf")
+                if MARK in piece:
+                    seen[ready] = time.monotonic()
+                if ready is not viewer:
+                    (server if ready is publisher else publisher).sendall(piece)
+    return seen[viewer] - seen[publisher]
+
+
+def reload_times(program: str, repeats: int) -> Iterator[float]:
+    channels = {f"c{index}": {"source": f"udp://127.0.0.1:{10000 + index}"} for index in range(1000)}
+    write_service(channels)
+    with running([program, "serve", "service.json5"], "log") as service:
+        wait_for_log("] started", len(channels))
+        for repeat in range(repeats):
+            time.sleep(1)
+            channels["c500"]["to"] = f"udp://127.0.0.1:{9000 + repeat}"
+            write_service(channels)
+            began = time.monotonic()
+            service.send_signal(signal.SIGHUP)
+            wait_for_log("1 changed", repeat + 1)
+            yield time.monotonic() - began
+
+
+def main(tools: ModuleType, words: list[str]) -> int:
+    options = tools.options_of("show", {"repeats": 5}, words, __doc__)
+    if options is None:
+        return 0
+    tools.enter_namespace(["show"] + words)
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET):
+        raise OSError(ctypes.get_errno(), "unshare")
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    programs = [os.path.abspath(path) for path in (tools.FRESHET, tools.OTHER) if path]
+    with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
+        media = "-f lavfi -i testsrc2=d=4 -f lavfi -i sine=d=4 talk.mp4 -an -bsf:v filter_units=remove_types=6 slate.mp4"
+        subprocess.run(tools.FFMPEG + media.split(), check=True)
+        for program in programs:
+            to_air = statistics.median(time_to_air(tools, program) for _ in range(options["repeats"]))
+            reload = statistics.median(reload_times(program, options["repeats"]))
+            print(f"{program}: first keyframe to air {to_air:.2f} s, reload {reload:.2f} s (medians)", flush=True)
+    return 0
