@@ -80,10 +80,13 @@ struct ServeTests {
         }
     }
 
-    @Test(arguments: ["event", "event-site"])
-    func `check reads the examples for an event`(name: String) async throws {
+    @Test(arguments: [("event", "publish-key"), ("event-site", "token-signer")])
+    func `check reads the examples for an event, and names the key that is to be filled in`(
+        name: String, key: String
+    ) async throws {
         let script = """
             openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a -keyout key.pem \
+            -addext subjectAltName=DNS:localhost \
             -out fullchain.pem 2>/dev/null && echo a | tee api-token >tree-token \
             && sed s/live.example.com/localhost/ "$1" >a.json5
             """
@@ -91,7 +94,8 @@ struct ServeTests {
         let checked = try await run(
             "sh", ["-c", "cd \"$2\" && \(script) && XDG_STATE_HOME=\"$2\" exec \"$0\" check a.json5"] + words)
         #expect(
-            checked.status == 0 && checked.output.contains("show: ") && checked.errors.isEmpty, "\(checked)")
+            checked.status == 0 && checked.output.contains("show: "), "\(checked)")
+        #expect(checked.errors.split(separator: "\n").map { $0.contains(key) } == [true], "\(checked)")
     }
 
     @Test func `check reads the example and refuses a mistake`() async throws {
