@@ -4,7 +4,7 @@
   --repeats N (default 5)
 
 The first time runs from the publisher's first keyframe on its RTMP connection until that is in stream.ts. The second runs
-from SIGHUP to the line in the log, when one channel gets another destination. With FRESHET_OTHER, that build runs too.
+from SIGHUP to the line in the log, when one channel gets another destination. With FRESHET_OTHER, two builds take turns.
 """
 import contextlib
 import ctypes
@@ -80,19 +80,18 @@ def time_to_air(tools: ModuleType, program: str) -> float:
     return seen[viewer] - seen[publisher]
 
 
-def reload_times(program: str, repeats: int) -> Iterator[float]:
+def reload_time(program: str) -> float:
     channels = {f"c{index}": {"source": f"udp://127.0.0.1:{10000 + index}"} for index in range(1000)}
     write_service(channels)
     with running([program, "serve", "service.json5"], "log") as service:
         wait_for_log("] started", len(channels))
-        for repeat in range(repeats):
-            time.sleep(1)
-            channels["c500"]["to"] = f"udp://127.0.0.1:{9000 + repeat}"
-            write_service(channels)
-            began = time.monotonic()
-            service.send_signal(signal.SIGHUP)
-            wait_for_log("1 changed", repeat + 1)
-            yield time.monotonic() - began
+        time.sleep(1)
+        channels["c500"]["to"] = "udp://127.0.0.1:9000"
+        write_service(channels)
+        began = time.monotonic()
+        service.send_signal(signal.SIGHUP)
+        wait_for_log("1 changed")
+        return time.monotonic() - began
 
 
 def main(tools: ModuleType, words: list[str]) -> int:
@@ -107,8 +106,9 @@ def main(tools: ModuleType, words: list[str]) -> int:
     with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
         media = "-f lavfi -i testsrc2=d=4 -f lavfi -i sine=d=4 talk.mp4 -an -bsf:v filter_units=remove_types=6 slate.mp4"
         subprocess.run(tools.FFMPEG + media.split(), check=True)
-        for program in programs:
-            to_air = statistics.median(time_to_air(tools, program) for _ in range(options["repeats"]))
-            reload = statistics.median(reload_times(program, options["repeats"]))
-            print(f"{program}: first keyframe to air {to_air:.2f} s, reload {reload:.2f} s (medians)", flush=True)
+        to_air = statistics.median(time_to_air(tools, programs[0]) for _ in range(options["repeats"]))
+        reloads = [[reload_time(program) for program in programs] for _ in range(options["repeats"])]
+    print(f"first keyframe to air: {to_air:.2f} s (median)")
+    for index, program in enumerate(programs):
+        print(f"reload with {program}: {statistics.median(times[index] for times in reloads):.2f} s (median)")
     return 0

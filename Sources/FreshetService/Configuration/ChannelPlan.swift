@@ -80,7 +80,11 @@ struct ChannelPlan: Sendable {
 
     private func findGroups() -> [SocketAddress] {
         let stages = allStages
-        let named = stages.flatMap(\.argumentTexts).flatMap { StreamURL.split(list: $0.text) }
+        // Most parameters are words or numbers, and parsing them as URLs is slow.
+        let addresses = stages.flatMap(\.argumentTexts).filter {
+            $0.text.utf8.contains(where: ".:".utf8.contains)
+        }
+        let named = addresses.flatMap { StreamURL.split(list: $0.text) }
         let derived = stages.filter { !$0.text(ifAny: "rendition").isEmpty }.flatMap {
             OutputKind(of: $0)?.groups(of: $0) ?? []
         }
