@@ -83,9 +83,9 @@ struct HLSTests {
     @Test func `FFmpeg plays on through a restart of the channel and one of the service`() async throws {
         try await Turnstile.shared.pass {
             let clip = try await clip(seconds: 60)
-            let channels = { (clients: Int) in "channels: { tv: { source: '\(clip)', clients: \(clients) } }"
+            let channels = { (speed: Double) in "channels: { tv: { source: '\(clip)', speed: \(speed) } }"
             }
-            let served = try await Served(channels(10), in: scratch)
+            let served = try await Served(channels(1), in: scratch)
             let port = Place.local().port
             let proxy = try Running("python3", ["-c", HLSTests.proxy, "\(port)", "\(served.port)"])
             try await wait(for: "the proxy: \(proxy.errors)", within: 30) { proxy.output.contains("ready") }
@@ -104,7 +104,7 @@ struct HLSTests {
                 try await wait(for: "frames: \(player.errors)", within: 60) { videoCount(player) > count }
             }
             try await wait(for: "the first frames: \(player.errors)", within: 60) { videoCount(player) > 0 }
-            try await served.reload(channels(20), until: "stopped")
+            try await served.reload(channels(1.01), until: "stopped")
             try await playsOn(after: served.request("/tv/index.m3u8").body)
             #expect(!player.errors.contains("skipping"), "\(player.errors)")
 
