@@ -17,7 +17,7 @@ private struct CoordinatorTokens: TokenReader {
         guard let key = try? certificate.tokenKey(),
             token.isAuthentic(stream: options.closedChannel ?? stream, key: key, sodium)
         else { return .invalid("the token is wrong, or for another stream or coordinator") }
-        return .authentic(token.role, hasExpired: WallTime.now.nanoseconds / 1_000_000_000 >= token.expiry)
+        return .authentic(token.role, hasExpired: WallTime.now.unixSeconds >= token.expiry)
     }
 
     func sourceToken(of stream: String) -> String? { try? options.sourceToken(of: stream, certificate) }

@@ -137,8 +137,7 @@ final class RunUpdate {
     private static func build(_ row: [ChannelStage], into handover: Handover) throws(PipelineError) {
         guard let input = row[0].input else { return }
         // In front of its pacer, a file comes as fast as it is taken.
-        let names = input.path.map(\.planned.name)
-        let isUnpaced = names[0] == "demux" && !names.contains("pace")
+        let isUnpaced = input.path.map(\.planned).isUnpaced
         let queue = TeeBranch(
             capacity: isUnpaced ? queueCapacity / 8 : queueCapacity, policy: isUnpaced ? .wait : .dropNewest)
         let (lines, loops) = try handover.builder.branch(of: row, from: queue)

@@ -79,6 +79,9 @@ public struct PlannedStage: Sendable {
 extension [PlannedStage] {
     /// These stages and those of all their branches.
     package var flattened: [PlannedStage] { flatMap { [$0] + $0.branches.flatMap(\.flattened) } }
+
+    /// True when they read an input as fast as it is taken.
+    var isUnpaced: Bool { first?.name == "demux" && !flattened.contains { $0.name == "pace" } }
 }
 
 /// Checks stages against a registry, and plugs against each other.

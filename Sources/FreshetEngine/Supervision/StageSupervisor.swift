@@ -138,10 +138,15 @@ final class StageSupervisor {
         } catch { fail(error, context: &context) }
     }
 
-    private func fail(_ error: StageError, context: inout StageContext) {
-        (isFailing, probationDeadline) = (true, nil)
+    /// Lets the stage go, and keeps its events and counts.
+    private func releaseStage(context: inout StageContext) {
         collect(into: &context)
         if let stage = stage.take() { earlier.addCounts(of: stage.context.counters) }
+    }
+
+    private func fail(_ error: StageError, context: inout StageContext) {
+        (isFailing, probationDeadline) = (true, nil)
+        releaseStage(context: &context)
         if isSource, error.message != health.failure {
             context.report(.notice("cannot play the source: \(error.message)"))
         }
@@ -189,8 +194,7 @@ final class StageSupervisor {
         if isDone, failure == nil, stage != nil { health.set(.stopped) }
         if isDone, isBlocking {
             // Closing a file may wait for its disk.
-            collect(into: &context)
-            if let stage = stage.take() { earlier.addCounts(of: stage.context.counters) }
+            releaseStage(context: &context)
         }
         (attempt, nextDeadline) = (nil, stage?.nextDeadline)
         return isDone

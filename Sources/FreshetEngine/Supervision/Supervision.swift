@@ -18,8 +18,8 @@ package final class Supervision: Sendable {
 
     /// The supervision of a run of `pipeline`.
     package init(_ pipeline: Pipeline) {
-        let names = pipeline.stages.flattened.map(\.name)
-        isUnpaced = names.first == "demux" && !names.contains("pace")
+        let hasBackup = pipeline.stages.flattened.contains { $0.name == "failover" }
+        isUnpaced = pipeline.stages.isUnpaced
         stages = Supervision.separated(Supervision.withFailover(pipeline.stages), waits: isUnpaced)
         var all: [ChannelStage] = []
         func visit(_ line: [PlannedStage], input: ChannelStage?, isIsolated: Bool) {
@@ -30,7 +30,7 @@ package final class Supervision: Sendable {
                 guard planned.branches.isEmpty else { continue }
                 let stage = ChannelStage(
                     planned, input: input,
-                    isIsolated: isIsolated || input == nil && names.contains("failover"))
+                    isIsolated: isIsolated || input == nil && hasBackup)
                 all.append(stage)
                 if !stage.isOutput { input = stage }
                 if stage.isOutput || planned.name == "tree-receive" { isIsolated = true }

@@ -12,7 +12,7 @@ struct StreamCloser {
     private var endCount: Int64 = 0
 
     /// Unix seconds for the next packet: never less than those of the last, even if the system's clock is set back.
-    var clock: UInt32 { max(lastClock, UInt32(clamping: WallTime.now.nanoseconds / 1_000_000_000)) }
+    var clock: UInt32 { max(lastClock, UInt32(clamping: WallTime.now.unixSeconds)) }
 
     /// `packet` is given.
     mutating func note(_ packet: borrowing Packet) {

@@ -131,6 +131,8 @@ package struct URLParts: Sendable {
 
     /// The scheme of `text` in lower case; `nil` unless it begins with `SCHEME://`.
     package static func scheme(of text: String) -> String? {
+        // Most texts are no URL, and classifying their characters is slow.
+        guard text.utf8.contains(UInt8(ascii: ":")) else { return nil }
         let rest = text.drop(while: \.isWhitespace)
         let name = rest.prefix { $0.isASCII && ($0.isLetter || $0.isNumber || "+-.".contains($0)) }
         guard name.first?.isLetter == true, rest[name.endIndex...].hasPrefix("://") else { return nil }

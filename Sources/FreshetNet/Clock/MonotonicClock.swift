@@ -38,9 +38,12 @@ public struct WallTime: Comparable, Hashable, Sendable {
     /// Orders times.
     public static func < (a: WallTime, b: WallTime) -> Bool { a.nanoseconds < b.nanoseconds }
 
+    /// Whole seconds since 1970.
+    package var unixSeconds: Int64 { nanoseconds / 1_000_000_000 }
+
     /// RFC 3339 in UTC, with milliseconds.
     package var text: String {
-        var (seconds, parts) = (time_t(nanoseconds / 1_000_000_000), tm())
+        var (seconds, parts) = (time_t(unixSeconds), tm())
         gmtime_r(&seconds, &parts)
         var buffer = [UInt8](repeating: 0, count: 32)
         let count = strftime(&buffer, buffer.count, "%Y-%m-%dT%H:%M:%S", &parts)

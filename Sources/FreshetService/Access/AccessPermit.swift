@@ -31,5 +31,5 @@ final class AccessPermit {
         return refusal
     }
 
-    private static var now: Int64 { WallTime.now.nanoseconds / 1_000_000_000 }
+    private static var now: Int64 { WallTime.now.unixSeconds }
 }

@@ -12,7 +12,7 @@ enum ShowWarnings {
 
     /// The warnings about the certificate at the Unix second `now`.
     static func ofCertificate(
-        of service: ServiceConfiguration, at now: Int64 = WallTime.now.nanoseconds / 1_000_000_000
+        of service: ServiceConfiguration, at now: Int64 = WallTime.now.unixSeconds
     ) -> [String] {
         guard let identity = service.http.identity else { return [] }
         func day(_ seconds: Int64) -> Substring {
@@ -38,7 +38,8 @@ enum ShowWarnings {
 
     /// The warnings about `channels`, which are those of `service` with the API's changes.
     static func of(_ channels: [ChannelDefinition], in service: ServiceConfiguration) -> [String] {
-        channels.compactMap { channel in
+        lazy var ownPin = readOwnPin()
+        return channels.compactMap { channel in
             if exampleKeys.contains(channel.publishKey ?? "") {
                 return
                     "channel \(channel.name): its publish-key is that of the example, so anybody can publish; replace it"
@@ -56,7 +57,7 @@ enum ShowWarnings {
     }
 
     /// That of this service's key, which an earlier set-up has copied from the first service.
-    private static var ownPin: [UInt8]? {
+    private static func readOwnPin() -> [UInt8]? {
         let path = ControlCertificate.keptPath(in: ControlCertificate.stateDirectory)
         return (try? ControlCertificate(certificatePath: path, keyPath: path))?.pin
     }

@@ -137,7 +137,7 @@ struct ChannelAPI {
     /// Without `public-url`, the link is relative to the service's root.
     private func link(to name: String) -> HTTPAnswer {
         withStatus(of: name) { _ in
-            let expiry = WallTime.now.nanoseconds / 1_000_000_000 + ChannelAPI.linkLifetimeSeconds
+            let expiry = WallTime.now.unixSeconds + ChannelAPI.linkLifetimeSeconds
             let token = directory.access.viewerToken(for: name, expiry: expiry)
             let page = (directory.configuration.publicURL ?? "") + PercentText.encode(name) + "/"
             return ChannelAPI.object { writer in

@@ -97,7 +97,7 @@ struct ChannelRoutes {
         let port = "\(server.port)"
         let name = handle.read(\.definition.name)
         let siteToken = directory.access.siteToken(
-            for: request.tokens, of: name, at: WallTime.now.nanoseconds / 1_000_000_000)
+            for: request.tokens, of: name, at: WallTime.now.unixSeconds)
         return routes.live(request) { [directory] in
             let status = handle.status
             guard status.definition.plan.servesHTTP, directory[status.definition.name] === handle else {

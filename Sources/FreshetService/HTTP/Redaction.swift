@@ -26,9 +26,7 @@ struct Redaction: Sendable {
             }
             if stage.name == "failover" { locations.insert(stage.arguments.text("backup")) }
             locations.formUnion(OutputKind(of: stage)?.targets(of: stage) ?? [])
-            let urls = stage.argumentTexts.map(\.text).filter {
-                $0.utf8.contains(UInt8(ascii: ":")) && URLParts.scheme(of: $0) != nil
-            }
+            let urls = stage.argumentTexts.map(\.text).filter { URLParts.scheme(of: $0) != nil }
             locations.formUnion(
                 ["demux", "failover"].contains(stage.name) ? urls : urls.flatMap(StreamURL.split))
         }
