@@ -12,14 +12,20 @@ package enum FLVLevel: Comparable, Sendable {
 struct FLVWriter {
     private static let (audioFlag, videoFlag): (UInt8, UInt8) = (4, 1)
 
-    private let level: FLVLevel
+    /// Clauses about the publisher, for the log. The caller removes them.
+    var notices: [String] = []
+    private var audio: TrackFilter
+    private var video: TrackFilter
     /// The `onMetaData` that came before the first frame.
     private var metadata: ArraySlice<UInt8>?
     private var hasHeader = false
     /// True once a data message other than the metadata has been left out.
-    private(set) var hasSkippedData = false
+    private var hasSkippedData = false
 
-    init(level: FLVLevel) { self.level = level }
+    init(level: FLVLevel) {
+        audio = TrackFilter(level: level)
+        video = TrackFilter(level: level)
+    }
 
     /// Appends `message`. Throws for a codec that the demuxer does not read.
     mutating func write(_ message: RTMPMessage, into bytes: inout [UInt8]) throws(RTMPError) {
@@ -27,7 +33,10 @@ struct FLVWriter {
         case .data, .amf3Data: takeData(message.amf)
         case .audio, .video:
             if message.payload.isEmpty { return }
-            try check(message)
+            let passes =
+                try message.kind == .audio
+                ? audio.passes(message, notices: &notices) : video.passes(message, notices: &notices)
+            guard passes else { return }
             if !hasHeader { writeHeader(into: &bytes) }
             FLVWriter.writeTag(message, into: &bytes)
         default: break
@@ -44,7 +53,8 @@ struct FLVWriter {
         }
         if name == "onMetaData" {
             if !hasHeader { metadata = body }
-        } else if name != "@clearDataFrame", name != "|RtmpSampleAccess" {
+        } else if name != "@clearDataFrame", name != "|RtmpSampleAccess", !hasSkippedData {
+            notices.append("sends data messages, such as cue points, which are left out")
             hasSkippedData = true
         }
     }
@@ -73,25 +83,4 @@ struct FLVWriter {
         bytes.append(11 + message.payload.count, byteCount: 4)
     }
 
-    private func check(_ message: RTMPMessage) throws(RTMPError) {
-        guard let (codec, needed) = FLVWriter.extendedCodec(of: message), needed > level else { return }
-        throw RTMPError(
-            "it sends \(codec), which FFmpeg before \(needed == .enhanced ? "8.0" : "6.1") cannot read from RTMP; "
-                + "send H.264 and AAC, or use SRT")
-    }
-
-    /// What a message has beyond FLV 10.1.
-    private static func extendedCodec(of message: RTMPMessage) -> (name: String, level: FLVLevel)? {
-        var rest = message.payload
-        guard let first = rest.popFirst() else { return nil }
-        if message.kind == .audio { return first >> 4 == 9 ? ("Enhanced RTMP audio", .enhanced) : nil }
-        if first < 0x80 { return first & 15 == 12 ? ("HEVC as codec 12", .enhanced) : nil }
-        switch first & 15 < 6 ? rest.takeNumber(byteCount: 4) : nil {
-        case 0x6876_6331: return ("HEVC", .enhancedVideo)  // hvc1
-        case 0x6176_3031: return ("AV1", .enhancedVideo)  // av01
-        case 0x7670_3039: return ("VP9", .enhancedVideo)  // vp09
-        // A command frame has no codec.
-        default: return first >> 4 == 0xD ? nil : ("Enhanced RTMP v2 video", .enhanced)
-        }
-    }
 }

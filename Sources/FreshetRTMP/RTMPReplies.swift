@@ -2,6 +2,9 @@
 struct RTMPReplies {
     private static let chunkSize = 4096
     private static let windowByteCount = 5_000_000
+    /// The most bytes between two acknowledgements. A client pauses when a whole window is unacknowledged (§5.4.5). More
+    /// frequent ones would harm: a client that closes with unread bytes resets the connection, and loses its own last ones.
+    static let acknowledgementInterval = windowByteCount / 2
 
     /// What has not been sent yet.
     var bytes: [UInt8] = []

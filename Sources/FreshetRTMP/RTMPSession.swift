@@ -29,11 +29,12 @@ package struct RTMPSession {
     private var input: [UInt8] = []
     private var position = 0
     private var setupByteCount = 0
+    private var notices: [String] = []
     private var application = ""
     private var createdCount = 0
     private var streamID: UInt32 = 0
-    /// After so many bytes the client wants an acknowledgement.
-    private var windowByteCount = Int.max
+    /// After so many bytes the client gets an acknowledgement.
+    private var windowByteCount = RTMPReplies.acknowledgementInterval
     private var receivedByteCount = 0
     private var acknowledgedByteCount = 0
 
@@ -55,7 +56,6 @@ package struct RTMPSession {
         position = 0
         input += bytes
         receivedByteCount += bytes.count
-        // Only on request: a client that closes with unread bytes resets the connection, and loses its own last ones.
         if receivedByteCount - acknowledgedByteCount >= windowByteCount, replies.bytes.isEmpty {
             acknowledgedByteCount = receivedByteCount
             replies.control(.acknowledgement, receivedByteCount)
@@ -65,6 +65,7 @@ package struct RTMPSession {
     /// Reads up to the next event; `nil` when all is read. After an error the session is over.
     package mutating func next() throws(RTMPError) -> Event? {
         while true {
+            if !notices.isEmpty { return .notice(notices.removeFirst()) }
             if case .awaitingAuthorization = state { return nil }
             guard let message = try nextMessage() else { return nil }
             let event = try handle(message)
@@ -109,7 +110,8 @@ package struct RTMPSession {
         switch message.kind {
         case .command, .amf3Command:
             return try command(AMFValue.values(in: message.amf), streamID: message.streamID)
-        case .windowSize: windowByteCount = max(1024, Int(try message.number()))
+        case .windowSize:
+            windowByteCount = min(max(1024, Int(try message.number())), RTMPReplies.acknowledgementInterval)
         case .userControl:
             // A ping request gets a ping response.
             if message.payload.starts(with: [0, 6]) {
@@ -117,16 +119,14 @@ package struct RTMPSession {
             }
         default:
             guard case .publishing(var writer) = state else { return nil }
-            let hadSkippedData = writer.hasSkippedData
             if message.kind == .aggregate {
                 for part in try message.parts() { try writer.write(part, into: &flv) }
             } else {
                 try writer.write(message, into: &flv)
             }
+            notices += writer.notices
+            writer.notices = []
             state = .publishing(writer)
-            if writer.hasSkippedData, !hadSkippedData {
-                return .notice("sends data messages, such as cue points, which are left out")
-            }
         }
         return nil
     }

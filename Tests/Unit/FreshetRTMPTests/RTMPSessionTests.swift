@@ -189,4 +189,66 @@ private func amf(_ values: AMFValue...) -> [UInt8] { values.reduce(into: []) { $
             #expect(outcomes[0] == outcomes[1])
         }
     }
+
+    @Test(arguments: [false, true])
+    func `bytes are acknowledged within the server's limit, whatever window the client has`(hasWindow: Bool)
+        throws
+    {
+        var client = Client()
+        try client.publish()
+        let limit = try Int(#require(try client.replies().first { $0.kind == .peerBandwidth }).number())
+        if hasWindow { try client.send(.windowSize, hex("7FFFFFFF")) }
+        var acknowledged = 0
+        while client.sent.count < 2 * limit {
+            client.session.reply = []
+            try client.send(.video, [UInt8](repeating: 0x27, count: 500_000))
+            #expect(client.sent.count - acknowledged < limit)
+            acknowledged = try client.replies().last.map { try Int($0.number()) } ?? acknowledged
+        }
+    }
+
+    @Test(arguments: [
+        (RTMPMessage.Kind.video, "17 00 000000 0142", "27 01 000000 00000002 4100"),
+        (.audio, "AF 00 1190", "AF 01 2100"),
+        (.video, "90 68766331 01", "A3 68766331 00"),
+    ])
+    func `frames before the sequence header are skipped and counted`(
+        kind: RTMPMessage.Kind, configuration: String, frame: String
+    ) throws {
+        var late = Client(level: .enhancedVideo)
+        try late.publish()
+        var timely = late
+        for tag in [frame, frame, frame, configuration, frame] { try late.send(kind, hex(tag)) }
+        for tag in [configuration, frame] { try timely.send(kind, hex(tag)) }
+        #expect(late.session.flv == timely.session.flv && timely.session.flv.contains(hex(frame)))
+        #expect(
+            late.events.last == .notice("has sent its \(kind) sequence header; frames skipped before it: 3"))
+        #expect(late.events.count == 3 && timely.events.count == 1)
+    }
+
+    @Test(arguments: [
+        (RTMPMessage.Kind.audio, "2F 01FF"), (.audio, "AF 01 FFF1"), (.video, "17 01 000000 00000001 67"),
+    ])
+    func `MP3, ADTS and Annex B need no sequence header`(kind: RTMPMessage.Kind, frame: String) throws {
+        var client = Client()
+        try client.publish()
+        try client.send(kind, hex(frame))
+        #expect(client.session.flv.contains(hex(frame)))
+    }
+
+    @Test(arguments: [
+        (RTMPMessage.Kind.audio, "AF 00 1190", "95 00 6D703461 01 1190"),
+        (.video, "17 00 000000 0142", "96 00 61766331 01 0142"),
+    ])
+    func `an extra track that cannot be read is left out with one notice`(
+        kind: RTMPMessage.Kind, main: String, extra: String
+    ) throws {
+        var client = Client()
+        try client.publish()
+        var plain = client
+        for tag in [extra, main, extra] { try client.send(kind, hex(tag)) }
+        try plain.send(kind, hex(main))
+        #expect(client.session.flv == plain.session.flv)
+        #expect(client.events.count == 2 && "\(client.events[1])".contains("extra \(kind) track"))
+    }
 }
