@@ -5,18 +5,18 @@ import Glibc
 /// An IP address as the two halves of an IPv6 one, with IPv4 mapped into it, and a port.
 package typealias MappedAddress = (high: UInt64, low: UInt64, port: UInt16)
 
-/// Decides on the callers of an ``SRTListener``. libsrt calls it on the thread that receives for all connections, so it
-/// must not wait.
+/// Decides on the callers of an ``SRTListener``. libsrt calls it on the thread that receives for all connections of an
+/// address, so it must not wait.
 package protocol SRTAccessControl: AnyObject, Sendable {
     /// Why the caller at `peer` is refused; `nil` admits it. The handshake may still fail afterwards.
     func rejection(of socket: SRTSocket, at peer: MappedAddress, streamID: String) -> SRTListener.Rejection?
-    /// The handshake of the last caller has failed, for `reason` if that is known.
+    /// The handshake of this thread's last caller has failed, for `reason` if that is known.
     func handshakeFailed(reason: String?)
 }
 
 /// One SRT port for many callers, by the libsrt that FFmpeg uses. It stops listening when it is released.
 package final class SRTListener: @unchecked Sendable {
-    // Safe to share: libsrt locks its sockets and its epoll.
+    // Safe to share: libsrt locks its sockets and its epoll, and only one thread at a time uses `sockets`.
 
     /// The reject reasons of SRT's access control guidelines.
     package enum Rejection: Int32, Sendable {
@@ -39,6 +39,8 @@ package final class SRTListener: @unchecked Sendable {
     private let listener: OpaquePointer
     private let owner: Owner
     private let log: SRTLog
+    /// The listening socket of each address.
+    private var sockets: [SRTSocket] = []
 
     /// Listens at `address`, which messages call `name`. `::` also takes IPv4.
     package init(at address: MappedAddress, scope: UInt32, name: String, access: any SRTAccessControl)
@@ -58,28 +60,53 @@ package final class SRTListener: @unchecked Sendable {
                 streamID: String(cString: streamID))
             return rejection?.rawValue ?? 0
         }
-        var (opened, code): (OpaquePointer?, Int32) = (nil, 0)
-        try SRTLog.capture(in: log) {
-            opened = csrt_listen(
-                csrt_address(high: address.high, low: address.low, port: address.port), scope, ask,
-                Unmanaged.passUnretained(owner).toOpaque(), &code)
+        guard let listener = csrt_listener_create(ask, Unmanaged.passUnretained(owner).toOpaque()) else {
+            throw .failure("cannot listen for SRT at \(name): libsrt has no epoll instance")
         }
-        guard let opened else {
-            let hint = code == EADDRINUSE ? ": another program listens there; choose another port" : ""
-            throw .failure("cannot listen for SRT at \(name): \(String(cString: strerror(code)))\(hint)")
-        }
-        (listener, self.owner, self.log) = (opened, owner, log)
+        self.listener = listener
+        self.owner = owner
+        self.log = log
+        _ = try listen(at: address, scope: scope, name: name)
     }
 
-    deinit { csrt_listener_close(listener) }
+    deinit {
+        for socket in sockets { socket.close() }
+        csrt_listener_free(listener)
+    }
+
+    /// Listens at one more address of the same port, and returns its socket.
+    package func listen(at address: MappedAddress, scope: UInt32, name: String) throws(StageError)
+        -> SRTSocket
+    {
+        var result: Int32 = 0
+        try SRTLog.capture(in: log) {
+            result = csrt_listen(
+                listener, csrt_address(high: address.high, low: address.low, port: address.port), scope)
+        }
+        guard result >= 0 else {
+            let hint = -result == EADDRINUSE ? ": another program listens there; choose another port" : ""
+            throw .failure("cannot listen for SRT at \(name): \(String(cString: strerror(-result)))\(hint)")
+        }
+        sockets.append(SRTSocket(number: result))
+        return SRTSocket(number: result)
+    }
+
+    /// Closes a socket that ``listen(at:scope:name:)`` has returned.
+    package func stopListening(_ socket: SRTSocket) {
+        sockets.removeAll { $0 == socket }
+        socket.close()
+    }
 
     /// Runs `body`, and keeps what libsrt logs on this thread meanwhile from other inputs and outputs.
     package func withOwnLog(_ body: () -> Void) { try? SRTLog.capture(in: log, body) }
 
     /// The next connection whose handshake is complete.
     package func accept() -> SRTSocket? {
-        let number = csrt_accept(listener)
-        return number < 0 ? nil : SRTSocket(number: number)
+        for socket in sockets {
+            let number = csrt_accept(socket.number)
+            if number >= 0 { return SRTSocket(number: number) }
+        }
+        return nil
     }
 
     /// Adds `socket` to those that ``forEachReady(_:)`` reports, or removes it. One that was broken before is not

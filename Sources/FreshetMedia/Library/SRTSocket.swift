@@ -55,6 +55,9 @@ package struct SRTSocket: Hashable, Sendable {
     /// How long the peer holds what it receives.
     package var sendLatency: Nanoseconds { .milliseconds(Int64(csrt_latency(number, true))) }
 
+    /// The size of the largest IP packet, as both sides agreed.
+    package var mss: Int { Int(csrt_mss(number)) }
+
     /// False once the peer has closed the connection or is silent.
     package var isConnected: Bool { csrt_is_connected(number) }
 

@@ -71,6 +71,9 @@ package final class Publisher: Sendable {
         append(bytes, limit: Publisher.dropByteCount)
     }
 
+    /// Bytes have come that are not due yet, so the publisher is not silent.
+    package func noteActivity() { state.withLock { $0.lastWrite = SilenceTimeout.now() } }
+
     /// A part of a frame has come, which the server holds until it is whole.
     package func notePartialFrame() {
         state.withLock { state in

@@ -66,10 +66,17 @@ final class SRTConnections {
 
     private func accept(at now: Instant) {
         while let socket = listener.accept() {
-            switch handshakes.take(socket) {
-            case let admission? where admission.id.mode == .publish: addPublisher(socket, admission, at: now)
-            case let admission?: addReader(socket, admission)
-            case nil: socket.close()
+            guard let admission = handshakes.take(socket) else {
+                socket.close()
+                continue
+            }
+            if let refusal = SRTTerms(socket, admission).refusal {
+                handshakes.refuse(admission, refusal)
+                socket.close()
+            } else if admission.id.mode == .publish {
+                addPublisher(socket, admission, at: now)
+            } else {
+                addReader(socket, admission)
             }
         }
         handshakes.expire(at: now)

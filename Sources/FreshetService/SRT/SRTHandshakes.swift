@@ -1,3 +1,4 @@
+import Glibc
 import FreshetCore
 import FreshetEngine
 import FreshetMedia
@@ -34,8 +35,8 @@ final class SRTHandshakes: SRTAccessControl {
 
     private struct State {
         var pending: [SRTSocket: (admission: SRTAdmission, start: Instant)] = [:]
-        /// The caller that libsrt is answering, if it was admitted.
-        var current: SRTSocket?
+        /// The caller that each thread of libsrt is answering, if it was admitted.
+        var current: [pthread_t: SRTSocket] = [:]
         /// The connection of each channel's SRT publisher.
         var publishers: [String: SRTSocket] = [:]
     }
@@ -88,7 +89,7 @@ final class SRTHandshakes: SRTAccessControl {
     }
 
     func rejection(of socket: SRTSocket, at peer: MappedAddress, streamID: String) -> SRTListener.Rejection? {
-        state.withLock { $0.current = nil }
+        state.withLock { $0.current[pthread_self()] = nil }
         if channels.contents.withLock({ $0.lastTurn == nil }) { return .unavailable }
         let address = SocketAddress(mapped: peer.high, peer.low, port: peer.port)
         let id: SRTStreamID
@@ -99,8 +100,8 @@ final class SRTHandshakes: SRTAccessControl {
         {
             return rejection
         }
-        let options = options
-        let packetCount = id.mode == .publish ? options.publisherPacketCount : SRTHandshakes.readerPacketCount
+        let packetCount =
+            id.mode == .publish ? SRTTerms.publisherPacketCount : SRTHandshakes.readerPacketCount
         guard
             socket.configure(
                 passphrase: admission.passphrase, latency: options.latency, receivePacketCount: packetCount)
@@ -109,7 +110,7 @@ final class SRTHandshakes: SRTAccessControl {
         }
         state.withLock { state in
             state.pending[socket] = (admission, MonotonicClock.now)
-            state.current = socket
+            state.current[pthread_self()] = socket
         }
         wake()
         return nil
@@ -117,7 +118,8 @@ final class SRTHandshakes: SRTAccessControl {
 
     func handshakeFailed(reason: String?) {
         // libsrt also refuses callers without the callback. The last one admitted is connected then.
-        guard let socket = state.withLock({ $0.current.take() }), !socket.isConnected,
+        guard let socket = state.withLock({ $0.current.removeValue(forKey: pthread_self()) }),
+            !socket.isConnected,
             let admission = take(socket)
         else { return }
         refuse(admission, reason ?? "its handshake failed")

@@ -41,6 +41,4 @@ struct SRTOptions: Equatable {
         return latency
     }
 
-    /// A publisher's receive buffer, in packets: 50 Mbit/s for the latency and a second more.
-    var publisherPacketCount: Int { Int((latency + .seconds(1)).count / 200_000) }
 }

@@ -20,6 +20,7 @@ final class SRTPublisher {
     private var batch: [UInt8] = []
     private var nextSequence: Int32
     private var lastWrite = MonotonicClock.now
+    private var heldCount = 0
     private var unloggedLossCount = 0
     private var lossLogDeadline = Instant.zero
     /// Set once the connection has ended. libsrt then still holds the last packets until they are due.
@@ -57,6 +58,7 @@ final class SRTPublisher {
 
     /// Writes what this turn has read; false when the publisher has ended.
     func finishTurn(through buffer: UnsafeMutableRawBufferPointer, at now: Instant) -> Bool {
+        checkBuffer()
         var isDrained = false
         if let drainDeadline {
             while case .message = receive(through: buffer) {}
@@ -73,6 +75,18 @@ final class SRTPublisher {
             publisher.end(now - lastWrite > SRTPublisher.silenceLimit ? "it has stopped sending" : nil)
         }
         return !publisher.isEnded
+    }
+
+    /// Looks at the packets that libsrt holds for their latency, which may be longer than the channel's timeout.
+    private func checkBuffer() {
+        let count = socket.unreadCount
+        if count > heldCount { publisher.noteActivity() }
+        heldCount = count
+        guard count > SRTTerms.publisherPacketCount / 16 * 15 else { return }
+        publisher.end(
+            "its latency of \(socket.receiveLatency.count / 1_000_000) ms fills the buffer of "
+                + "\(SRTTerms.publisherPacketCount) packets; lower its latency or bit rate, or send larger packets"
+        )
     }
 
     private func flush() {

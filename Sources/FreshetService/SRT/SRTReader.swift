@@ -39,6 +39,7 @@ final class SRTReader {
     private let socket: SRTSocket
     private let client: StreamClient
     private let latency: Nanoseconds
+    private let messageByteCount: Int
     private var streamByteCount: Int?
     /// Set while it is stalled.
     private var probeDeadline: Instant?
@@ -51,14 +52,15 @@ final class SRTReader {
         self.admission = admission
         self.routes = routes
         client = routes.client(at: admission.address)
-        // The caller chooses it, and it decides how much is kept for one that does not acknowledge.
-        latency = min(socket.sendLatency, .seconds(8))
+        let terms = SRTTerms(socket, admission)
+        latency = terms.latency
+        messageByteCount = terms.messageByteCount
     }
 
     /// False while it waits for the channel's first packet.
     var hasBegun: Bool { streamByteCount != nil }
 
-    /// Sends what is due, through `buffer`, whose size is a multiple of a message's.
+    /// Sends what is due, through `buffer`.
     func send(through buffer: UnsafeMutableRawBufferPointer, at now: Instant) -> Progress {
         if client.isAborted { return .ended }
         if let closeDeadline { return now < closeDeadline ? .busy : .ended }
@@ -75,18 +77,18 @@ final class SRTReader {
             return probe(at: now)
         }
         var messageCount = min(
-            (growth * 3 / 2 + SRTReader.catchUpByteCount) / SRTSocket.messageByteCount,
+            (growth * 3 / 2 + SRTReader.catchUpByteCount) / messageByteCount,
             SRTReader.unacknowledgedLimit - packetCount)
         while messageCount > 0 {
-            let part = buffer.prefix(messageCount * SRTSocket.messageByteCount)
+            let part = buffer.prefix(min(messageCount, buffer.count / messageByteCount) * messageByteCount)
             switch client.read(into: UnsafeMutableRawBufferPointer(rebasing: part)) {
             case .later: return .idle
             case .end:
                 closeDeadline = now + latency + SRTReader.closeDelay
                 return .busy
             case .bytes(let count):
-                for start in stride(from: 0, to: count, by: SRTSocket.messageByteCount) {
-                    let message = buffer[start..<min(count, start + SRTSocket.messageByteCount)]
+                for start in stride(from: 0, to: count, by: messageByteCount) {
+                    let message = buffer[start..<min(count, start + messageByteCount)]
                     guard socket.send(UnsafeRawBufferPointer(rebasing: message)) else { return .ended }
                     messageCount -= 1
                 }

@@ -49,8 +49,13 @@ final class SRTServer {
         let listener = try SRTServer.listen(at: address, access: handshakes)
         let thread = LoopThread(name: "freshet-srt") {
             listener.withOwnLog {
+                let addresses =
+                    address.host == nil
+                    ? SRTAddresses(listener, port: address.port, log: points.log, now: MonotonicClock.now)
+                    : nil
                 SRTServer.run(
-                    SRTConnections(listener, handshakes, channels: channels, points: points), signal)
+                    SRTConnections(listener, handshakes, channels: channels, points: points), addresses,
+                    signal)
             }
         }
         guard let thread else { throw .failure("cannot start a thread") }
@@ -80,9 +85,10 @@ final class SRTServer {
         return try listen(at: .any(probe >= 0 ? .ipv6 : .ipv4, port: address.port))
     }
 
-    private static func run(_ connections: SRTConnections, _ signal: Signal) {
+    private static func run(_ connections: SRTConnections, _ addresses: SRTAddresses?, _ signal: Signal) {
         func turn() -> Bool {
             defer { usleep(useconds_t(turnInterval.count / 1000)) }
+            addresses?.review(at: MonotonicClock.now)
             return connections.turn(at: MonotonicClock.now)
         }
         while !signal.isStopping.load(ordering: .acquiring) {

@@ -10,10 +10,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define FUNCTIONS(F) \
     F(srt_accept) \
-    F(srt_bind) \
+    F(srt_bind_acquire) \
     F(srt_close) \
     F(srt_create_socket) \
     F(srt_epoll_add_usock) \
@@ -48,7 +49,8 @@ enum {
 };
 
 struct csrt_listener {
-    SRTSOCKET socket;
+    // The UDP socket of the first address, which libsrt owns; -1 before there is one.
+    int first_descriptor;
     int epoll;
     csrt_access_control access;
     void *owner;
@@ -95,16 +97,36 @@ static struct csrt_address from_system(const struct sockaddr *address) {
     return (struct csrt_address){be64toh(halves[0]), be64toh(halves[1]), ntohs(v6->sin6_port)};
 }
 
-static bool bind_to(SRTSOCKET socket, struct csrt_address address, uint32_t scope) {
-    if (address.high == 0 && address.low >> 32 == 0xFFFF) {
+static void share_port(int descriptor, int is_shared) {
+    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &is_shared, sizeof is_shared);
+}
+
+// Returns a UDP socket at `address`, or a negative errno value. The socket `beside`, unless it is -1, shares its port
+// only during this call, so that other programs still find the port taken.
+static int bound_socket(struct csrt_address address, uint32_t scope, int beside) {
+    bool is_v4 = address.high == 0 && address.low >> 32 == 0xFFFF;
+    int descriptor = socket(is_v4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (descriptor < 0) return -errno;
+    if (beside >= 0) {
+        share_port(beside, 1);
+        share_port(descriptor, 1);
+    }
+    int result;
+    if (is_v4) {
         struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(address.port)};
         v4.sin_addr.s_addr = htonl((uint32_t)address.low);
-        return library.srt_bind(socket, (struct sockaddr *)&v4, sizeof v4) == 0;
+        result = bind(descriptor, (struct sockaddr *)&v4, sizeof v4);
+    } else {
+        struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(address.port), .sin6_scope_id = scope};
+        uint64_t halves[2] = {htobe64(address.high), htobe64(address.low)};
+        memcpy(&v6.sin6_addr, halves, sizeof halves);
+        setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &(int){0}, sizeof(int));
+        result = bind(descriptor, (struct sockaddr *)&v6, sizeof v6);
     }
-    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(address.port), .sin6_scope_id = scope};
-    uint64_t halves[2] = {htobe64(address.high), htobe64(address.low)};
-    memcpy(&v6.sin6_addr, halves, sizeof halves);
-    return set(socket, SRTO_IPV6ONLY, 0) && library.srt_bind(socket, (struct sockaddr *)&v6, sizeof v6) == 0;
+    result = result == 0 ? descriptor : -errno;
+    if (beside >= 0) share_port(beside, 0);
+    if (result < 0) close(descriptor);
+    return result;
 }
 
 static int listen_callback(void *opaque, SRTSOCKET socket, int version, const struct sockaddr *peer,
@@ -117,35 +139,42 @@ static int listen_callback(void *opaque, SRTSOCKET socket, int version, const st
     return -1;
 }
 
-struct csrt_listener *csrt_listen(struct csrt_address address, uint32_t scope, csrt_access_control access,
-                                  void *owner, int *error) {
+struct csrt_listener *csrt_listener_create(csrt_access_control access, void *owner) {
     struct csrt_listener *listener = malloc(sizeof *listener);
-    *error = ENOMEM;
     if (listener == NULL) return NULL;
-    *listener = (struct csrt_listener){library.srt_create_socket(), library.srt_epoll_create(), access, owner};
-    SRTSOCKET socket = listener->socket;
-    // Accepted sockets inherit these. With SRTO_REUSEADDR, libsrt would share the port with FFmpeg's sockets.
-    // It drops unacknowledged packets 2 s after their latency, so that a sender can stop before that.
-    if (set(socket, SRTO_RCVSYN, 0) && set(socket, SRTO_SNDSYN, 0) && set(socket, SRTO_REUSEADDR, 0)
-        && set(socket, SRTO_SNDDROPDELAY, 2000) && library.srt_epoll_set(listener->epoll, SRT_EPOLL_ENABLE_EMPTY) >= 0
-        && bind_to(socket, address, scope) && library.srt_listen_callback(socket, listen_callback, listener) == 0
-        && library.srt_listen(socket, BACKLOG) == 0) {
-        return listener;
-    }
-    int code = library.srt_getlasterror(error);
-    if (code == SRT_EBINDCONFLICT || code == SRT_EDUPLISTEN) *error = EADDRINUSE;
-    if (*error <= 0) *error = EINVAL;
-    csrt_listener_close(listener);
+    *listener = (struct csrt_listener){-1, library.srt_epoll_create(), access, owner};
+    if (library.srt_epoll_set(listener->epoll, SRT_EPOLL_ENABLE_EMPTY) >= 0) return listener;
+    csrt_listener_free(listener);
     return NULL;
 }
 
-void csrt_listener_close(struct csrt_listener *listener) {
-    library.srt_close(listener->socket);
+void csrt_listener_free(struct csrt_listener *listener) {
     library.srt_epoll_release(listener->epoll);
     free(listener);
 }
 
-int32_t csrt_accept(struct csrt_listener *listener) { return library.srt_accept(listener->socket, NULL, NULL); }
+int32_t csrt_listen(struct csrt_listener *listener, struct csrt_address address, uint32_t scope) {
+    int descriptor = bound_socket(address, scope, listener->first_descriptor);
+    if (descriptor < 0) return descriptor;
+    SRTSOCKET socket = library.srt_create_socket();
+    // Accepted sockets inherit these. With SRTO_REUSEADDR, libsrt would share the port with FFmpeg's sockets.
+    // It drops unacknowledged packets 2 s after their latency, so that a sender can stop before that.
+    if (!set(socket, SRTO_RCVSYN, 0) || !set(socket, SRTO_SNDSYN, 0) || !set(socket, SRTO_REUSEADDR, 0)
+        || !set(socket, SRTO_SNDDROPDELAY, 2000) || !set(socket, SRTO_IPV6ONLY, 0)) {
+        close(descriptor);
+    } else if (library.srt_bind_acquire(socket, descriptor) == 0
+               && library.srt_listen_callback(socket, listen_callback, listener) == 0
+               && library.srt_listen(socket, BACKLOG) == 0) {
+        if (listener->first_descriptor < 0) listener->first_descriptor = descriptor;
+        return socket;
+    }
+    int error = 0;
+    library.srt_getlasterror(&error);
+    library.srt_close(socket);
+    return error > 0 ? -error : -EINVAL;
+}
+
+int32_t csrt_accept(int32_t socket) { return library.srt_accept(socket, NULL, NULL); }
 
 void csrt_watch(struct csrt_listener *listener, int32_t socket, bool is_watched) {
     int events = SRT_EPOLL_IN | SRT_EPOLL_ERR;
@@ -195,6 +224,8 @@ int csrt_unread(int32_t socket) { return get(socket, SRTO_RCVDATA); }
 int32_t csrt_first_sequence(int32_t socket) { return get(socket, SRTO_ISN); }
 
 int csrt_latency(int32_t socket, bool is_sending) { return get(socket, is_sending ? SRTO_PEERLATENCY : SRTO_RCVLATENCY); }
+
+int csrt_mss(int32_t socket) { return get(socket, SRTO_MSS); }
 
 bool csrt_is_connected(int32_t socket) { return library.srt_getsockstate(socket) == SRTS_CONNECTED; }
 

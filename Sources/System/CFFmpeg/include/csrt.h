@@ -19,13 +19,15 @@ struct csrt_listener;
 /// Finds and starts libsrt; only after FFmpeg is loaded. Returns 0, or -1 with the reason in `message`.
 int csrt_load(char *message, size_t capacity);
 
-/// Listens at `address`; `::` also takes IPv4. Returns NULL with an errno value in `error`.
-struct csrt_listener *csrt_listen(struct csrt_address address, uint32_t scope, csrt_access_control access,
-                                  void *owner, int *error);
-/// Stops listening. The access control callback is not called afterwards.
-void csrt_listener_close(struct csrt_listener *listener);
-/// The next socket whose handshake is complete, or -1.
-int32_t csrt_accept(struct csrt_listener *listener);
+/// A listener without an address, or NULL.
+struct csrt_listener *csrt_listener_create(csrt_access_control access, void *owner);
+/// Only after its listening sockets are closed.
+void csrt_listener_free(struct csrt_listener *listener);
+/// Listens at `address`; `::` also takes IPv4. Further addresses may have the port of the first, which must stay open.
+/// Returns the listening socket, or a negative errno value.
+int32_t csrt_listen(struct csrt_listener *listener, struct csrt_address address, uint32_t scope);
+/// The next connection of a listening socket whose handshake is complete, or -1.
+int32_t csrt_accept(int32_t socket);
 /// Adds `socket` to those that csrt_ready reports, or removes it.
 void csrt_watch(struct csrt_listener *listener, int32_t socket, bool is_watched);
 /// Writes the watched sockets that have a message or are broken, at most 256, and returns their number.
@@ -46,5 +48,7 @@ int csrt_unread(int32_t socket);
 int32_t csrt_first_sequence(int32_t socket);
 /// The agreed latency of what is sent, or of what is received, in milliseconds.
 int csrt_latency(int32_t socket, bool is_sending);
+/// The agreed size of the largest IP packet.
+int csrt_mss(int32_t socket);
 bool csrt_is_connected(int32_t socket);
 void csrt_close(int32_t socket);
