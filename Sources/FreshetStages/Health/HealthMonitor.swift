@@ -69,6 +69,9 @@ package struct HealthMonitor: ~Copyable {
             let count = continuity.skipContinuations(after: offset, in: bytes)
             position &+= count
             offset += count * TSPacket.byteCount
+            if count > 0 {
+                monitors[Int(slots[Int(packet.pid)])].tail = HealthMonitor.tail(of: bytes, at: offset)
+            }
         }
         if bytes.byteCount % TSPacket.byteCount != 0 { checkSync(isGood: false) }
     }
@@ -96,15 +99,19 @@ package struct HealthMonitor: ~Copyable {
             isPadded = true
             return false
         }
+        let slot = Int(slots[Int(packet.pid)])
         switch continuity.check(packet) {
         case .inOrder: break
-        case .duplicate: return false
-        case .gap(let count):
-            if count <= unreadableCount { unreadableCount -= count } else { counts.add(.continuity) }
-            noteLoss(on: packet.pid)
+        case .duplicate:
+            // The same counter with other content follows 15 lost packets.
+            guard slot < monitors.count, let tail = monitors[slot].tail,
+                tail != HealthMonitor.tail(of: bytes, at: 0)
+            else { return false }
+            noteGap(of: 15, on: packet.pid)
+        case .gap(let count): noteGap(of: count, on: packet.pid)
         }
-        let slot = Int(slots[Int(packet.pid)])
         guard slot < monitors.count else { return false }
+        if packet.flags.contains(.hasPayload) { monitors[slot].tail = HealthMonitor.tail(of: bytes, at: 0) }
         let sample = PCRChecker.Sample(value: packet.clockReference, position: position, arrival: arrival)
         let payload = bytes.extracting(packet.payloadOffset..<TSPacket.byteCount)
         let (jumpCount, size) = (counts[.pcrDiscontinuity], monitors[slot].pictureSize)
@@ -123,6 +130,15 @@ package struct HealthMonitor: ~Copyable {
         }
         if hasChanged { arrangeMonitors() }
         return false
+    }
+
+    private static func tail(of bytes: RawSpan, at offset: Int) -> UInt64 {
+        bytes.uint64(at: offset + TSPacket.byteCount - 8)
+    }
+
+    private mutating func noteGap(of count: Int, on pid: UInt16) {
+        if count <= unreadableCount { unreadableCount -= count } else { counts.add(.continuity) }
+        noteLoss(on: pid)
     }
 
     private mutating func noteLoss(on pid: UInt16?) {
@@ -156,6 +172,7 @@ package struct HealthMonitor: ~Copyable {
             }
             slots[Int(pid)] = UInt8(monitors.count)
             monitors.append(known ?? PIDMonitor(pid: pid, content: content, carriesClock: carriesClock))
+            monitors[monitors.count - 1].exemption = directory.exemptions[pid]
         }
         let tablePIDs = [TSPacket.programAssociationPID] + programs.map(\.mapPID)
         assemblers = Dictionary(tablePIDs.map { ($0, assemblers[$0] ?? SectionAssembler()) }) { first, _ in

@@ -16,56 +16,60 @@ struct PCRChecker {
 
     /// In ticks of 27 MHz: 100 ms, and the 700 ms that frames may be apart.
     private static let intervalLimit: Int64 = 2_700_000, frameIntervalLimit: Int64 = 18_900_000
-    /// Each of two PCRs may be off by 500 ns, and the rate is an estimate.
-    private static let tolerance = 2 * 13.5 * 1.1
-    /// The rate counts as constant after so many PCRs that fit it.
-    private static let constantCount = 16
+    /// One second. Loss and reordering explain no jump that differs from the time between the arrivals by more.
+    private static let lossTolerance: Int64 = 27_000_000
 
     private var last: Sample?
+    private var lastStep: Int64?
     private var hasFrameBetween = false
-    /// The PCRs since the rate last changed.
-    private var run = (ticks: Int64(0), packets: 0, count: 0)
-    private var previous = (ticks: Int64(0), packets: 0)
+    private var hasLossBetween = false
+    /// Intervals in a row that were too long. Loss explains only the first two.
+    private var longCount = 0
+    private var accuracy = PCRAccuracy()
 
     /// A frame begins on its PID, in a packet without a PCR.
     mutating func noteFrame() { hasFrameBetween = true }
 
+    /// The stream has lost packets.
+    mutating func noteLoss() { hasLossBetween = true }
+
+    /// True when `sample` has the value of the PCR before it.
+    func repeats(_ sample: Sample) -> Bool { sample.value == last?.value }
+
     /// Takes the next PCR, and returns its error. Only a stream that `isPadded` with null packets has a constant rate.
     mutating func check(_ sample: Sample, isPadded: Bool) -> HealthIndicator? {
-        defer { (last, hasFrameBetween) = (sample, false) }
+        defer {
+            last = sample
+            hasFrameBetween = false
+            hasLossBetween = false
+        }
         guard let last else { return nil }
         let step = ClockReference.step(from: last.value, to: sample.value)
+        defer { lastStep = step }
         if (0...PCRChecker.intervalLimit).contains(step) {
-            return isAccurate(step, packets: sample.position - last.position) || !isPadded
-                ? nil : .pcrAccuracy
+            longCount = 0
+            if hasLossBetween { return nil }
+            let isAccurate = accuracy.isAccurate(ticks: step, packetCount: sample.position - last.position)
+            return isAccurate || !isPadded ? nil : .pcrAccuracy
         }
-        run = (0, 0, 0)
-        if step < 0 { return .pcrDiscontinuity }
-        // Muxers of variable rate write a PCR only with a frame, and frames may be rarer than ten a second.
-        if !hasFrameBetween, step <= PCRChecker.frameIntervalLimit, let start = last.frameTime,
-            let end = sample.frameTime, ClockReference.step(from: start * 300, to: end * 300) >= step / 2
+        longCount += 1
+        accuracy = PCRAccuracy()
+        let elapsed = max(0, (sample.arrival - last.arrival).count) / 1000 * 27
+        if hasLossBetween, longCount <= 2,
+            (-PCRChecker.lossTolerance...elapsed + PCRChecker.lossTolerance).contains(step)
         {
             return nil
         }
-        return (sample.arrival - last.arrival).count >= step * 1000 / 27 / 2
-            ? .pcrRepetition : .pcrDiscontinuity
+        if step < 0 { return .pcrDiscontinuity }
+        if isFrameInterval(step, from: last, to: sample) { return nil }
+        return elapsed >= step / 2 ? .pcrRepetition : .pcrDiscontinuity
     }
 
-    private mutating func isAccurate(_ step: Int64, packets: Int) -> Bool {
-        defer { previous = (step, packets) }
-        let packetTicks = Double(run.ticks) / Double(max(1, run.packets))
-        let deviation = abs(Double(step) - packetTicks * Double(packets))
-        if run.count >= PCRChecker.constantCount, deviation > PCRChecker.tolerance {
-            // Another rate differs by a packet or more, or shows in two intervals. A wrong PCR stays out of the estimate.
-            let expected = Double(previous.ticks) / Double(max(1, previous.packets)) * Double(packets)
-            if deviation < packetTicks / 2, abs(Double(step) - expected) > PCRChecker.tolerance {
-                return false
-            }
-            run = (0, 0, 0)
-        } else if deviation >= packetTicks / 2 {
-            run = (0, 0, 0)
-        }
-        run = (run.ticks + step, run.packets + packets, run.count + 1)
-        return true
+    /// Muxers of variable rate write a PCR only with a frame, and a steady frame rate may be below ten a second.
+    private func isFrameInterval(_ step: Int64, from last: Sample, to sample: Sample) -> Bool {
+        guard !hasFrameBetween, step <= PCRChecker.frameIntervalLimit, step <= 2 * (lastStep ?? step),
+            let start = last.frameTime, let end = sample.frameTime
+        else { return false }
+        return ClockReference.step(from: start * 300, to: end * 300) >= step / 2
     }
 }

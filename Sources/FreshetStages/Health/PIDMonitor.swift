@@ -31,6 +31,10 @@ struct PIDMonitor {
     let pid: UInt16
     let content: Content
     let carriesClock: Bool
+    /// Which limits do not apply to its track.
+    var exemption: TrackExemption?
+    /// The last bytes of its last payload, which a duplicate packet has too.
+    var tail: UInt64?
     /// As the last sequence header said.
     private(set) var pictureSize: PictureSize?
     private var sections = SectionChecker()
@@ -52,7 +56,7 @@ struct PIDMonitor {
         counts: inout HealthCounts
     ) {
         var sample = sample
-        if isAbsent { noteLoss(isAffected: true) }
+        if isAbsent { endAbsence() }
         switch content {
         case .table, .otherTables: takeSections(packet, payload: payload, counts: &counts)
         case .frames: sample.frameTime = takeFrames(packet, payload: payload, counts: &counts)
@@ -60,11 +64,10 @@ struct PIDMonitor {
         }
         guard carriesClock else { return }
         if packet.flags.contains(.isDiscontinuity) { clock = PCRChecker() }
+        if lacksClock { counts.add(.pcrRepetition) }
         if packet.flags.contains(.hasClockReference) {
+            if !clock.repeats(sample) { references.reset() }
             counts.add(clock.check(sample, isPadded: isPadded))
-            references.reset()
-        } else if lacksClock {
-            counts.add(.pcrRepetition)
         } else if sample.frameTime != nil {
             clock.noteFrame()
         }
@@ -93,9 +96,9 @@ struct PIDMonitor {
         -> Int64?
     {
         presence.reset()
-        guard packet.flags.contains(.startsUnit) else { return nil }
         if lacksTimestamp { counts.add(.pts) }
         lacksTimestamp = false
+        guard packet.flags.contains(.startsUnit) else { return nil }
         let header = packet.scrambling == 0 ? PESHeader(parsing: payload) : nil
         // A scrambled header cannot be read.
         if header?.presentationTime != nil || packet.scrambling != 0 { timestamps.reset() }
@@ -110,10 +113,16 @@ struct PIDMonitor {
 
     /// The stream has lost packets, which may have had what is due on this PID if it `isAffected`.
     mutating func noteLoss(isAffected: Bool) {
-        clock = PCRChecker()
+        clock.noteLoss()
         guard isAffected else { return }
         sections.drop()
-        presence.reset()
+        presence.noteLoss()
+        timestamps.noteLoss()
+        references.noteLoss()
+    }
+
+    private mutating func endAbsence() {
+        clock = PCRChecker()
         timestamps.reset()
         references.reset()
         (lacksTimestamp, lacksClock, isAbsent) = (false, false, false)
@@ -129,8 +138,10 @@ struct PIDMonitor {
         if case .table(let indicator) = content, presence.advance(by: step, limit: PIDMonitor.tableLimit) {
             counts.add(indicator)
         }
-        guard case .frames = content else { return }
-        if timestamps.advance(by: step, limit: PIDMonitor.timestampLimit) { lacksTimestamp = true }
+        guard case .frames = content, exemption != .intermittentAudio else { return }
+        if exemption == nil, timestamps.advance(by: step, limit: PIDMonitor.timestampLimit) {
+            lacksTimestamp = true
+        }
         if presence.advance(by: step, limit: PIDMonitor.packetLimit) {
             counts.add(.pid)
             isAbsent = true

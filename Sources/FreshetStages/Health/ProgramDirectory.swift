@@ -7,6 +7,8 @@ struct ProgramDirectory {
     static let programLimit = 128
 
     private(set) var programs: [ProgramSummary] = []
+    /// By PID, as the last PMT that listed it has said.
+    private(set) var exemptions: [UInt16: TrackExemption] = [:]
     /// For each program, the section of the PAT that lists it and the CRC of its PMT.
     private var origins: [(section: UInt8, checksum: UInt32?)] = []
     /// The CRC of each section of the PAT.
@@ -33,6 +35,7 @@ struct ProgramDirectory {
         )
         var streams = section.streams
         while let stream = streams.next() {
+            exemptions[stream.pid] = TrackExemption(stream)
             programs[index].tracks.append(.init(pid: stream.pid, codec: ProgramDirectory.codec(of: stream)))
         }
         return true

@@ -6,9 +6,19 @@ import FreshetCore
 struct RepetitionTimer {
     private var age = Nanoseconds.zero
     private var hasOccurred = true
+    private var wasAssumed = false
 
-    /// It has occurred, or it may have in a packet that was lost.
-    mutating func reset() { hasOccurred = true }
+    /// It has occurred.
+    mutating func reset() {
+        hasOccurred = true
+        wasAssumed = false
+    }
+
+    /// It may have occurred in a packet that was lost. That is assumed only once, so that steady loss hides no absence.
+    mutating func noteLoss() {
+        if !wasAssumed { hasOccurred = true }
+        wasAssumed = true
+    }
 
     /// Moves the clock. True once for each `limit` that passes without a reset.
     mutating func advance(by step: Nanoseconds, limit: Nanoseconds) -> Bool {

@@ -27,10 +27,13 @@ struct StreamClock {
     /// Takes a packet with a PCR. Returns a step if the clock moves.
     mutating func note(_ packet: TSPacket) -> Nanoseconds? {
         guard packet.pid == reference?.pid ?? packet.pid else { return nil }
-        defer { (reference, sinceReference) = ((packet.pid, packet.clockReference), .zero) }
-        guard let reference, !packet.flags.contains(.isDiscontinuity) else { return .zero }
+        defer { reference = (packet.pid, packet.clockReference) }
+        guard let reference, !packet.flags.contains(.isDiscontinuity) else { return nil }
         let step = Nanoseconds(
             ClockReference.step(from: reference.value, to: packet.clockReference) * 1000 / 27)
-        return step >= .zero && step <= StreamClock.stepLimit ? step : .zero
+        // A PCR that stands still or only jumps is no clock, so arrivals take over.
+        guard step > .zero, step <= StreamClock.stepLimit else { return nil }
+        sinceReference = .zero
+        return step
     }
 }
