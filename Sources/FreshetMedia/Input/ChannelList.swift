@@ -28,6 +28,8 @@ package struct ChannelList {
     package private(set) var entries: [Entry] = []
     /// Those that could not, and why.
     package private(set) var problems: [(line: Int, reason: String)] = []
+    /// What was guessed or has no effect, each at the first line that it concerns.
+    package private(set) var notices: [(line: Int, text: String)] = []
     /// True if it has a line `#EXTM3U` or `#EXTINF`.
     package private(set) var isExtended = false
     /// The attributes of `#EXTM3U`.
@@ -78,7 +80,10 @@ package struct ChannelList {
             number += 1
             // Lists are often joined from several files, each with its own encoding and byte order mark.
             if bytes[start..<end].starts(with: TextDecoder.utf8Mark) { start += TextDecoder.utf8Mark.count }
-            let line = TextFile.trimmed(TextDecoder.utf8OrLatin1(bytes[start..<end])[...])
+            if String(validating: bytes[start..<end], as: UTF8.self) == nil {
+                note(Playlist.encodingNotice, line: number)
+            }
+            let line = TextFile.trimmed(TextDecoder.utf8OrWindows1252(bytes[start..<end])[...])
             if !line.isEmpty { try take(line, number: number, of: path) }
             start = end + (bytes[end...].starts(with: [0x0D, 0x0A]) ? 2 : 1)
         }
@@ -118,10 +123,15 @@ package struct ChannelList {
                 next.program = UInt16(TextFile.trimmed(line.drop { $0 != "=" }.dropFirst()))
             }
             options.append(line)
+        case "#EXTHTTP": options.append(line)
         case "#EXT-X-TARGETDURATION", "#EXT-X-STREAM-INF":
             throw .usage("\(name) is the HLS playlist of one stream; give it as a channel's source")
         default: break
         }
+    }
+
+    private mutating func note(_ text: String, line: Int) {
+        if !notices.contains(where: { $0.text == text }) { notices.append((line, text)) }
     }
 
     private mutating func setGroup(_ group: String) {
@@ -145,6 +155,7 @@ package struct ChannelList {
                 return
             }
             setGroup(lastingGroup)
+            for notice in member.notices { note(notice, line: number) }
             (next.line, next.location, next.headerSuffix) = (number, member.location, member.headers.suffix)
             entries.append(next)
         } catch { problems.append((number, String(error.message.trimmingPrefix("\(path), member 1: ")))) }

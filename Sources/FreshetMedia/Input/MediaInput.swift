@@ -79,7 +79,7 @@ public struct MediaInput: ~Copyable {
     /// True when reading may wait, so that each frame is handed on at once.
     private let isLive: Bool
     /// What the first read reports.
-    private var notice: String?
+    private var notices: [String] = []
     private var watch: TrackWatch?
 
     /// Opens what `options` say; waits for a server. Interrupted (``MediaInterrupt``), it is a medium at its
@@ -102,9 +102,11 @@ public struct MediaInput: ~Copyable {
         (self.delivery, self.clock) = (delivery, clock)
         isFinite = opened?.isFinite ?? false
         isLive = opened?.isLocal != true
+        notices = opened?.notices ?? []
         if let unused = opened?.unused(options.settings), !unused.isEmpty {
-            notice =
+            notices.append(
                 "FFmpeg has no option \(unused.joined(separator: " or ")) for this input, so it has no effect"
+            )
         }
     }
 
@@ -120,7 +122,7 @@ public struct MediaInput: ~Copyable {
     public mutating func read(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
-        if let notice = notice.take() { context.report(.notice(notice)) }
+        while !notices.isEmpty { context.report(.notice(notices.removeFirst())) }
         let given = output.count
         defer { delivery.mark(output, from: given) }
         if let stream { return try stream.read(into: &output, context: &context) }

@@ -21,6 +21,8 @@ struct OpenedInput {
     var delivery = Delivery.stored
     /// The names of FFmpeg's options that its protocol has taken.
     var protocolOptions: Set<String> = []
+    /// What was guessed in the lists that have led to it, or has no effect.
+    var notices: [String] = []
 
     /// The names of those `options` that have no effect on it.
     func unused(_ options: NamedValues) -> [String] {
@@ -115,10 +117,12 @@ struct MediaOpener {
                 throw .failure("\(opener.name) is nested in more than \(depthLimit) playlists")
             }
             if options.formatName == "concat" { options.formatName = "" }
-            guard members.count == 1 else {
-                return try play(members, name: opener.name, options, within: lists + [location])
-            }
-            return try open(members[0], options, within: lists + [location], mayPassWhole: mayPassWhole)
+            var played =
+                try members.count == 1
+                ? open(members[0], options, within: lists + [location], mayPassWhole: mayPassWhole)
+                : play(members, name: opener.name, options, within: lists + [location])
+            played.notices += opened.notices
+            return played
         case _ where options.rounds == 1: return opened
         case _ where !opened.isLocal:
             throw .usage("\(opener.name) cannot be played more than once: only files and playlists can")
@@ -273,10 +277,13 @@ struct MediaOpener {
     private func openText(
         _ bytes: MediaBytes, of kind: Playlist.Kind, isLocal: Bool, path: String
     ) throws(StageError) -> OpenedInput {
-        var lines = TextFile.lines(try whole(bytes))
+        let content = try whole(bytes)
+        var lines = TextFile.lines(content)
         if let members = try Playlist.members(in: lines, of: kind, at: path) {
             if members.isEmpty { throw .failure("\(name) is a playlist without members") }
-            return OpenedInput(source: .list(members))
+            var notices = Set(members.flatMap(\.notices))
+            if TextDecoder.isGuessed(content) { notices.insert(Playlist.encodingNotice) }
+            return OpenedInput(source: .list(members), notices: notices.sorted().map { "\(name): \($0)" })
         }
         let isRemote = scheme != nil && scheme != "file"
         // A session description leads to the network, and an HLS playlist may do so or may still grow.

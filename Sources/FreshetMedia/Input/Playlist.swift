@@ -15,17 +15,25 @@ enum Playlist {
     struct Member {
         var location: String
         var headers = RequestHeaders()
+        /// What its list says about it that has no effect.
+        var notices: [String] = []
     }
 
     /// VLC's options for the next member of an M3U list, and the headers that they set.
     private static let headerOptions: [(prefix: String, name: Substring)] = [
         ("#extvlcopt:http-user-agent=", "User-Agent"), ("#extvlcopt:http-referrer=", "Referer"),
-        ("#extvlcopt:http-referer=", "Referer"),
+        ("#extvlcopt:http-referer=", "Referer"), ("#extvlcopt:http-origin=", "Origin"),
+        ("#extvlcopt:http-cookie=", "Cookie"),
     ]
 
     /// The most bytes of a list.
     static let byteLimit = 16 << 20
     static let memberLimit = 100_000
+    /// The most headers of a member.
+    private static let headerLimit = 64
+    /// What is said of a list whose encoding is guessed.
+    static let encodingNotice =
+        "it is not UTF-8, and is read as Windows-1252; if names are wrong, save it as UTF-8"
 
     /// What the input at `location` is, by its first bytes or else its name; `nil` for anything else. An HLS playlist
     /// counts as M3U.
@@ -52,25 +60,21 @@ enum Playlist {
             throw .failure("\(list) has more than \(memberLimit) members")
         }
         var members: [Member] = []
-        var headers = RequestHeaders()
+        var next = Member(location: "")
         do throws(StageError) {
             for line in kind == .m3u ? lines : names.map({ $0[...] }) {
                 if kind == .m3u, line.hasPrefix("#") {
-                    let start = line.prefix(32).lowercased()
-                    guard let option = headerOptions.first(where: { start.hasPrefix($0.prefix) }) else {
-                        continue
-                    }
-                    let value = line.dropFirst(option.prefix.count)
-                    let isQuoted = value.count > 1 && value.first == "\"" && value.last == "\""
-                    try headers.add(option.name, isQuoted ? value.dropFirst().dropLast() : value)
+                    try readDirective(line, into: &next)
                 } else {
                     // A bar in the name of a local file is part of that name.
                     let start = line.prefix { $0 != "|" }
                     let base = start.contains("://") ? String(start) : list
                     let isRemote = base.contains("://") && !base.lowercased().hasPrefix("file:")
-                    let name = isRemote ? try headers.take(from: String(line)) : String(line)
-                    members.append(Member(location: try location(of: name, in: list), headers: headers))
-                    headers = RequestHeaders()
+                    let url = ProviderURL(isRemote ? try next.headers.take(from: String(line)) : String(line))
+                    next.location = try location(of: url.text, in: list)
+                    next.notices += url.notices
+                    members.append(next)
+                    next = Member(location: "")
                 }
             }
         } catch {
@@ -79,6 +83,29 @@ enum Playlist {
                 ? .failure("\(list), member \(members.count + 1): \(error.message)") : error
         }
         return members
+    }
+
+    /// Gives `member` the headers that a line in front of it sets.
+    private static func readDirective(_ line: Substring, into member: inout Member) throws(StageError) {
+        let start = line.prefix(32).lowercased()
+        var headers = RequestHeaders()
+        if let option = headerOptions.first(where: { start.hasPrefix($0.prefix) }) {
+            try headers.add(option.name, RequestHeaders.unquoted(line.dropFirst(option.prefix.count)))
+        } else if start.hasPrefix("#exthttp:") {
+            let value = try? JSON5Parser.parse(String(line.dropFirst("#exthttp:".count)), file: "")
+            guard case .object(let fields)? = value?.content,
+                fields.allSatisfy({ $0.value.scalarText != nil })
+            else {
+                return member.notices.append(#"#EXTHTTP is not used unless it has the form {"Name":"value"}"#)
+            }
+            for field in fields {
+                try headers.add(RequestHeaders.corrected(field.name[...]), field.value.scalarText?[...] ?? "")
+            }
+        }
+        member.headers.merge(headers)
+        guard member.headers.count <= headerLimit else {
+            throw .usage("it has more than \(headerLimit) headers")
+        }
     }
 
     private static func names(in lines: [Substring], of kind: Kind) -> [String]? {

@@ -76,7 +76,7 @@ package struct RequestHeaders: Sendable {
 
     /// Replaces the fields that `other` has too, and adds the rest.
     mutating func merge(_ other: RequestHeaders) {
-        let names = other.fields.map { $0.name.lowercased() }
+        let names = Set(other.fields.map { $0.name.lowercased() })
         fields = fields.filter { !names.contains($0.name.lowercased()) } + other.fields
     }
 
@@ -87,33 +87,68 @@ package struct RequestHeaders: Sendable {
             guard location[index] == "|" else { return false }
             let rest = location[index...].dropFirst().prefix(64)
             guard let equals = rest.firstIndex(of: "=") else { return false }
-            let name = rest[..<equals]
-            return RequestHeaders.isName(name) && !name.contains { $0 == "|" || $0 == "&" }
-                && (name.contains("-") || RequestHeaders.plainNames.contains(name.lowercased()))
+            return RequestHeaders.mayComeFirst(rest[..<equals])
         }
         guard let bar else { return location }
         var found = RequestHeaders()
-        for pair in location[bar...].dropFirst().split(separator: "&") {
+        for pair in RequestHeaders.pairs(in: location[bar...].dropFirst()) {
             guard let equals = pair.firstIndex(of: "=") else {
                 throw .usage(
                     "the headers after | must be Name=value pairs joined by &; write & in a value as %26")
             }
-            let name = pair[..<equals]
-            try found.add(
-                name.lowercased() == "referrer" ? "Referer" : name,
-                PercentText.lenient(pair[equals...].dropFirst())[...])
+            let value = PercentText.lenient(RequestHeaders.unquoted(pair[equals...].dropFirst()))
+            try found.add(RequestHeaders.corrected(pair[..<equals]), value[...])
         }
         merge(found)
         return String(location[..<bar])
     }
 
+    /// True for a name by which the headers behind a bar are told from the rest of a URL.
+    private static func mayComeFirst(_ name: Substring) -> Bool {
+        isName(name) && !name.contains { $0 == "|" || $0 == "&" }
+            && (name.contains("-") || plainNames.contains(name.lowercased()))
+    }
+
+    /// The parts of `text` between ampersands that are outside double quotes.
+    private static func pairs(in text: Substring) -> [Substring] {
+        let hasPairedQuotes = text.count { $0 == "\"" }.isMultiple(of: 2)
+        var isQuoted = false
+        return text.split { character in
+            if character == "\"", hasPairedQuotes { isQuoted.toggle() }
+            return character == "&" && !isQuoted
+        }
+    }
+
+    /// `value` without the quotes that enclose all of it.
+    static func unquoted(_ value: Substring) -> Substring {
+        let text = TextFile.trimmed(value)
+        let inner = text.dropFirst().dropLast()
+        guard let quote = text.first, "\"'".contains(quote), text.dropFirst().last == quote,
+            !inner.contains(quote)
+        else { return text }
+        return inner
+    }
+
+    /// `name` as HTTP spells it.
+    static func corrected(_ name: Substring) -> Substring {
+        name.lowercased() == "referrer" ? "Referer" : name
+    }
+
+    /// The number of fields.
+    var count: Int { fields.count }
+
     /// The fields as ``take(from:)`` reads them after a URL; empty without any.
     var suffix: String {
-        let pairs = fields.map { name, value in
-            name + "="
-                + value.replacing("%", with: "%25").replacing("&", with: "%26").replacing(" ", with: "%20")
+        if fields.isEmpty { return "" }
+        var ordered = fields.filter { RequestHeaders.mayComeFirst($0.name[...]) }
+        // FFmpeg sends this field anyway.
+        if ordered.isEmpty { ordered = [("Accept", "*/*")] }
+        ordered += fields.filter { !RequestHeaders.mayComeFirst($0.name[...]) }
+        let escapes = [("%", "%25"), ("&", "%26"), (" ", "%20"), ("\"", "%22"), ("'", "%27")]
+        let pairs = ordered.map { name, value in
+            name + "=" + escapes.reduce(value) { $0.replacing($1.0, with: $1.1) }
         }
-        return pairs.isEmpty ? "" : "|" + pairs.joined(separator: "&")
+        return "|" + pairs.joined(separator: "&")
     }
 
     /// FFmpeg's options for the fields. They keep the `headers` among the user's own `options`.

@@ -104,7 +104,7 @@ struct ImportedChannels: Sendable {
         _ list: ChannelList, at path: String, _ settings: inout ListSettings, _ names: inout EntryNames
     ) throws(PipelineError) {
         let (files, folder) = (FileRule.Shared(), FileLimits(folders: [list.folder]))
-        var found = list.problems.map { (line: $0.line, text: "skipped: \($0.reason)") }
+        var found = list.notices + list.problems.map { (line: $0.line, text: "skipped: \($0.reason)") }
         var sources: [EntrySource] = []
         for entry in list.entries {
             let location = SourceLocation(file: path, line: entry.line, column: 1)

@@ -49,7 +49,8 @@ import Testing
         #expect(try imports.channels[1].definition().stagesText.contains("program streams=p:2"))
         #expect(
             imports.guides == ["http://guide.test/g.xml"]
-                && notices(imports) == ["11: skipped: no URL follows it"])
+                && notices(imports).last == "11: skipped: no URL follows it")
+        #expect(imports.notices.count == (encoding == .isoLatin1 ? 2 : 1))
     }
 
     @Test func `names are unique and valid, and depend on neither the URLs nor the other titles`() throws {
@@ -190,5 +191,42 @@ import Testing
         #expect(
             before.prefix(2) == ["news", "news_2"] && after.dropFirst().reversed() == before
                 && Set(after).count == 4)
+    }
+
+    @Test(arguments: [
+        ("rtp://239.1.1.1:5004?fcc=10.0.0.1:8027&interface=lo$HD", "rtp://239.1.1.1:5004?interface=lo"),
+        ("rtp://239.1.1.1:5004/?fcc=10.0.0.1:8027&fcc-type=huawei", "rtp://239.1.1.1:5004/"),
+        ("IGMP://239.1.1.1:5004$高清, 1", "udp://239.1.1.1:5004"),
+        ("http://tv.test/a.m3u8$Line1", "http://tv.test/a.m3u8"),
+        ("http://tv.test/7?k=1$线路", "http://tv.test/7?k=1"),
+        ("http://tv.test/7?k=a$b", "http://tv.test/7?k=a$b"),
+        ("http://tv.test/a$é.ts", "http://tv.test/a$é.ts"),
+        ("#EXTVLCOPT:http-origin='http://o.test'\nhttp://tv.test/a", "http://tv.test/a|Origin=http://o.test"),
+        (
+            "http://tv.test/a|User-Agent=\"A &B\"&Cookie=a=\"1\"",
+            "http://tv.test/a|User-Agent=A%20%26B&Cookie=a=%221%22"
+        ),
+        (
+            "#EXTHTTP:{\"token\":\"t\",\"cookie\":\"c=1\"}\nhttp://tv.test/a",
+            "http://tv.test/a|cookie=c=1&token=t"
+        ),
+        ("#EXTHTTP:{\"token\":\"t\"}\nhttp://tv.test/a", "http://tv.test/a|Accept=*/*&token=t"),
+        (
+            "#EXTVLCOPT:http-referrer=a\n#EXTHTTP:{\"referrer\":\"b\"}\nhttp://tv.test/a",
+            "http://tv.test/a|Referer=b"
+        ),
+    ])
+    func `an entry is read as providers write it`(entry: String, source: String) throws {
+        #expect(try load("#EXTM3U\n#EXTINF:-1,One\n\(entry)\n").channels.map(\.source) == [source])
+    }
+
+    @Test func `what is guessed or not used is said once`() throws {
+        let entry = "#EXTINF:-1,Kids’ – 5 €\n#EXTHTTP:cookie\nrtp://239.1.1.1:5004?fcc=10.0.0.1:1\n"
+        let imports = try load(try #require((entry + entry).data(using: .windowsCP1252))).imports
+        #expect(imports.channels.map(\.title) == ["Kids’ – 5 €", "Kids’ – 5 €"])
+        #expect(
+            notices(imports).map { $0.prefix(18) } == [
+                "1: it is not UTF-8", "3: #EXTHTTP is not", "3: fcc= is not use",
+            ])
     }
 }
