@@ -71,7 +71,10 @@ package final class Authenticator {
             return reject(.unsigned, sender, role, context: &context) { "have no signature" }
         }
         let excess = excessAge(of: signed)
-        let isReplay = excess != nil || replays.isReplay(signed, role: role, now: context.now)
+        let isReplay =
+            excess != nil
+            || replays.isReplay(
+                signed, role: role, now: context.now, ownClock: configuration.verifier.unixSeconds)
         let digest = configuration.verifier.digest(of: bytes)
         if digest.link != links[slot(signed.sequence)] {
             let (address, isFeeding) = (
@@ -94,8 +97,12 @@ package final class Authenticator {
         }
         guard !isReplay else {
             return reject(.replayed, sender, role, context: &context) {
-                excess.map { "were signed \($0) s ago; if a clock is wrong, set it or raise max-age=" }
-                    ?? "are replayed"
+                if let excess {
+                    return "were signed \(excess) s ago; if a clock is wrong, set it or raise max-age="
+                }
+                guard let lag = replays.lag(of: signed) else { return "are replayed" }
+                return "are replayed, or the source's clock was set back by \(lag) s; "
+                    + "in that case wait so long, or restart this receiver"
             }
         }
         replays.see(signed)

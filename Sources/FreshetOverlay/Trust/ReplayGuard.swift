@@ -12,6 +12,8 @@ struct ReplayGuard: ~Copyable {
 
     /// A standby's packets may come this far out of order.
     private static let standbySlack: Int64 = 512
+    /// Two clocks that differ by so many seconds or fewer agree.
+    private static let clockTolerance: Int64 = 5
 
     /// How far another stream than the delivered one has come.
     private struct Mark {
@@ -36,8 +38,11 @@ struct ReplayGuard: ~Copyable {
     /// A stream that has run beside this one. Sources sign ahead in bursts, so its clock is now ahead and now behind.
     private var standby: Mark?
 
-    /// True when a packet with `signed` must not be taken from a sender in `role`.
-    func isReplay(_ signed: SignatureExtension, role: Authenticator.Role, now: Instant) -> Bool {
+    /// True when a packet with `signed` must not be taken from a sender in `role`. `ownClock` is this host's Unix time.
+    func isReplay(
+        _ signed: SignatureExtension, role: Authenticator.Role, now: Instant,
+        ownClock: @autoclosure () -> Int64
+    ) -> Bool {
         if let announced, announced.ssrc == signed.ssrc, isTooOld(signed, behind: announced.highest) {
             return true
         }
@@ -45,11 +50,23 @@ struct ReplayGuard: ~Copyable {
             guard announced == nil else { return false }
             return former?.isPast(signed) == true || standby?.isPast(signed) == true
                 || signed.clock < newestClock && signed.ssrc != standby?.ssrc
+                    && !isCorrected(signed, ownClock: ownClock())
         }
         if signed.sequence > highest { return signed.clock < newestClock }
         if isRestart(signed) { return false }
         return role == .stranger || isTooOld(signed, behind: highest)
             || role != .parent && contains(signed) && now - lastNew >= ReplayGuard.copyLimit
+    }
+
+    /// True when the source's clock was ahead of this host's, and agrees with it in the packet with `signed`.
+    private func isCorrected(_ signed: SignatureExtension, ownClock: Int64) -> Bool {
+        Int64(newestClock) - ownClock > ReplayGuard.clockTolerance
+            && abs(Int64(signed.clock) - ownClock) <= ReplayGuard.clockTolerance
+    }
+
+    /// By how many seconds the packet with `signed` is older than the newest one; `nil` if it is not.
+    func lag(of signed: SignatureExtension) -> UInt32? {
+        signed.clock < newestClock ? newestClock - signed.clock : nil
     }
 
     /// An authentic packet that is no replay has come, whether or not it will be delivered.

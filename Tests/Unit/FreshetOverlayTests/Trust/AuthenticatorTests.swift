@@ -176,4 +176,21 @@ import Testing
         #expect(member.deliveredBytes == packets && member.count(.forged) == 2_000)
         #expect(member.count(.signatureChecks) <= limit + 32)
     }
+
+    @Test func `a source whose clock was ahead is followed when it restarts with the right time`() throws {
+        let former = stream.packets(0..<10, age: -3600)
+        try send(former)
+        try bench.run(2_100)
+        try send(stream.packets(50..<60, ssrc: 8) + former, from: Self.stranger)
+        #expect(member.numbers == Array(0..<10) + Array(50..<60) && member.count(.replayed) == 10)
+    }
+
+    @Test func `a clock that is set back is named, and the stream returns when it has caught up`() throws {
+        try send(stream.packets(0..<10))
+        try bench.run(2_100)
+        try send(stream.packets(50..<55, ssrc: 8, age: 120), from: Self.stranger)
+        #expect(member.takeNotices().contains { $0.contains("clock was set back by 120 s") })
+        try send(stream.packets(55..<60, ssrc: 8), from: Self.stranger)
+        #expect(member.numbers == Array(0..<10) + Array(55..<60))
+    }
 }

@@ -30,7 +30,7 @@ struct SignedStream {
     }
 
     /// `rtp(number)` for each of `numbers`, signed `age` seconds ago in runs of 32. With `payload`, that is encrypted.
-    func packets(_ numbers: Range<Int>, ssrc: UInt32 = 2, age: UInt32 = 0, payload: ((Int) -> [UInt8])? = nil)
+    func packets(_ numbers: Range<Int>, ssrc: UInt32 = 2, age: Int = 0, payload: ((Int) -> [UInt8])? = nil)
         -> [[UInt8]]
     {
         var signer = PacketSigner(pair, secret: payload == nil ? nil : secret)
@@ -44,7 +44,7 @@ struct SignedStream {
             packet.info.extendedSequence = Int64(number)
             run.append(packet)
             guard run.isFull || number == numbers.last else { continue }
-            signer.sign(&run, clock: SignedStream.now - age)
+            signer.sign(&run, clock: UInt32(Int(SignedStream.now) - age))
             while let packet = run.popFirst() { signed.append(Array(packet.unsafeBytes)) }
         }
         return signed
