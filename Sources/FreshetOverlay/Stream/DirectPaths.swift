@@ -98,7 +98,7 @@ package struct DirectPaths: ~Copyable {
             }
             flags.insert(.isFromNeighbour)
         } else if paths[path].selector.isChosen(sender, ssrc, arrival) {
-            if admission.candidates.isHolding { admission.candidates.dropHeld(counters: &context.counters) }
+            admission.noteSource(packet, header, from: id, &paths, counters: &context.counters)
         } else if isBetweenStreams, ssrc == intake.ssrc, header.isRetransmission, mark.read(header.ssrc) {
             context.counters.add(.duplicates)
             return nil
@@ -155,7 +155,7 @@ package struct DirectPaths: ~Copyable {
     ) -> Packet? {
         let (id, arrival) = (SourceID(path: 0, sender: sender, ssrc: SourceID.rawSSRC), packet.info.arrival)
         if paths[0].selector.isChosen(sender, id.ssrc, arrival) {
-            if admission.candidates.isHolding { admission.candidates.dropHeld(counters: &context.counters) }
+            admission.noteSource(packet, nil, from: id, &paths, counters: &context.counters)
         } else {
             let isTaken = admission.offer(packet, nil, from: id, &paths, context: &context)
             beginIfDue(&intake, context: &context)

@@ -39,6 +39,11 @@ package struct MisfitNotice {
         guard let header = RTPHeader(parsing: bytes) else {
             return "something that is no MPEG transport stream"
         }
+        if wantsRTP, header.hasTransportStreamType,
+            MisfitNotice.isTransportStream(bytes, from: header.headerByteCount)
+        {
+            return "RTP packets whose sequence numbers form no stream"
+        }
         if !wantsRTP, MisfitNotice.isTransportStream(bytes, from: header.headerByteCount) {
             return "RTP: take rtp:// instead of udp://"
         }

@@ -29,6 +29,8 @@ struct SourceAdmission: ~Copyable {
     private var suspect: Packet?
     private var suspectNumber: UInt16?
     private var misfit = MisfitNotice()
+    /// The source, while it is followed although too few of its packets have come to show a stream.
+    private var unproven: (id: SourceID, coherence: StreamCoherence)?
     private let configuration: StreamNode.Configuration
     private let output: any NodeOutput
 
@@ -103,11 +105,7 @@ struct SourceAdmission: ~Copyable {
         let (arrival, isTaken) = (packet.info.arrival, paths[id.path].selector.sender != nil)
         let isNew = candidates.index(of: id) == nil
         guard !isNew || isValid(packet.bytes, header) else {
-            if isTaken {
-                context.counters.add(.foreign)
-            } else {
-                dropMalformed(packet, from: id.sender, on: paths[id.path], context: &context)
-            }
+            drop(packet, from: id.sender, on: paths[id.path], context: &context)
             return false
         }
         if !isTaken { paths[id.path].lastArrival = arrival }
@@ -115,7 +113,12 @@ struct SourceAdmission: ~Copyable {
         let index = candidates.note(
             id, isRepair: header?.isRetransmission ?? false, arrival: arrival,
             hasSource: SourceFailover.source(of: paths) != nil, counters: &context.counters)
+        if failover.mayHearNoise { candidates.judge(packet.bytes, header, of: index) }
         let candidate = candidates.all[index]
+        if candidate.coherence.isNoise {
+            drop(packet, from: id.sender, on: paths[id.path], context: &context)
+            return false
+        }
         if let reason = failover.reason(for: candidate, holdLimit: candidates.capacity, paths, now: arrival) {
             if candidate.heldCount > 0 { candidates.hold(packet, of: index, context: &context) }
             follow(candidate, for: reason, &paths, context: &context)
@@ -135,6 +138,38 @@ struct SourceAdmission: ~Copyable {
         return false
     }
 
+    /// Counts a packet of a sender that has no stream.
+    private mutating func drop(
+        _ packet: borrowing Packet, from sender: PeerAddress, on path: borrowing DirectPath,
+        context: inout StageContext
+    ) {
+        guard path.selector.sender == nil else { return context.counters.add(.foreign) }
+        dropMalformed(packet, from: sender, on: path, context: &context)
+    }
+
+    /// The source has sent a packet, with `header` if it is RTP.
+    @inline(__always)
+    mutating func noteSource(
+        _ packet: borrowing Packet, _ header: RTPHeader?, from id: SourceID, _ paths: inout Paths,
+        counters: inout Counters
+    ) {
+        if candidates.isHolding { candidates.dropHeld(counters: &counters) }
+        if unproven != nil { judgeSource(packet.bytes, header, from: id, &paths) }
+    }
+
+    /// Gives up a source that turns out to be noise.
+    @inline(never)
+    private mutating func judgeSource(
+        _ bytes: RawSpan, _ header: RTPHeader?, from id: SourceID, _ paths: inout Paths
+    ) {
+        guard var source = unproven, source.id == id else { return }
+        source.coherence.note(bytes, header)
+        unproven = source.coherence.isProven || source.coherence.isNoise ? nil : source
+        guard source.coherence.isNoise else { return }
+        paths[id.path].forgetSource()
+        failover.hasHeardNoise = true
+    }
+
     /// Follows a sender whose packets are held, if a report or the source's silence has made it the source.
     mutating func review(_ paths: inout Paths, isDrained: Bool, context: inout StageContext) {
         for candidate in candidates.all.reversed() where candidate.heldCount > 0 {
@@ -148,7 +183,10 @@ struct SourceAdmission: ~Copyable {
 
     /// No more will come. If there has been no stream, the sender of the most packets has sent it.
     mutating func endProbation(_ paths: inout Paths, hadStream: Bool, context: inout StageContext) {
-        guard !hadStream, let best = candidates.all.max(by: { $0.heldCount < $1.heldCount }),
+        guard !hadStream,
+            let best = candidates.all.filter({ !$0.coherence.isNoise }).max(by: {
+                $0.heldCount < $1.heldCount
+            }),
             best.heldCount > 0
         else { return candidates.dropHeld(counters: &context.counters) }
         follow(best, for: .selected, &paths, context: &context)
@@ -169,6 +207,7 @@ struct SourceAdmission: ~Copyable {
         paths[id.path].selector.choose(
             id.sender, id.ssrc, candidate.lastArrival, isRepair: candidate.isRepair, since: first)
         candidates.release(id, counters: &context.counters)
+        unproven = failover.mayHearNoise && !candidate.coherence.isProven ? (id, StreamCoherence()) : nil
         for stray in candidates.all where stray.heldCount > 0 && former == nil {
             let count = stray.heldCount == 1 ? "1 stray packet" : "\(stray.heldCount) stray packets"
             context.report(.notice("dropped \(count) from \(output.describe(stray.id.sender))"))
@@ -248,7 +287,7 @@ struct SourceAdmission: ~Copyable {
 
 extension RTPHeader {
     /// True for the static payload type of MPEG-TS, and for the dynamic ones.
-    fileprivate var hasTransportStreamType: Bool {
+    var hasTransportStreamType: Bool {
         payloadType == RTPHeader.transportStreamPayloadType || payloadType >= 96
     }
 

@@ -35,6 +35,10 @@ struct SourceCandidates: ~Copyable {
         var steadySince: Instant
         /// The source has sent since this one began.
         var isConcurrent = false
+        var coherence = StreamCoherence()
+
+        /// The sender with the lowest rank is forgotten first.
+        var rank: (Int, Int) { (coherence.score, packetCount) }
     }
 
     /// A packet and its sender.
@@ -47,7 +51,7 @@ struct SourceCandidates: ~Copyable {
 
     /// The longest pause of a steady sender.
     static let pauseLimit = Nanoseconds.milliseconds(400)
-    /// The most newcomers in the table, and the most other senders. Beyond, the one that has sent least is forgotten.
+    /// The most newcomers in the table, and the most other senders. Beyond, the least coherent one is forgotten.
     private static let senderLimit = 8
 
     private(set) var all: [Candidate] = []
@@ -88,6 +92,11 @@ struct SourceCandidates: ~Copyable {
         return index
     }
 
+    /// Judges whether a packet of candidate `index` continues its others.
+    mutating func judge(_ bytes: RawSpan, _ header: RTPHeader?, of index: Int) {
+        all[index].coherence.note(bytes, header)
+    }
+
     /// Makes the entry for the first or second packet of `id`. At the second, the first moves to ``held``.
     private mutating func enter(
         _ id: SourceID, isRepair: Bool, arrival: Instant, hasSource: Bool, counters: inout Counters
@@ -106,14 +115,24 @@ struct SourceCandidates: ~Copyable {
             if hasSource, arrival - firstArrival > SourceSelector.silenceCeiling {
                 counters.add(.foreign)
             } else {
-                let isRepair = !id.isRaw && RTPHeader(parsing: first.packet.bytes)?.isRetransmission == true
-                candidate = Candidate(
-                    id: id, isRepair: isRepair, isNewcomer: false, packetCount: 1, heldCount: 1,
-                    firstArrival: firstArrival, lastArrival: firstArrival, steadySince: firstArrival)
+                candidate = SourceCandidates.candidate(id, holding: first.packet)
                 insert(first, counters: &counters)
             }
         }
         all.append(candidate)
+    }
+
+    /// The entry of a sender that is no longer a newcomer, and whose `first` packet is held.
+    private static func candidate(_ id: SourceID, holding first: borrowing Packet) -> Candidate {
+        let arrival = first.info.arrival
+        let bytes = first.bytes
+        let header = id.isRaw ? nil : RTPHeader(parsing: bytes)
+        var candidate = Candidate(
+            id: id, isRepair: header?.isRetransmission == true, isNewcomer: false, packetCount: 1,
+            heldCount: 1,
+            firstArrival: arrival, lastArrival: arrival, steadySince: arrival)
+        candidate.coherence.note(bytes, header)
+        return candidate
     }
 
     /// Keeps the newcomers, or the other senders, within their limit when one more is added.
@@ -122,7 +141,7 @@ struct SourceCandidates: ~Copyable {
         var least: Candidate?
         for candidate in all where candidate.isNewcomer == isNewcomer {
             count += 1
-            if candidate.packetCount < least?.packetCount ?? .max { least = candidate }
+            if candidate.rank < least?.rank ?? (.max, .max) { least = candidate }
         }
         if count >= SourceCandidates.senderLimit { forget(counters: &counters) { $0.id == least?.id } }
     }

@@ -39,8 +39,8 @@ struct SourceFailover {
     let keepsStandby: Bool
     private let probation: Int
     /// One packet may be noise: no tree names the source, and no signature proves it.
-    private let mayHearNoise: Bool
-    private var hasHeardNoise = false
+    let mayHearNoise: Bool
+    var hasHeardNoise = false
     private var tentativeUntil: Instant?
     /// The source that was replaced, when, and whether by a standby.
     private var primary: (id: SourceID, lostAt: Instant, hadStandby: Bool)?
@@ -112,7 +112,8 @@ struct SourceFailover {
 
     /// True for a sender that runs beside the source, and could take over now.
     func isStandby(_ candidate: Candidate, now: Instant) -> Bool {
-        keepsStandby && now - candidate.lastArrival <= SourceCandidates.pauseLimit
+        keepsStandby && candidate.coherence.isCoherent
+            && now - candidate.lastArrival <= SourceCandidates.pauseLimit
             && candidate.lastArrival - candidate.steadySince >= SourceFailover.takeoverTimeout
     }
 
@@ -129,9 +130,10 @@ struct SourceFailover {
         if primary?.hadStandby != true { primary = (source, now, candidate.isConcurrent) }
     }
 
-    /// True after enough packets, or after a sender report that names the sender's stream. `isKnown` says that its SSRC is
-    /// that of the source, or of the one before.
+    /// True for a coherent sender after enough packets, or after a sender report that names its stream. `isKnown` says
+    /// that its SSRC is that of the source, or of the one before.
     private func hasPassed(_ candidate: Candidate, _ path: borrowing DirectPath, isKnown: Bool) -> Bool {
+        guard isKnown || candidate.coherence.isCoherent else { return false }
         let slow = SourceFailover.slowProbation
         let leastCount = hasHeardNoise && !isKnown ? 2 : 1
         if candidate.packetCount >= max(probation, leastCount) { return true }

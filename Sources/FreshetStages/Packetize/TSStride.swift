@@ -48,7 +48,8 @@ package enum TSStride: Int, CaseIterable, Sendable {
     /// Where the sync byte stands in a whole packet.
     var syncOffset: Int { self == .timestamped ? 4 : 0 }
 
-    func hasSyncBytes(_ bytes: RawSpan, from first: Int) -> Bool {
+    /// True when every packet of `bytes` has its sync byte, if the first one is at `first`.
+    package func hasSyncBytes(_ bytes: RawSpan, from first: Int) -> Bool {
         for offset in Swift.stride(from: first, to: bytes.byteCount, by: rawValue)
         where bytes.uint8(at: offset) != TSPacket.syncByte {
             return false
