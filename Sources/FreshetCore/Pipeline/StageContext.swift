@@ -48,6 +48,8 @@ public struct StageContext: ~Copyable {
     public var random: PRNG
     /// Reports waiting for the control plane; a full ring drops new ones.
     public var events = FixedRing<StageEvent>(capacity: 64)
+    /// Lines for a person at a terminal about what goes as it should, such as where the stage sends. Logs leave them out.
+    package var statusLines: [String] = []
     /// True while the stage's own descriptor (``Stage/pollDescriptor``) may have something to read; a stage
     /// that has read it dry sets it to false and is called again when there is more.
     public var isReadable = false
@@ -65,6 +67,8 @@ public struct StageContext: ~Copyable {
     public var mayHandAhead = false
     /// Set by the engine: what follows this source takes no coded frames. A source that has nothing else must fail.
     public var refusesSamples = false
+    /// With ``refusesSamples``: which stages to add so that coded frames are taken.
+    package var samplesAdvice = ""
     /// Set by the engine: so long this source's packets may stay in its output before the later stages run, since those are
     /// in no hurry; zero: not at all.
     public var gatherInterval = Nanoseconds.zero

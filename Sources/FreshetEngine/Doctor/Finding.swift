@@ -14,7 +14,8 @@ package struct Finding: Equatable, Sendable {
     enum Cause: Sendable {
         case noRoute, interfaceDown, cannotListen, wrongInterface, wrongSource, wrongPort, reversePathFilter
         case firewall, silence, noQuerier, ttl, buffer, mtu, twoSenders, signature, loss, unprivileged
-        case unknownHost, unreachable, wrongPin, refused, noStream, udpBlocked, nat, damage, timing
+        case unknownHost, unreachable, wrongPin, refused, noStream, udpBlocked, nat, damage, timing,
+            sharedMembership
     }
 
     /// How much it matters.

@@ -263,7 +263,7 @@ struct StreamDiagnosis {
                     + (url.address.isAny ? "this host, port \(port)" : "\(url.address)")
             )
         ]
-        found += [hopLimit, seen.hasCapture ? noQuerier : nil].compactMap { $0 }
+        found += [sharedMembership, hopLimit, seen.hasCapture ? noQuerier : nil].compactMap { $0 }
         if let link = interface(seen.chosen), link.mtu < 1358 + headerByteCount {
             found.append(
                 .warning(
@@ -317,6 +317,16 @@ struct StreamDiagnosis {
         return .problem(
             .wrongPort, "the group arrives on \(flow.interface) at another port: \(flow.port), not \(port)",
             "use '\(url.scheme.rawValue)://\(url.address.with(port: flow.port))?interface=\(flow.interface)'")
+    }
+
+    private var sharedMembership: Finding? {
+        guard seen.isHeldElsewhere else { return nil }
+        return .warning(
+            .sharedMembership,
+            "another process of this host holds the group, so joining it sends no \(queryProtocol) report",
+            "stop all its receivers here and check again; "
+                + "if it then arrives, enable a querier and allow incoming \(queryProtocol)"
+        )
     }
 
     private var hopLimit: Finding? {

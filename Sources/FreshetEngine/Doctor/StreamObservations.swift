@@ -38,6 +38,8 @@ struct StreamObservations {
     var chosen: String?
     /// Why a receiver cannot listen there.
     var listenFailure: SystemCallError?
+    /// Another process is in the group on that interface, so joining has sent no report.
+    var isHeldElsewhere = false
     /// How long the probe listened.
     var duration = Nanoseconds.zero
     /// What a receiver gets.

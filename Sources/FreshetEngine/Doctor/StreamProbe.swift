@@ -101,6 +101,7 @@ final class StreamProbe {
                 url.address, interface: seen.chosen ?? url.interface, source: url.source,
                 bufferByteCount: max(seen.bufferByteCount, url.bufferByteCount ?? 0))
             seen.bufferByteCount = listening.bufferByteCount
+            seen.isHeldElsewhere = listening.membership?.isHeldElsewhere ?? false
             listeners.append(Listener(listening, at: url.address, interface: nil))
             return true
         } catch {

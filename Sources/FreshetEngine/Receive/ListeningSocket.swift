@@ -3,7 +3,7 @@ internal import FreshetNet
 /// A bound socket, and its membership when it listens to a group.
 struct ListeningSocket: ~Copyable {
     let socket: UDPSocket
-    private var membership: MulticastMembership?
+    private(set) var membership: MulticastMembership?
     /// The interface that it speaks to groups by; `nil`: as the routes say.
     private let speakingInterface: String?
     /// Bytes of receive buffer that the system gave.

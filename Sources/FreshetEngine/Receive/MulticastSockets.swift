@@ -49,6 +49,7 @@ final class MulticastSockets {
         let joined = try ListeningSocket(
             address, interface: interface, source: source.map { SocketAddress($0) },
             bufferByteCount: MulticastSockets.bufferByteCount)
+        if port != .islandControl { joined.membership?.renewGroup() }
         let socket = NodeSocket(.multicast(port), joined, at: address)
         listening.insert(socket, at: port == .islandControl ? 0 : listening.count)
         unwatched.append(socket)

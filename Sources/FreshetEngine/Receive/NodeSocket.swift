@@ -20,6 +20,8 @@ final class NodeSocket {
     @exclusivity(unchecked) var replies = ReplyAddresses()
     /// Splits the large datagrams of a direct path.
     @exclusivity(unchecked) var splitter: DatagramSplitter?
+    /// Set for a socket that receives media from a group.
+    private let activity: MembershipActivity?
     /// Where it listens.
     let address: SocketAddress
 
@@ -27,6 +29,7 @@ final class NodeSocket {
     init(_ port: NodePort, _ listening: consuming ListeningSocket, at address: SocketAddress) {
         self.port = port
         self.address = address
+        activity = port.carriesMedia ? listening.membership?.activity : nil
         self.listening = listening
         scope = address.scope
         reader = DatagramReader(capacity: port.carriesMedia ? 32 : 0)
@@ -119,6 +122,7 @@ final class NodeSocket {
             // With the pool used up, fewer were asked for: the socket may hold more.
             if count < wanted, context.pool.freeCount > 0 { isReadable = false }
             if count == 0, isReadable { context.counters.add(.poolExhausted) }
+            activity?.noteMedia(at: context.now)
             return count > 0
         // The error of an earlier datagram, or a signal: what waits is still there.
         case .failure(.connectionRefused), .failure(.networkUnreachable), .failure(.interrupted): break

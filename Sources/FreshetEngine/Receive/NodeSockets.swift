@@ -39,7 +39,8 @@ final class NodeSockets: NodeOutput {
         _ url: StreamURL, path: Int, _ options: ReceiveOptions, context: inout StageContext
     ) throws(SystemCallError) -> DirectPath.Configuration {
         let media = try listen(.media(path), at: url.address, of: url, options)
-        silence.add(url, path: path, options) { [weak media] in media?.listening.interfaceIndex ?? 0 }
+        silence.add(url, path: path, options) { [weak media] in media?.listening.membership }
+        if let place = silence.place(of: path) { context.statusLines.append("waiting for \(place)") }
         let byteCount = media.listening.bufferByteCount
         if byteCount < options.bufferByteCount {
             context.report(
@@ -155,7 +156,7 @@ final class NodeSockets: NodeOutput {
     /// Counts and reports what the kernel refused to send, and says where a silent group is joined.
     @inline(__always)
     func report(context: inout StageContext) {
-        if let notice = silence.takeNotice() { context.report(.notice(notice)) }
+        while let notice = silence.takeNotice() { context.report(.notice(notice)) }
         if failures.count == countedFailures { return }
         context.counters.add(.sendErrors, failures.count - countedFailures)
         countedFailures = failures.count
@@ -214,10 +215,11 @@ final class NodeSockets: NodeOutput {
     func reconnect() -> Bool { channel?.reopen() ?? false }
 
     func rejoin(path: Int) {
-        if tree == nil { silence.note(path) }
+        if tree == nil { silence.note(path, now: MonotonicClock.now) }
         for socket in all where [.media(path), .control(path), .fec(path)].contains(socket.port) {
             socket.rejoin()
         }
+        all.first { $0.port == .media(path) }?.listening.membership?.renewGroup()
     }
 
     func open(_ port: MulticastPort, group: PeerAddress, source: PeerAddress?) -> String? {

@@ -60,6 +60,9 @@ final class ReceiverSockets: ReceiverHost {
         case .tree(let url, let arguments):
             if places[stream] == nil, let address = try resolve(url) { places[stream] = (url, address) }
             guard let place = places[stream] else { return nil }
+            if !isReplaced {
+                context.statusLines.append("waiting for the stream \(url.name) of \(place.address)")
+            }
             plan = try treePlan(place.url, arguments, coordinator: place.address, context: &context)
         }
         plan.request = request

@@ -45,9 +45,6 @@ final class ControlPort {
         try listening.socket.setUnicastInterface(interface, receivesNothing: false)
     }
 
-    /// Joins the group again, where there is one.
-    func rejoin() { _ = listening.rejoin() }
-
     /// Joins again where the membership has gone, and speaks by the interface that has the name now.
     func confirm() { _ = listening.confirm() }
 }

@@ -1,3 +1,4 @@
+import FreshetCore
 import CLinux
 
 /// A socket's membership of a group on one interface, from any source or from one (RFC 3678). Ends with the
@@ -16,6 +17,8 @@ public struct MulticastMembership: Sendable {
     public private(set) var interfaceIndex: UInt32 = 0
     /// True while the kernel holds the membership, as far as we know.
     public private(set) var isJoined = false
+    /// Keeps ``renewGroup()`` of other sockets from interrupting a stream.
+    package let activity = MembershipActivity()
 
     /// A membership not taken up yet.
     public init(
@@ -32,10 +35,11 @@ public struct MulticastMembership: Sendable {
     public mutating func join(_ socket: borrowing UDPSocket) throws(SystemCallError) {
         interfaceIndex = 0
         if let interfaceName { interfaceIndex = try NetworkInterface.named(interfaceName).index }
-        try change(socket, isJoin: true)
+        try change(socket.number, isJoin: true)
         isJoined = true
         if interfaceName == nil { learnInterface(socket) }
-        block(socket)
+        block(socket.number)
+        MembershipTable.add(self, of: socket.number)
     }
 
     /// Finds out which interface the system chose: when the route leads elsewhere later, a second membership would bring
@@ -43,10 +47,10 @@ public struct MulticastMembership: Sendable {
     private mutating func learnInterface(_ socket: borrowing UDPSocket) {
         guard let likely = (try? Route(to: group))?.interfaceIndex, likely != 0 else { return }
         interfaceIndex = likely
-        do { try change(socket, isJoin: true) } catch {
+        do { try change(socket.number, isJoin: true) } catch {
             if MulticastMembership.isHeld(error) { return }
         }
-        try? change(socket, isJoin: false)
+        try? change(socket.number, isJoin: false)
         interfaceIndex = 0
     }
 
@@ -58,12 +62,22 @@ public struct MulticastMembership: Sendable {
 
     /// Leaves; routers stop the flow when nobody else listens.
     public mutating func leave(_ socket: borrowing UDPSocket) {
-        try? change(socket, isJoin: false)
+        MembershipTable.remove(self, of: socket.number)
+        try? change(socket.number, isJoin: false)
         isJoined = false
     }
 
-    /// Leaves and joins again, so that a new report goes to the routers: repairs a membership that a switch
-    /// forgot or that went with its interface. False when the interface is not there now.
+    /// Makes the host send a report although other sockets of this process are in the group too.
+    package func renewGroup() { MembershipTable.renew(self, now: MonotonicClock.now) }
+
+    /// True when another process is in the group on an interface other than loopback. Joining then sends no report.
+    package var isHeldElsewhere: Bool {
+        NetworkInterface.numbered(interfaceIndex)?.isLoopback == false
+            && MembershipTable.isHeldElsewhere(self)
+    }
+
+    /// Leaves and joins again, on the interface that has the name or the route now. That sends a report if no other
+    /// socket is in the group. False when the interface is not there now.
     public mutating func rejoin(_ socket: borrowing UDPSocket) -> Bool {
         leave(socket)
         return (try? join(socket)) != nil
@@ -78,12 +92,13 @@ public struct MulticastMembership: Sendable {
         } else if !isJoined || interfaceIndex != 0 && !isInterfaceUp {
             return rejoin(socket)
         }
-        do { try change(socket, isJoin: true) } catch {
+        do { try change(socket.number, isJoin: true) } catch {
             isJoined = MulticastMembership.isHeld(error)
             return isJoined
         }
         isJoined = true
-        block(socket)
+        block(socket.number)
+        MembershipTable.add(self, of: socket.number)
         return true
     }
 
@@ -92,18 +107,14 @@ public struct MulticastMembership: Sendable {
     }
 
     /// Where the kernel cannot, more comes than was wanted.
-    private func block(_ socket: borrowing UDPSocket) {
+    func block(_ number: Int32) {
         guard var blocked = blockedSource?.raw else { return }
         var group = group.raw
-        let number = socket.number
         _ = systemCall { clinux_block_source(number, &group, &blocked, interfaceIndex) }
     }
 
-    private func change(
-        _ socket: borrowing UDPSocket, isJoin: Bool
-    ) throws(SystemCallError) {
+    func change(_ number: Int32, isJoin: Bool) throws(SystemCallError) {
         var group = group.raw
-        let number = socket.number
         let place = interfaceName.map { " on \($0)" } ?? ""
         let origin = source.map { " from \($0.host)" } ?? ""
         if var source = source?.raw {

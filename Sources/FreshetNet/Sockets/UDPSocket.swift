@@ -8,14 +8,16 @@ public struct UDPSocket: ~Copyable {
 
     /// A socket bound to nothing.
     public init(_ family: SocketAddress.Family) throws(SystemCallError) {
+        let number = try check("cannot open a UDP socket") { clinux_udp_socket(family.code) }
         self.family = family
-        descriptor = Descriptor(
-            taking: try check("cannot open a UDP socket") { clinux_udp_socket(family.code) })
+        descriptor = Descriptor(taking: number)
         // An IPv6 socket takes IPv6 only: the same port over IPv4 is another stream's.
         if family == .ipv6 { _ = clinux_only_ipv6(descriptor.number) }
         // Path MTU discovery costs the first packets, and all of them where a firewall drops ICMP (RFC 2923 §2.1).
         _ = clinux_allow_fragments(descriptor.number, family.code)
     }
+
+    deinit { MembershipTable.removeAll(of: descriptor.number) }
 
     /// The descriptor to watch.
     public var number: Int32 { descriptor.number }
