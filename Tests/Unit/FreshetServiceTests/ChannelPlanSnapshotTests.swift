@@ -63,4 +63,19 @@ func channelStages(_ settings: String) throws -> [PlannedStage] {
         let error = #expect(throws: PipelineError.self) { try stages(of: entry[0]) }
         #expect("refused: " + (error?.message ?? "") == entry[1])
     }
+
+    @Test(
+        arguments: [
+            ([], "auto", ""), ([("fec", "on")], "on", ""), ([("fec", "rlc:10%")], "auto", "rlc:10%"),
+            ([("receive-fec", "on"), ("fec", "rlc:10%")], "on", "rlc:10%"),
+            ([("receive-fec", "off")], "off", ""),
+        ] as [([(String, String)], String, String)])
+    func `a relay decodes FEC, sends it, or does both`(
+        options: [(String, String)], received: String, sent: String
+    ) throws {
+        let stages = try commandStages(
+            "relay", [("source", "rtp://127.0.0.1:6000"), ("to", "rtp://239.1.1.1:5004")] + options)
+        #expect(stages.first?.arguments.text("fec") == received)
+        #expect(stages.last?.arguments.isGiven("fec") == !sent.isEmpty)
+    }
 }
