@@ -39,7 +39,8 @@ package struct PipelineWarnings {
             for claim in PortClaim.all(of: stage) { add(claim, of: owner) }
             found +=
                 missingFiles(of: stage) + unknownNames(of: stage)
-                + [shortKeep(of: stage), TLSFiles.problem(of: stage)].compactMap { $0 }
+                + [shortKeep(of: stage), ExecPorts.warning(for: stage), TLSFiles.problem(of: stage)]
+                .compactMap { $0 }
             found += sharedGroups(of: stage, owner: owner)
             let folder = stage.text(ifAny: "cache")
             if !folder.isEmpty,

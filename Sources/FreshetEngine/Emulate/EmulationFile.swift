@@ -201,6 +201,9 @@ public enum EmulationFile {
         guard let value = object[name] else {
             throw .usage("the key '\(name)' is missing", at: object.location)
         }
+        if value.isBoolean {
+            throw .usage("\(name) must be text or a number, not a boolean", at: value.location)
+        }
         return try scalar(value, name)
     }
 

@@ -14,6 +14,8 @@ struct ExecCommand {
 
     private let command: String
     private let isFramed: Bool
+    /// The program is not declared to read RTP, and no warning has said that it gets some.
+    private var warnsOfRTP: Bool
     /// The program, while it runs.
     private(set) var program: ChildProgram?
 
@@ -21,12 +23,22 @@ struct ExecCommand {
     init(_ arguments: StageArguments) throws(StageError) {
         command = arguments.text("command")
         isFramed = arguments.text("mode") == "packets"
+        warnsOfRTP = arguments.has("takes") && arguments.text("takes") != "rtp"
         _ = try CommandLineWords.split(command)
     }
 
     /// Starts the program with pipes to its standard input, from its output, or both.
     mutating func start(input: Bool, output: Bool) throws(StageError) {
         program = try ChildProgram(command, input: input, output: output, isFramed: isFramed)
+    }
+
+    /// Writes to the program as far as its pipe allows.
+    mutating func write(_ input: inout PacketBatch, context: inout StageContext) {
+        if warnsOfRTP, !input.isEmpty, input[0].info.headerByteCount > 0 {
+            warnsOfRTP = false
+            context.report(.notice(ExecPorts.rtpWarning))
+        }
+        program?.write(&input, context: &context)
     }
 
     /// True when the program is gone; throws what it ended with, when that was an error.
@@ -65,8 +77,13 @@ public struct ExecStage: Stage, ~Copyable {
         StageDescriptor(
             name: "exec", summary: "filters the stream through a program",
             takes: [.transportStream, .rtp, .bytes], gives: [.transportStream, .bytes],
-            parameters: ExecCommand.parameters,
+            parameters: ExecCommand.parameters + [ExecPorts.takesParameter, ExecPorts.givesParameter],
             example: "demux input=media/clip.ts ! exec command='cat' ! record output=copy.ts")
+    }
+
+    /// What the program is declared to write.
+    public static func output(of input: PortKinds, arguments: StageArguments) -> PortKinds {
+        ExecPorts.output(arguments)
     }
 
     /// Starts the program.
@@ -79,7 +96,7 @@ public struct ExecStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        child.program?.write(&input, context: &context)
+        child.write(&input, context: &context)
         try child.program?.read(into: &output, context: &context)
         try child.endWithProgram(&input, context: &context)
     }
@@ -110,8 +127,14 @@ public struct ExecSourceStage: Stage, ~Copyable {
     public static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "exec-source", summary: "reads a program's standard output", takes: .none,
-            gives: [.transportStream, .bytes], parameters: ExecCommand.parameters,
+            gives: [.transportStream, .bytes],
+            parameters: ExecCommand.parameters + [ExecPorts.givesParameter],
             example: "exec-source command='cat media/clip.ts' ! record output=copy.ts")
+    }
+
+    /// What the program is declared to write.
+    public static func output(of input: PortKinds, arguments: StageArguments) -> PortKinds {
+        ExecPorts.output(arguments)
     }
 
     /// Starts the program.
@@ -149,7 +172,8 @@ public struct ExecSinkStage: Stage, ~Copyable {
     public static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "exec-sink", summary: "writes to a program's standard input",
-            takes: [.transportStream, .rtp, .bytes], gives: .none, parameters: ExecCommand.parameters,
+            takes: [.transportStream, .rtp, .bytes], gives: .none,
+            parameters: ExecCommand.parameters + [ExecPorts.takesParameter],
             example: "demux input=media/clip.ts ! exec-sink command='ffprobe -i -'")
     }
 
@@ -162,7 +186,7 @@ public struct ExecSinkStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        child.program?.write(&input, context: &context)
+        child.write(&input, context: &context)
         try child.endWithProgram(&input, context: &context)
     }
 

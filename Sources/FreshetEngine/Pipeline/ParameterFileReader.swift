@@ -150,6 +150,7 @@ enum ParameterFileReader {
         // An empty token would count as left out, and open the stream to everybody.
         let isToken = ["token", "source-token", "token-file"].contains(parameter.name)
         details.allowsEmpty = try value["allowEmpty"]?.flag("allowEmpty") ?? !isToken
+        details.hasBooleanDefault = value["default"]?.isBoolean == true
         details.isSplit = try value["split"]?.flag("split") ?? false
         return details
     }

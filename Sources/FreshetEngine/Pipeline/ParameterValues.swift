@@ -14,12 +14,15 @@ struct ParameterValues {
     /// Each parameter's values; none for an empty one.
     private var values: [String: [Value]] = [:]
     private var givenNames: Set<String> = []
+    /// The parameters that were given an empty value, as by a shell variable that is not set.
+    private(set) var emptyNames: Set<String> = []
 
     /// Reads `given`. A list parameter collects its values; for any other the last one counts.
     init(of pipeline: PipelineDescription, given: [(name: String, text: String)]) throws(PipelineError) {
         self.pipeline = pipeline
         parameters = Dictionary(pipeline.parameters.map { ($0.name, $0) }) { first, _ in first }
         for (name, text) in given { try set(name, text) }
+        emptyNames = Set(values.filter(\.value.isEmpty).keys)
         givenNames = Set(values.filter { $0.value.contains { $0.parsed != .flag(false) } }.keys)
         var queries: [String: [String: [String]]] = [:]
         for (name, url) in pipeline.queryParameters where values[name] == nil {
@@ -95,6 +98,12 @@ struct ParameterValues {
     subscript(name: String) -> [Value]? {
         get { values[name] }
         set { values[name] = newValue }
+    }
+
+    /// True when the value of `name` was written as a boolean.
+    func isBoolean(_ name: String) -> Bool {
+        guard let details = pipeline.details[name] else { return false }
+        return isGiven(name) ? details.isGivenAsBoolean : details.hasBooleanDefault
     }
 
     /// True when `name` is a list parameter.

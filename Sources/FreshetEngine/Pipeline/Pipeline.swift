@@ -86,6 +86,11 @@ extension [PlannedStage] {
 
 /// Checks stages against a registry, and plugs against each other.
 struct PipelinePlanner {
+    /// The stages and text parameters that give a meaning to a boolean.
+    private static let booleanTexts = [
+        ["demux", "loop", "true"], ["demux", "loop", "false"], ["announce", "title", "true"],
+    ]
+
     let registry: StageRegistry
     /// Flags that are set on every stage that has them.
     let flags: [String]
@@ -95,7 +100,7 @@ struct PipelinePlanner {
         var planned: [PlannedStage] = []
         var flowing = fed
         for (index, node) in nodes.enumerated() {
-            let stage = try plan(node, previous: planned.last, fed: flowing, isFirst: index == 0)
+            let stage = try plan(node, after: planned, fed: flowing)
             let isLast = index == nodes.count - 1
             if isLast && !stage.output.isEmpty {
                 throw .usage(
@@ -118,14 +123,15 @@ struct PipelinePlanner {
     }
 
     private func plan(
-        _ node: StageNode, previous: PlannedStage?, fed: PortKinds?, isFirst: Bool
+        _ node: StageNode, after earlier: [PlannedStage], fed: PortKinds?
     ) throws(PipelineError) -> PlannedStage {
         guard let kind = registry[node.name] else {
             let hint =
                 registry.nearest(to: node.name).map { "; did you mean \($0)?" } ?? "; see 'freshet stages'"
             throw .usage("there is no stage '\(node.name)'\(hint)", at: node.location)
         }
-        let input = try flow(into: kind.descriptor, at: node, from: previous, fed: fed)
+        let input = try flow(
+            into: ExecPorts.narrowing(kind.descriptor, by: node), at: node, after: earlier, fed: fed)
         var texts = PipelinePlanner.texts(node, kind.descriptor)
         for flag in flags where kind.descriptor.parameter(flag)?.kind == .flag {
             texts.removeAll { $0.name == flag }
@@ -149,7 +155,7 @@ struct PipelinePlanner {
     }
 
     private func flow(
-        into descriptor: StageDescriptor, at node: StageNode, from previous: PlannedStage?, fed: PortKinds?
+        into descriptor: StageDescriptor, at node: StageNode, after earlier: [PlannedStage], fed: PortKinds?
     ) throws(PipelineError) -> PortKinds {
         guard let fed else {
             if !descriptor.takes.isEmpty {
@@ -162,12 +168,9 @@ struct PipelinePlanner {
         }
         let flowing = fed.flowing(into: descriptor.takes)
         if !flowing.isEmpty { return flowing }
-        let giver = previous?.kind.descriptor.name ?? "tee"
-        let between = registry.kinds.map(\.descriptor).first {
-            !fed.flowing(into: $0.takes).isEmpty && $0.takes != $0.gives
-                && !$0.gives.flowing(into: descriptor.takes).isEmpty
-        }
-        let hint = between.map { "; put \($0.name) between them" } ?? ""
+        let giver = earlier.last?.name ?? "tee"
+        let between = PortAdvice.stages(from: fed, to: descriptor, before: earlier.map(\.name))
+        let hint = between.map { "; put \($0) between them" } ?? ""
         let takes = descriptor.takes.isEmpty ? "takes nothing" : "takes \(descriptor.takes)"
         throw .usage("\(giver) gives \(fed) but \(descriptor.name) \(takes)\(hint)", at: node.location)
     }
@@ -178,7 +181,10 @@ struct PipelinePlanner {
             guard let items = argument.items, descriptor.parameter(argument.name)?.isList == true else {
                 return [argument]
             }
-            return items.map { StageArgumentText(name: argument.name, text: $0, location: argument.location) }
+            return items.map {
+                StageArgumentText(
+                    name: argument.name, text: $0, location: argument.location, isBoolean: argument.isBoolean)
+            }
         }
     }
 
@@ -199,7 +205,14 @@ struct PipelinePlanner {
             if !parameter.isList, !seen.insert(argument.name).inserted {
                 throw .usage("\(argument.name) is given twice", at: argument.location)
             }
-            // An empty `$name` has left the argument out by now. One that is written empty would turn encryption off.
+            if argument.isBoolean, parameter.kind == .text,
+                !PipelinePlanner.booleanTexts.contains([node.name, argument.name, argument.text])
+            {
+                throw .usage(
+                    "\(node.name): \(argument.name) must be text, not true or false; give it a value or leave it out",
+                    at: argument.location)
+            }
+            // An empty value would turn encryption off.
             if argument.name == "secret-file", argument.text.isEmpty {
                 throw .usage(
                     "\(node.name): secret-file is empty; give it a value or leave it out",

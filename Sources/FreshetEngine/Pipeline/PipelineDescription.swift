@@ -54,6 +54,9 @@ package struct ParameterDetails: Sendable {
     package var isLocation = false
     /// An empty value is accepted.
     package var allowsEmpty = true
+    /// Its default was written as `true` or `false` without quotes; and the same for the value that a service file gives.
+    var hasBooleanDefault = false
+    package var isGivenAsBoolean = false
     /// A list's value with commas or spaces is several values.
     var isSplit = false
     /// The value when the option stands without one on the command line.
@@ -122,6 +125,8 @@ public struct StageArgumentText: Sendable {
     public var location: SourceLocation
     /// The separate values, when `text` is a list joined by commas.
     var items: [String]?
+    /// The value was written as `true` or `false` without quotes, so it is no name.
+    var isBoolean = false
 }
 
 /// `{ when: …, each: "name", stages: … }`.

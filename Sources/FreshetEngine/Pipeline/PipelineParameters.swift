@@ -167,12 +167,20 @@ private struct StageResolver {
     {
         var filled: [StageArgumentText] = []
         for var argument in arguments {
-            let hadName = argument.text.contains("$")
+            var isKept = !argument.text.contains("$")
+            switch binding(of: argument.text) {
+            case .parameter(let name)?:
+                argument.isBoolean = values.isBoolean(name)
+                // Left out, it would turn encryption off. The planner refuses it.
+                isKept = argument.name == "secret-file" && values.emptyNames.contains(name)
+            case .fixed(let text)?: argument.isBoolean = text == "true" || text == "false"
+            case nil: break
+            }
             var items: [String] = []
             for item in argument.items ?? [argument.text] { items += try texts(item, at: argument.location) }
             argument.text = items.joined(separator: ",")
             argument.items = items.count > 1 ? items : nil
-            if !hadName || !argument.text.isEmpty { filled.append(argument) }
+            if isKept || !argument.text.isEmpty { filled.append(argument) }
         }
         return filled
     }
@@ -181,10 +189,16 @@ private struct StageResolver {
     private mutating func texts(_ text: String, at location: SourceLocation) throws(PipelineError) -> [String]
     {
         let replaced = try replace(text, at: location)
-        guard text.first == "$" else { return [replaced] }
+        guard case .parameter(let name)? = binding(of: text), values.isList(name) else { return [replaced] }
+        return values[name]?.map(\.text) ?? []
+    }
+
+    /// What `text` stands for, if it is only a `$name`.
+    private func binding(of text: String) -> PartScope.Binding? {
+        guard text.first == "$" else { return nil }
         var rest = text.dropFirst()
-        guard case .parameter(let name) = scope[StageResolver.takeName(&rest)] else { return [replaced] }
-        return rest.isEmpty && values.isList(name) ? values[name]?.map(\.text) ?? [] : [replaced]
+        let name = StageResolver.takeName(&rest)
+        return rest.isEmpty ? scope[name] : nil
     }
 
     private mutating func replace(_ text: String, at location: SourceLocation) throws(PipelineError) -> String

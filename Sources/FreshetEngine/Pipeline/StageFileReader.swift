@@ -101,7 +101,7 @@ struct StageFileReader {
         let items = try member.value.texts(member.name).filter { !$0.isEmpty }
         return StageArgumentText(
             name: member.name, text: items.joined(separator: ","), location: member.location,
-            items: items.count > 1 ? items : nil)
+            items: items.count > 1 ? items : nil, isBoolean: member.value.items.contains(where: \.isBoolean))
     }
 
     private func branches(_ member: JSON5Member) throws(PipelineError) -> [[StageNode]] {

@@ -111,8 +111,9 @@ struct EngineBuilder {
             if let inlet { steps.append(step(inlet, pool)) }
             inlet = nil
             for stage in segment { steps.append(try make(stage, pool)) }
-            if hasOwnSource {
-                steps[0].stage.context.refusesSamples = !EngineBuilder.takesSamples(stages.dropFirst())
+            if hasOwnSource, let advice = PortAdvice.forSamples(stages.dropFirst()) {
+                steps[0].stage.context.refusesSamples = true
+                steps[0].stage.context.samplesAdvice = advice
             }
             if let next = rest.first {
                 let ring = try ring(followsSource: hasOwnSource)
@@ -151,16 +152,6 @@ struct EngineBuilder {
 
     private static func keepsTime(_ stages: [PlannedStage]) -> Bool {
         stages.contains { $0.kind.keepsTime($0.arguments) || $0.branches.contains(where: keepsTime) }
-    }
-
-    /// True when coded frames can flow into the first of `stages`, and further where it hands them on.
-    private static func takesSamples(_ stages: ArraySlice<PlannedStage>) -> Bool {
-        guard let first = stages.first else { return true }
-        guard first.kind.descriptor.takes.contains(.samples),
-            first.branches.allSatisfy({ takesSamples($0[...]) })
-        else { return false }
-        let handsOn = first.kind.output(.samples, first.arguments).contains(.samples)
-        return !handsOn || takesSamples(stages.dropFirst())
     }
 
     /// How many packets `stages` may hold back; those that wait in front of branches do so for each.

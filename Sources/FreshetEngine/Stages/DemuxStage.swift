@@ -147,7 +147,7 @@ public struct DemuxStage: Stage, ~Copyable {
         let hasMore = try medium.read(into: &output, context: &context)
         if context.refusesSamples, !output.isEmpty, output[0].unsafeAttachment != nil {
             output.removeAll()
-            throw .usage("demux: the input is not a transport stream; put packetize (or remux) behind demux")
+            throw .usage("demux: the input is not a transport stream; \(context.samplesAdvice)")
         }
         isIdle = medium.isIdle
         if !hasMore || context.isStopping {

@@ -35,7 +35,7 @@ public final class Recorder {
         package var keepsExisting = false
         /// Which files may be written and deleted.
         package var fileRule = FileRule.unrestricted
-        /// Gets each file when it is complete, on the stage's thread.
+        /// Gets each file when it is complete, on the stage's thread. Without it, a status line names the file.
         package var onComplete: (@Sendable (RecordedFile) -> Void)?
 
         /// Is called after each write to a file, on any thread.
@@ -211,7 +211,11 @@ public final class Recorder {
     /// Reports the notices that have gathered, and asks for the end when the recording is complete.
     public func report(context: inout StageContext) {
         for file in board.takeFiles() {
-            options.onComplete?(file)
+            if let onComplete = options.onComplete {
+                onComplete(file)
+            } else {
+                context.statusLines.append("wrote \(file.summary)")
+            }
             if !files.hasIndex { options.fileRule.noteUnlisted(file, of: options.path) }
             outage?.beginSegment(now: context.now)
             retention?.add(file)
@@ -227,7 +231,20 @@ public final class Recorder {
         if isComplete { context.requestStop() }
     }
 
+    /// True when `bytes` begin with an RTP header, and MPEG-TS follows.
+    private static func isRTP(_ bytes: RawSpan) -> Bool {
+        guard let header = RTPHeader(parsing: bytes), header.payloadByteCount >= TSPacket.byteCount else {
+            return false
+        }
+        let hasType = header.payloadType == RTPHeader.transportStreamPayloadType || header.payloadType >= 96
+        return hasType && bytes.uint8(at: header.headerByteCount) == TSPacket.syncByte
+    }
+
     private func decide(_ first: borrowing Packet) throws(StageError) {
+        if Recorder.isRTP(first.bytes) {
+            throw .usage(
+                "record gets RTP packets with their headers; put reorder ! depacketize behind their source")
+        }
         if options.segment.count > 0, first.unsafeAttachment != nil || isTransportStream(first.bytes) {
             outage = OutageTimer(segment: options.segment)
         }

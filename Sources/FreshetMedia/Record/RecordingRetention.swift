@@ -9,6 +9,15 @@ package struct RecordedFile: Sendable, Equatable {
     package let byteCount: Int64
     /// How long it plays.
     package let duration: Nanoseconds
+
+    /// Its path, duration and size, for a person.
+    var summary: String {
+        let seconds = (duration.count + 500_000_000) / 1_000_000_000
+        let time = seconds < 600 ? "\(seconds) s" : "\((seconds + 30) / 60) min"
+        let units: [(size: Int64, name: String)] = [(1_000_000_000, "GB"), (1_000_000, "MB"), (1000, "kB")]
+        let unit = units.first { byteCount >= 10 * $0.size } ?? (size: 1, name: "bytes")
+        return "\(path), \(time), \((byteCount + unit.size / 2) / unit.size) \(unit.name)"
+    }
 }
 
 /// Deletes a recording's oldest files when they are too old or too large together.

@@ -17,7 +17,9 @@ final class StreamRecording {
     private let writer = GatheredWriter()
     /// `nil` from ``finish()`` until the next packet.
     @exclusivity(unchecked) private var file: FileOutput?
-    @exclusivity(unchecked) private var cutter: StreamCutter?
+    @exclusivity(unchecked) private var cutter: StreamCutter
+    /// The cutter only measures the duration, since the recording has neither segments nor a limit.
+    private let isUncut: Bool
     @exclusivity(unchecked) private var begun: Instant?
     @exclusivity(unchecked) private var fileBegun: Instant?
     @exclusivity(unchecked) private var latest = Instant.zero
@@ -30,9 +32,8 @@ final class StreamRecording {
         self.files = files
         file = try files.next()
         let segment = options.segmentMicroseconds > 0 ? options.segmentMicroseconds : nil
-        if segment != nil || files.hasIndex || options.durationNanoseconds > 0 {
-            cutter = StreamCutter(lengthMicroseconds: segment)
-        }
+        cutter = StreamCutter(lengthMicroseconds: segment)
+        isUncut = segment == nil && !files.hasIndex && options.durationNanoseconds == 0
     }
 
     /// When ``flush()`` is due; `nil` when nothing waits to be written.
@@ -49,7 +50,8 @@ final class StreamRecording {
         }
         var file = try openFile()
         let bytes = packet.unsafeBytes
-        guard cutter != nil, bytes.count % TransportStreamProbe.packetByteCount == 0 else {
+        if isUncut { measure(bytes) }
+        guard !isUncut, bytes.count % TransportStreamProbe.packetByteCount == 0 else {
             if !writer.add(bytes, now: now) { try writer.append(bytes, to: file, now: now) }
             return
         }
@@ -57,7 +59,7 @@ final class StreamRecording {
         for place in stride(from: 0, to: bytes.count, by: TransportStreamProbe.packetByteCount) {
             let one = UnsafeRawBufferPointer(
                 rebasing: bytes[place..<place + TransportStreamProbe.packetByteCount])
-            let isCut = cutter?.cutsBefore(one) == true
+            let isCut = cutter.cutsBefore(one)
             if hasEnough() {
                 isComplete = true
                 return try writer.append(
@@ -71,11 +73,21 @@ final class StreamRecording {
         try writer.append(UnsafeRawBufferPointer(rebasing: bytes[written...]), to: file, now: now)
     }
 
+    /// Shows the cutter the packets that begin a frame or a table, and all packets until it has found a frame.
+    private func measure(_ bytes: UnsafeRawBufferPointer) {
+        let size = TransportStreamProbe.packetByteCount
+        let needsAll = cutter.playedMicroseconds == nil
+        for place in stride(from: 0, through: bytes.count - size, by: size)
+        where needsAll || bytes[place + 1] & 0x40 != 0 {
+            _ = cutter.cutsBefore(UnsafeRawBufferPointer(rebasing: bytes[place..<place + size]))
+        }
+    }
+
     /// Everything that was asked for is in.
     @inline(__always)
     private func hasEnough() -> Bool {
         if options.durationNanoseconds == 0 { return false }
-        if let played = cutter?.playedMicroseconds { return played * 1000 >= options.durationNanoseconds }
+        if let played = cutter.playedMicroseconds { return played * 1000 >= options.durationNanoseconds }
         return (latest - (begun ?? latest)).count >= options.durationNanoseconds
     }
 
@@ -84,7 +96,7 @@ final class StreamRecording {
 
     /// Completes the file. A later packet begins the next one.
     func finish() throws(StageError) {
-        cutter?.cutAtOutage()
+        cutter.cutAtOutage()
         try complete()
     }
 
@@ -100,7 +112,7 @@ final class StreamRecording {
         let file = try openFile()
         fileBegun = now
         // Each file is playable alone: it begins with the tables that say what is in it.
-        if let tables = cutter?.tables { try writer.append(tables, to: file, now: now) }
+        try writer.append(cutter.tables, to: file, now: now)
         return file
     }
 
@@ -108,7 +120,7 @@ final class StreamRecording {
     private func complete() throws(StageError) {
         try flush()
         guard let file = file.take() else { return }
-        let played = cutter?.playedMicroseconds.map { max(0, $0 - startMicroseconds) }
+        let played = cutter.playedMicroseconds.map { max(0, $0 - startMicroseconds) }
         let span = played ?? (latest - (fileBegun ?? latest)).count / 1000
         fileBegun = nil
         try files.add(file, startMicroseconds: startMicroseconds, durationMicroseconds: span)

@@ -80,7 +80,7 @@ struct ChannelDefinition: Sendable {
         var settings = try Settings(ChannelDefinition.expanded(value), of: "channel \(name)")
         title = try settings.text("title")?.text ?? name
         settings.replaceTrue("announce", by: title)
-        linger = try settings.value("on-demand", ChannelDefinition.linger) ?? nil
+        linger = try settings.value("on-demand", mayBeFlag: true, ChannelDefinition.linger) ?? nil
         let restart: Restart? = try settings.choice("restart")
         let hook = try settings.text("hook")
         self.hook = hook?.text

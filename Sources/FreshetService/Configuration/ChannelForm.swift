@@ -20,6 +20,14 @@ enum ChannelForm: String, CaseIterable {
     static let settingNames = Set(allCases.flatMap { $0.description.parameters.map(\.name) })
         .subtracting(["source", "input", "to", "output", "http"]).filter { !$0.contains(".") }.sorted()
 
+    /// The options that take any text, for which `true` and `false` have no meaning.
+    static let textNames = Set(
+        allCases.flatMap { form in
+            form.description.parameters.filter {
+                $0.kind == .text && form.description.details[$0.name]?.bareText == nil
+            }.map(\.name)
+        })
+
     private static func read(_ part: String) -> PipelineDescription {
         do { return try PipelineFile.read(part: part, name: "channel") } catch {
             preconditionFailure("the part \(part) cannot be read: \(error)")

@@ -7,6 +7,9 @@ import FreshetNet
 struct ChannelOptions {
     private static let notForPublishers = ["loop", "format", "user-agent", "header"]
 
+    /// The settings that `false` turns off.
+    static let optionalParts = ["record", "to", "backup", "fallback", "renditions", "sdp", "cache", "island"]
+
     private let name: String
     private let location: SourceLocation
     /// One source, or the files of a playlist.
@@ -25,12 +28,14 @@ struct ChannelOptions {
     init(_ name: String, at location: SourceLocation, _ settings: inout Settings) throws(PipelineError) {
         self.name = name
         self.location = location
+        try settings.removeFalse(among: ChannelOptions.optionalParts)
         sources = try settings.texts("source")
         destinations = try settings.texts("to")
         let http = try settings.value("http", as: .flag)
         (servesHTTP, requiresHTTP) = (http != .flag(false), http == .flag(true))
-        let (record, tree) = (settings.take("record"), try settings.text("tree"))
+        let (record, tree) = (settings.take("record"), try settings.textOrFlag("tree"))
         others = try settings.rest(among: ChannelForm.settingNames)
+        for setting in others where ChannelForm.textNames.contains(setting.name) { try setting.checkIsText() }
         if sources.isEmpty { throw .usage("channel \(name) needs a source or a pipeline", at: location) }
         if isPublished, sources.count > 1 {
             throw .usage("\"publish\" cannot be one of several sources", at: sources[0].location)
@@ -88,6 +93,7 @@ struct ChannelOptions {
             throw .usage("record needs output, the name of its files", at: value.location)
         }
         for setting in try settings.rest(among: ChannelForm.recordingNames) {
+            if ChannelForm.textNames.contains(setting.name) { try setting.checkIsText() }
             if setting.name != "streams", recording.contains(where: { $0.name == setting.name }) {
                 throw .usage("'\(setting.name)' is given twice", at: setting.location)
             }

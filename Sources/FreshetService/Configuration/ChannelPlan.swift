@@ -68,6 +68,7 @@ struct ChannelPlan: Sendable {
                 hasPeers = try settings.value("peers", as: .flag) == .flag(true)
             }
             let given = try settings.rest(among: description.parameters.map(\.name))
+            for setting in given { description.details[setting.name]?.isGivenAsBoolean = setting.isBoolean }
             pipeline = try AssumedAddress.check { [description] () throws(PipelineError) in
                 try Pipeline(
                     description, given: given.map { ($0.name, $0.text) }, registry: ChannelPlan.registry)

@@ -133,7 +133,7 @@ package struct ServiceConfiguration: Sendable {
             (given, file) = (try settings.text("token"), try settings.text("token-file"))
             folders = try FolderRule(try settings.texts("folders"))
             if let file { folders.limits.secrets.insert(file.text) }
-            if let state = try settings.text("state-file"), state.text != "true" {
+            if let state = try settings.textOrFlag("state-file"), state.text != "true" {
                 statePath = state.text == "false" ? nil : state.text
             }
             try settings.finish()
@@ -215,7 +215,7 @@ package struct ServiceConfiguration: Sendable {
         let imported = imports.channels.map {
             "\($0.name): \(Redaction.location($0.source)), from \($0.location.file):\($0.location.line)"
         }
-        let head = "\(count) at \(fixed.listen.url(port: fixed.listen.port))"
+        let head = "\(count) at \(fixed.listen.summary(port: fixed.listen.port))"
         let ports = [("RTMP", fixed.publish.rtmp), ("SRT", fixed.publish.srt)].compactMap { name, address in
             address.map { "\(name) publishers at \($0)" }
         }

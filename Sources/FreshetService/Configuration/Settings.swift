@@ -6,6 +6,15 @@ struct Setting: Sendable {
     var name: String
     var text: String
     var location: SourceLocation
+    /// It was written as `true` or `false`, without quotes.
+    var isBoolean = false
+
+    /// Throws for a boolean, which must not be taken for a name.
+    func checkIsText() throws(PipelineError) {
+        if isBoolean {
+            throw .usage("\(name) cannot be \(text); give it a value or leave it out", at: location)
+        }
+    }
 }
 
 /// The members of an object in a service file. Each is taken once; what is left over is an error.
@@ -31,6 +40,20 @@ struct Settings {
         return members.firstIndex { $0.name == name }.map { members.remove(at: $0).value }
     }
 
+    /// Makes `false` stand for leaving out one of `names`, and throws if one of them is `true` or a number.
+    mutating func removeFalse(among names: [String]) throws(PipelineError) {
+        members.removeAll { names.contains($0.name) && $0.value.isBoolean && $0.value.scalarText == "false" }
+        for member in members where names.contains(member.name) {
+            switch member.value.content {
+            case .number, .boolean:
+                throw .usage(
+                    "\(member.name) must be text in quotes or false, not \(member.value.scalarText ?? "")",
+                    at: member.value.location)
+            default: break
+            }
+        }
+    }
+
     /// Makes `name: true` stand for `text`.
     mutating func replaceTrue(_ name: String, by text: String) {
         for index in members.indices
@@ -41,20 +64,31 @@ struct Settings {
 
     /// The text of `name`, which may not be empty.
     mutating func text(_ name: String) throws(PipelineError) -> Setting? {
+        let setting = try textOrFlag(name)
+        try setting?.checkIsText()
+        return setting
+    }
+
+    /// The same for a setting that may also be `true` or `false`.
+    mutating func textOrFlag(_ name: String) throws(PipelineError) -> Setting? {
         guard let value = take(name) else { return nil }
         return try Settings.setting(name, value)
     }
 
     /// The texts of `name`, which is one text or a list.
     mutating func texts(_ name: String) throws(PipelineError) -> [Setting] {
-        try (take(name)?.items ?? []).map { item throws(PipelineError) in try Settings.setting(name, item) }
+        try (take(name)?.items ?? []).map { item throws(PipelineError) in
+            let setting = try Settings.setting(name, item)
+            try setting.checkIsText()
+            return setting
+        }
     }
 
     /// The value of `name`, read by `read`, whose error gets the value's location.
     mutating func value<Value>(
-        _ name: String, _ read: (String) throws(StageError) -> Value
+        _ name: String, mayBeFlag: Bool = false, _ read: (String) throws(StageError) -> Value
     ) throws(PipelineError) -> Value? {
-        guard let setting = try text(name) else { return nil }
+        guard let setting = try mayBeFlag ? textOrFlag(name) : text(name) else { return nil }
         do { return try read(setting.text) } catch { throw PipelineError(error, at: setting.location) }
     }
 
@@ -63,7 +97,7 @@ struct Settings {
     {
         let parameter = StageParameter(name, kind, default: "", "")
         let owner = owner
-        return try value(name) { text throws(StageError) in
+        return try value(name, mayBeFlag: kind != .text) { text throws(StageError) in
             try ParameterReader.read(text, as: parameter, of: owner)
         }
     }
@@ -109,6 +143,6 @@ struct Settings {
             throw .usage("\(name) is empty; give it a value or leave it out", at: value.location)
         }
         if text.utf8.contains(0) { throw .usage("\(name) contains a zero byte", at: value.location) }
-        return Setting(name: name, text: text, location: value.location)
+        return Setting(name: name, text: text, location: value.location, isBoolean: value.isBoolean)
     }
 }

@@ -121,6 +121,9 @@ enum ScenarioForm {
                 throw TextError(
                     "\(form.name) has no '\(member.name)'; it has \(known)", at: member.location)
             }
+            if case .boolean = member.value.content, parameter.kind == .text {
+                throw TextError("\(member.name) must be text, not a boolean", at: member.value.location)
+            }
             do { _ = try ParameterReader.read(text, as: parameter, of: form.name) } catch {
                 throw TextError(error.message, at: member.value.location)
             }

@@ -16,7 +16,7 @@ import Testing
 
     @Test func `coded frames that nobody behind takes are refused, with what to do`() throws {
         let error = #expect(throws: PipelineError.self) { try copy("clip.mp4") }
-        #expect(error?.message.contains("put packetize (or remux) behind demux") == true)
+        #expect(error?.message.contains("put remux format=ts before file") == true)
         #expect(try copy("clip.ts") > 0)
     }
 }

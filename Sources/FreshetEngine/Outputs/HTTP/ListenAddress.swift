@@ -55,4 +55,13 @@ package struct ListenAddress: Equatable, Sendable {
         let scheme = isSecure ? "https" : "http"
         return "\(scheme)://\(host.contains(":") && !host.hasPrefix("[") ? "[\(host)]" : host):\(port)/"
     }
+
+    /// That URL, and whether other hosts can connect at other addresses.
+    package func summary(port: Int) -> String {
+        let others = [
+            "0.0.0.0": " and all other IPv4 addresses of this host",
+            "::": " and all other addresses of this host",
+        ]
+        return url(port: port) + (others[address] ?? "")
+    }
 }
