@@ -68,7 +68,7 @@ package final class Service {
         try resources.publishing.start(
             configuration.fixed.publish, channels: directory, waker: resources.waker)
         updateSTUN(port: server.port)
-        resources.log.write(.info, "serving at \(configuration.fixed.listen.url(port: server.port))")
+        resources.log.write(.info, "serving at \(configuration.fixed.listen.summary(port: server.port))")
         do { try turnUntilStopped(server) } catch { throw PipelineError(.failure, error.description) }
         resources.publishing.stop()
         // The clients get the end of their streams.

@@ -38,8 +38,8 @@ extension Command {
     ) {
         self.init(name: name, syntax: syntax) { words throws(PipelineError) in
             let arguments = try Arguments(words, syntax())
-            guard arguments.wantsHelp || words.isEmpty && needsWords else { return try body(arguments) }
-            Terminal.print(HelpText().page(arguments.syntax))
+            guard arguments.help != nil || words.isEmpty && needsWords else { return try body(arguments) }
+            Terminal.print(HelpText().page(arguments.syntax, length: arguments.help ?? .full))
             return words.isEmpty ? CommandLineTool.Status.usage : CommandLineTool.Status.done
         }
     }

@@ -40,6 +40,10 @@ enum CommandLineTool {
                 Terminal.offer(HelpCommands.overview(for: STDERR_FILENO) + "\n", to: STDERR_FILENO)
                 return Status.usage
             }
+            if words == ["-h"] {
+                Terminal.printOwn(HelpCommands.overview(for: STDOUT_FILENO, length: .short))
+                return Status.done
+            }
             let name = ["--help": "help", "-h": "help", "--version": "version"][first] ?? first
             return try Command.named(name).run(Array(words.dropFirst()))
         } catch {

@@ -11,12 +11,13 @@ struct Reporter {
     private var nextReport: Instant
     private var last: (at: Instant, byteCount: Int)
     private var hasProgressLine = false
-    private var hasSource = false
+    private var lines: EventLines
     private var losses = LossLog()
 
     /// Opens what `--stats` names.
     init(options: RunOptions) throws(PipelineError) {
         self.options = options
+        lines = EventLines(showsStatus: Terminal.hasPerson || options.isVerbose)
         nextReport = start + .seconds(1)
         last = (start, 0)
         if let path = options.statsPath {
@@ -27,7 +28,7 @@ struct Reporter {
 
     /// Called now and then while the pipeline runs.
     mutating func tick(_ engine: Engine) {
-        show(engine.takeEvents())
+        show(engine.takeEventsAndStatus())
         let now = MonotonicClock.now
         guard now >= nextReport else { return }
         nextReport = now + .seconds(1)
@@ -62,23 +63,10 @@ struct Reporter {
 
     private mutating func show(_ events: [StageEventReport]) {
         if options.isQuiet { return }
-        for report in events where isWorthALine(report.event) {
+        for line in lines.lines(for: events) {
             endProgressLine()
-            Terminal.error("freshet: \(report.stage): \(EventText.text(report.event))")
+            Terminal.error("freshet: \(line)")
         }
-    }
-
-    /// What is as it should be is told to a person, not to a log: the first source, which is noted here, and the end.
-    private mutating func isWorthALine(_ event: StageEvent) -> Bool {
-        var isNews = true
-        switch event {
-        case .sourceChanged:
-            isNews = hasSource
-            hasSource = true
-        case .endOfStream: isNews = false
-        default: break
-        }
-        return isNews || Terminal.hasPerson || options.isVerbose
     }
 
     private mutating func endProgressLine() {
@@ -88,7 +76,7 @@ struct Reporter {
 
     /// Called once when the pipeline has ended.
     mutating func finish(_ engine: Engine) {
-        show(engine.takeEvents())
+        show(engine.takeEventsAndStatus())
         endProgressLine()
         let stages = engine.counters()
         let totals = RunTotals(stages)

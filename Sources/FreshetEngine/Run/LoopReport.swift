@@ -23,6 +23,8 @@ public struct StageEventReport: Sendable {
     public var stage: String
     /// What it reported.
     public var event: StageEvent
+    /// It is one of the stage's status lines, which are only for a person at a terminal.
+    package var isStatus = false
 }
 
 /// The board between a loop's thread and the control plane: the loop writes now and then, the control plane
@@ -56,6 +58,13 @@ final class LoopReport: Sendable {
                 board.stages[index].counters = step.stage.context.counters
                 board.stages[index].health = step.stage.context.health
                 board.stages[index].problem = step.stage.context.problem
+                while !step.stage.context.statusLines.isEmpty {
+                    let line = step.stage.context.statusLines.removeFirst()
+                    guard board.events.count < LoopReport.eventLimit else { continue }
+                    board.events.append(
+                        StageEventReport(
+                            stage: board.stages[index].name, event: .notice(line), isStatus: true))
+                }
                 while let event = step.stage.context.events.popFirst() {
                     if board.events.count < LoopReport.eventLimit {
                         let name = board.stages[index].name
@@ -70,10 +79,10 @@ final class LoopReport: Sendable {
     func counters() -> [StageReport] { board.withLock { $0.stages } }
 
     /// Called by the control plane: the events since the last call.
-    func takeEvents() -> [StageEventReport] {
+    func takeEvents(withStatus: Bool = false) -> [StageEventReport] {
         board.withLock { board in
             defer { board.events = [] }
-            return board.events
+            return board.events.filter { withStatus || !$0.isStatus }
         }
     }
 }

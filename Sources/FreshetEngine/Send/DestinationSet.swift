@@ -33,6 +33,16 @@ struct DestinationRequest: Equatable {
         return request
     }
 
+    /// The address, the interface that packets leave by, and their TTL if it is a group's or was given.
+    var summary: String {
+        let address = url.address
+        let usesNamed = address.isMulticast || address.isLimitedBroadcast || isSteered
+        let named = usesNamed ? interface.flatMap { try? NetworkInterface.named($0) } : nil
+        let outgoing = named ?? NetworkInterface.routing(to: address)
+        let ttl = ttl ?? (address.isMulticast ? 1 : nil)
+        return "\(address)" + (outgoing.map { " on \($0.name)" } ?? "") + (ttl.map { ", TTL \($0)" } ?? "")
+    }
+
     /// The interface that unicast is held to.
     func steeringInterface() throws(SystemCallError) -> NetworkInterface? {
         guard isSteered, let interface else { return nil }
@@ -123,7 +133,7 @@ final class DestinationSet: SenderOutput {
         for index in 0..<count {
             if hasRTP && !packets[index].info.flags.contains(.hasSequence) {
                 throw .usage(
-                    "an rtp:// or rist:// destination needs RTP packets; put packetize before it, or send to udp://"
+                    "an rtp:// or rist:// destination needs RTP packets; put packetize ! pace before it"
                 )
             }
             queue.append(packets[index], now: context.now)

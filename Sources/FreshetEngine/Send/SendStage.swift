@@ -83,12 +83,20 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
         sender = try SenderDriver(
             requests, sendBufferByteCount: bufferByteCount, history: history, fec: fec,
             random: &context.random)
+        context.statusLines += statusLines
         if let trouble = sender?.trouble { context.report(.notice(trouble)) }
         if let notice = unusedInterfaceNotice { context.report(.notice(notice)) }
         if let descriptionFile {
             let text = try SDPFile.description(of: requests)
             if let notice = try descriptionFile.write(text) { context.report(.notice(notice)) }
         }
+    }
+
+    /// Where it sends. Only the first destinations of a long list are named.
+    private var statusLines: [String] {
+        let lines = requests.prefix(8).map { "sending to \($0.summary)" }
+        return lines
+            + (requests.count > lines.count ? ["sending to \(requests.count - lines.count) more"] : [])
     }
 
     /// Says so when an interface serves no destination, because it has no route there.

@@ -132,7 +132,7 @@ struct TreeSendStage: Stage, ~Copyable {
         }
         while !output.isFull, let packet = input.popFirst() {
             guard packet.info.flags.contains(.hasSequence) else {
-                throw .usage("tree-send needs RTP packets; put packetize before it")
+                throw .usage("tree-send needs RTP packets; put packetize ! pace before it")
             }
             driver?.node.originate(packet, context: &context)
             cache?.store(packet)

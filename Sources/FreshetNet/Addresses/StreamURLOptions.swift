@@ -65,9 +65,12 @@ package enum StreamURLOptions {
             throw url.error("\(key) is not supported; Freshet speaks RIST Simple Profile, without encryption")
         case "bitrate", "burst_bits":
             throw url.error(
-                "\(key) is not supported; packets are paced by PCR, and --mux-rate sets a constant rate")
+                "\(key) is not supported; packets are paced by PCR, and --transcode all --video-rate sets the rate"
+            )
         case "block": throw url.error("block is not supported; source=ADDRESS accepts one sender only")
-        case "fec": throw url.error("fec is not a URL option; use --fec, such as --fec 2022-1:10x5")
+        case "fec":
+            throw url.error(
+                "fec is not a URL option; use --fec 2022-1:10x5 to send it, or --fec on to receive it")
         default: throw url.unknownOption(key, known: own.map(\.key) + foreign)
         }
     }

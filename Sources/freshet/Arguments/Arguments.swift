@@ -8,8 +8,10 @@ import FreshetEngine
 struct Arguments {
     /// The syntax they were read by.
     let syntax: CommandSyntax
-    /// `--help` or `-h` was given; then nothing else was read.
-    private(set) var wantsHelp = false
+    /// The help that `--help` or `-h` has asked for; then nothing else was read.
+    private(set) var help: HelpLength?
+    /// The operands that stand behind `--to`, and not behind `--`.
+    private(set) var operandsAfterDestination: [String] = []
     private let options: [String: Option]
     private var values: [String: [String]] = [:]
 
@@ -17,15 +19,15 @@ struct Arguments {
     init(_ words: [String], _ syntax: CommandSyntax) throws(PipelineError) {
         self.syntax = syntax
         options = Dictionary((syntax.options + syntax.operands).map { ($0.name, $0) }) { first, _ in first }
-        wantsHelp = words.prefix { $0 != "--" }.contains("--help")
+        if words.prefix(while: { $0 != "--" }).contains("--help") { help = .full }
         var operands: [String] = []
         var rest = words[...]
-        while !wantsHelp, let word = rest.popFirst() {
+        while help == nil, let word = rest.popFirst() {
             if word == "--" {
                 operands += rest
                 break
             } else if word == "-h" {
-                wantsHelp = true
+                help = .short
             } else if word.hasPrefix("--") {
                 try readOption(word, &rest, hasOperand: !operands.isEmpty)
             } else if syntax.takesAssignments, let (name, text) = assignment(word) {
@@ -34,9 +36,10 @@ struct Arguments {
                 throw error
             } else {
                 operands.append(word)
+                if values["to"] != nil { operandsAfterDestination.append(word) }
             }
         }
-        if !wantsHelp { try place(operands) }
+        if help == nil { try place(operands) }
     }
 
     private func option(_ name: String, written: String) throws(PipelineError) -> Option {

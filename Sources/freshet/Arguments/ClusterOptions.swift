@@ -20,7 +20,9 @@ enum ClusterOptions {
                 "etcd-password", .text, value: "PASSWORD",
                 "password of --etcd-user (default: $FRESHET_ETCD_PASSWORD)"),
             Option("etcd-password-file", .text, value: "FILE", "read --etcd-password from this file"),
-            Option("etcd-ca", .text, value: "FILE", "verify etcd with these CA certificates (PEM)"),
+            Option(
+                "etcd-ca", .text, value: "FILE",
+                "verify etcd with these CA certificates (PEM) (default: the system's)"),
             Option("etcd-certificate", .text, value: "FILE", "client certificate for etcd, in PEM"),
             Option("etcd-key", .text, value: "FILE", "private key of --etcd-certificate, in PEM"),
             Option(

@@ -62,6 +62,8 @@ struct Option {
 
     /// The name, without dashes.
     var name: String { parameter.name }
+    /// The option with its value, as help lists it.
+    var term: String { "--" + name + (valueName.map { " " + $0 } ?? "") }
 
     /// The option for `parameter`; without a `value`, its kind names the value.
     init(_ parameter: StageParameter, value: String? = nil, group: String? = nil) {

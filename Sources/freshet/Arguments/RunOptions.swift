@@ -17,7 +17,7 @@ struct RunOptions {
                 "threads", .choice(ThreadingMode.allCases.map(\.rawValue)), value: "MODE", default: "split",
                 "split: stages that may block get their own threads; shared: all on one worker thread; inline: all on "
                     + "the main thread"),
-            Option("seed", .text, value: "N", "seed for all random numbers"),
+            Option("seed", .text, value: "N", "seed for all random numbers (default: a random one)"),
             Option("show-pipeline", .flag, "print the command's pipeline file and exit"),
         ].grouped("General")
     }

@@ -12,8 +12,10 @@ struct Suggestions {
         (["t", "time", "length"], ["duration", "for"]), (["f"], ["format"]), (["q", "silent"], ["quiet"]),
         (["v", "debug"], ["verbose"]), (["n", "no-clobber"], ["no-overwrite"]), (["re"], ["pace"]),
         (["l", "stream_loop", "repeat"], ["loop"]), (["map"], ["streams"]), (["segment_time"], ["segment"]),
-        (["buffer", "delay", "jitter", "network-caching"], ["latency"]), (["bitrate", "rate"], ["mux-rate"]),
-        (["b:v", "vb"], ["video-rate"]), (["b:a", "ab"], ["audio-rate"]), (["k"], ["insecure"]),
+        (["buffer", "delay", "jitter", "network-caching"], ["latency"]),
+        (["reconnect", "stay", "retry"], ["stay", "reconnect"]),
+        (["b:v", "vb", "bitrate", "rate"], ["video-rate"]), (["b:a", "ab"], ["audio-rate"]),
+        (["k"], ["insecure"]),
         (["iface", "miface", "localaddr"], ["interface"]),
         (["nack", "arq", "retransmit"], ["repair", "history"]),
         (["p", "port"], ["listen"]), (["cacert"], ["ca-file"]),
@@ -75,6 +77,10 @@ struct Suggestions {
     }
 
     private func hint(meaning name: String) -> String {
+        // Alone, a rate applies only to tracks that the container cannot carry.
+        if ["video-rate", "audio-rate"].contains(name), syntax["transcode"] != nil {
+            return "did you mean --transcode all --\(name)?"
+        }
         guard syntax.operands.contains(where: { $0.name == name }) else { return "did you mean --\(name)?" }
         return "\(name.uppercased()) is given without an option: \(syntax.usages[0])"
     }
@@ -114,6 +120,16 @@ struct Suggestions {
         {
             let url = URLParts.scheme(of: last) == nil ? "rtp://" + last : last
             throw .usage("\(syntax.name) needs --to URL or --name NAME; did you mean --to \(url)?")
+        }
+        // The inputs may all be streams that follow the options.
+        let strays = arguments.operandsAfterDestination.filter {
+            Suggestions.isDestination($0) || URLParts.isPushed($0)
+        }
+        if let stray = strays.first,
+            strays.count < words.count || strays.count > 1 && Suggestions.isDestination(stray)
+        {
+            throw .usage(
+                "'\(stray)' would be an input; give each destination its own --to, and inputs before --to")
         }
         // A capture device, such as x11grab's :0, is named by its format.
         guard name != "input" || arguments.text("format") == nil else { return }

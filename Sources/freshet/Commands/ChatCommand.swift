@@ -41,7 +41,9 @@ enum ChatCommand {
                 address(
                     "listen", "ADDRESS:PORT",
                     "where peers reach you (default: the group's port if free, else any)"),
-                address("interface", "NAME", "network interface for multicast, by name or address"),
+                address(
+                    "interface", "NAME",
+                    "network interface for multicast, by name or address (default: as the routes say)"),
                 Option("ttl", .integer(0...255), default: "1", "time to live (hop limit) of multicast"),
                 Option("stay", .flag, "keep listening after the end of the input"),
                 Option("quiet", .flag, "print only lines and errors"),

@@ -32,7 +32,9 @@ enum CheckCommand {
     ) throws(PipelineError) -> Int32 {
         // It checks a command line of `run`, so it takes the same options.
         let arguments = try Arguments(words, command.syntax)
-        if arguments.wantsHelp { return command.showHelp(command.parameterSyntax, invocation: invocation) }
+        if let length = arguments.help {
+            return command.showHelp(command.parameterSyntax, length: length, invocation: invocation)
+        }
         let description = command.description
         let options = try RunOptions(arguments, beside: Set(description.parameters.map(\.name)))
         func check(_ given: [(name: String, text: String)]) throws(PipelineError) -> Pipeline {

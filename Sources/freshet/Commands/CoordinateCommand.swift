@@ -28,7 +28,7 @@ struct CoordinateCommand {
                         "http", .text, value: "ADDRESS:PORT",
                         "serve the dashboard, /metrics and /healthz here, without TLS"
                     ).with(\.allowsEmpty, false),
-                    Option("seed", .text, value: "N", "seed for all random numbers"),
+                    Option("seed", .text, value: "N", "seed for all random numbers (default: a random one)"),
                     Option("quiet", .flag, "do not print the URLs"),
                 ].grouped("General"),
             sections: [
@@ -95,7 +95,7 @@ struct CoordinateCommand {
             Option("backups", .integer(0...2), default: "2", "backup parents for each stripe, 0 to 2"),
             Option(
                 "wait", .integer(0...1_000_000),
-                "assign no parents until this many members have joined, or for 30 s"),
+                "assign no parents until this many members have joined, or for 30 s (default 0)"),
         ].grouped("Relay trees")
     }
 
@@ -119,7 +119,7 @@ struct CoordinateCommand {
             do { site = try HTTPService(at: http, connectionLimit: 64, handler: Site(service)) } catch {
                 throw PipelineError(.failure, error.message)
             }
-            Terminal.error("freshet: the dashboard is at \(http.url(port: site?.port ?? 0))")
+            Terminal.error("freshet: the dashboard is at \(http.summary(port: site?.port ?? 0))")
         }
         defer { withExtendedLifetime(site) {} }
         if !given.flag("quiet") {

@@ -22,7 +22,9 @@ struct EmulateCommand {
                 "to", .text, value: "ADDRESS:PORT", "where it forwards them; replies go back to the sender"),
             Option(
                 "ports", .integer(1...64), default: "2", "number of consecutive ports, as for RTP and RTCP"),
-            Option("interface", .text, value: "NAME", "network interface for datagrams to a multicast group"),
+            Option(
+                "interface", .text, value: "NAME",
+                "network interface for datagrams to a multicast group (default: as the routes say)"),
             Option("both", .text, value: "LINK", "the link in both directions, such as 'loss=5% delay=25ms'"),
             Option(
                 "forward", .text, value: "LINK", "further settings for the direction from --listen to --to"),
@@ -42,7 +44,7 @@ struct EmulateCommand {
                     Option(
                         "seed", .text, value: "N",
                         "the same seed gives the same faults (default: the file's, or 1)"),
-                    Option("for", .seconds, "end after this long"),
+                    Option("for", .seconds, "end after this long (default: at a signal)"),
                     Option(
                         "stats", .text, value: "FILE",
                         "write statistics as JSON at the end and on SIGUSR1 ('-': standard error; default: standard output)"

@@ -5,18 +5,23 @@ import Glibc
 /// The commands in which the program describes itself: `help`, `manual`, `completions` and `version`.
 enum HelpCommands {
     /// The page of `freshet --help`, as wide as the terminal at `descriptor`.
-    static func overview(for descriptor: Int32) -> String {
-        HelpText(for: descriptor).page(
+    static func overview(for descriptor: Int32, length: HelpLength = .full) -> String {
+        let mainNames = ["send", "watch", "record", "relay", "serve", "doctor"]
+        let commands = Command.all.filter { length == .full || mainNames.contains($0.name) }
+        let ending =
+            length == .full
+            ? "Exit status: " + HelpSection.exitStatus : "'freshet --help' lists all commands."
+        return HelpText(for: descriptor).page(
             CommandLineTool.description, usages: ["freshet COMMAND [arguments]"],
             [
-                HelpSection(heading: "Commands", rows: Command.all.map { ($0.name, $0.syntax().summary) }),
+                HelpSection(heading: "Commands", rows: commands.map { ($0.name, $0.syntax().summary) }),
                 HelpSection(
                     heading: "Examples",
                     commands: [
                         "freshet send clip.mp4 --to rtp://239.77.1.1:5004",
                         "freshet watch rtp://239.77.1.1:5004 --play",
                     ]),
-                HelpSection(paragraphs: ["Exit status: " + HelpSection.exitStatus]),
+                HelpSection(paragraphs: [ending]),
             ])
     }
 

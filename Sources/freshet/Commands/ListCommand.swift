@@ -15,8 +15,11 @@ enum ListCommand {
                 Option("json", .flag, "print a JSON array"),
                 Option("m3u", .flag, "print an M3U playlist for VLC and other players"),
                 Option("duration", .seconds, default: "7s", "how long to listen; Ctrl-C ends it sooner"),
-                Option("interface", .text, value: "NAME", "listen only on this interface, by name or address")
-                    .with(\.allowsEmpty, false),
+                Option(
+                    "interface", .text, value: "NAME",
+                    "listen only on this interface, by name or address (default: all)"
+                )
+                .with(\.allowsEmpty, false),
             ],
             sections: [
                 HelpSection(paragraphs: [

@@ -80,18 +80,18 @@ struct PipelineCommand {
     }
 
     /// Prints the help; `invocation` is what follows "freshet" in the usage of a file.
-    func showHelp(_ syntax: CommandSyntax, invocation: String) -> Int32 {
+    func showHelp(_ syntax: CommandSyntax, length: HelpLength, invocation: String) -> Int32 {
         var shown = syntax
         shown.name = invocation
-        Terminal.print(HelpText().page(shown))
+        Terminal.print(HelpText().page(shown, length: length))
         return CommandLineTool.Status.done
     }
 
     /// Runs the pipeline with the options in `words`.
     func run(_ words: [String], invocation: String? = nil) throws(PipelineError) -> Int32 {
         let arguments = try Arguments(words, syntax)
-        if arguments.wantsHelp {
-            return showHelp(arguments.syntax, invocation: invocation ?? description.name)
+        if let length = arguments.help {
+            return showHelp(arguments.syntax, length: length, invocation: invocation ?? description.name)
         }
         let options = try RunOptions(arguments, beside: parameterNames)
         if options.showsPipeline {

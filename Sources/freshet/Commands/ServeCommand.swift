@@ -15,8 +15,11 @@ enum ServeCommand {
                     "A service file is { listen: \"127.0.0.1:8080\", channels: { news: { source: \"rtp://239.77.1.1:5004\" "
                         + "} } }. A channel may have to, record, tree, on-demand, and most options of record, watch, relay "
                         + "and send. 'freshet check FILE' checks it, and SIGHUP reloads it.",
-                    "The server has /NAME/stream.ts, /NAME/stream.mp4, /NAME/index.m3u8, /channels.m3u, /metrics, "
-                        + "/healthz and /api/channels.",
+                    "The dashboard is at /, and a channel's page for viewers at /NAME/. "
+                        + "The server also has /NAME/stream.ts, /NAME/stream.mp4, /NAME/index.m3u8, /channels.m3u, "
+                        + "/metrics, /healthz and /api/channels.",
+                    "OBS and other encoders publish by RTMP or SRT: add publish: { rtmp: \"*:1935\" }, and give a channel "
+                        + "source: \"publish\" and a publish-key.",
                 ])
             ],
             examples: ["freshet serve docs/examples/service.json5"])

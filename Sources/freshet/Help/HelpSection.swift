@@ -45,8 +45,7 @@ extension CommandSyntax {
                 places[option.group] = parts.count
                 parts.append(HelpSection(heading: option.group))
             }
-            let term = "--" + option.name + (option.valueName.map { " " + $0 } ?? "")
-            parts[places[option.group] ?? 0].rows.append((term, option.parameter.helpWithDefault))
+            parts[places[option.group] ?? 0].rows.append((option.term, option.parameter.helpWithDefault))
         }
         parts += [values] + sections + [HelpSection(heading: "Examples", commands: examples)]
         return parts.filter { !$0.rows.isEmpty || !$0.paragraphs.isEmpty || !$0.commands.isEmpty }

@@ -15,8 +15,10 @@ struct HelpText {
     }
 
     /// The page of a command.
-    func page(_ syntax: CommandSyntax) -> String {
-        page(syntax.summary, usages: syntax.usages, syntax.helpSections)
+    func page(_ syntax: CommandSyntax, length: HelpLength = .full) -> String {
+        length == .short
+            ? ShortHelp.page(syntax, in: self)
+            : page(syntax.summary, usages: syntax.usages, syntax.helpSections)
     }
 
     /// A page of these parts.

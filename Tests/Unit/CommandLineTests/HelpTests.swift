@@ -106,4 +106,27 @@ struct HelpTests {
             #expect(shown.output == offered && shown.errors.isEmpty, "\(shown)")
         }
     }
+
+    @Test func `short help is one screen, with the common options and an example`() async throws {
+        for command in [[]] + (HelpTests.commands + ["serve", "seed", "keys", "token"]).map({ [$0] }) {
+            let text = try await output(command + ["-h"])
+            #expect(text.count(where: \.isNewline) <= 23, "\(text)")
+            #expect(text.contains("Example") || command == ["version"], "\(text)")
+        }
+        let send = try await output(["send", "-h"])
+        for part in ["--to URL", "--loop", "--ttl N", "--interface", "send --help"] {
+            #expect(send.contains(part))
+        }
+        let serve = try await output(["serve", "--help"])
+        for part in ["dashboard", "viewers", "publish"] { #expect(serve.contains(part)) }
+    }
+
+    @Test(arguments: ["send", "watch", "record", "relay", "seed", "coordinate"])
+    func `every number, time and rate has its default in the help`(command: String) async throws {
+        let rows = try await output([command, "--help"]).replacing(#/\n {4,}/#, with: " ").split(
+            separator: "\n"
+        )
+        .filter { $0.contains(#/^  --\S+ (N|DURATION|RATE|SIZE) /#) }
+        #expect(!rows.isEmpty && rows.filter { !$0.contains("default") } == [])
+    }
 }

@@ -82,7 +82,7 @@ public struct HTTPServeStage: Stage, ~Copyable {
             connectionLimit: clientLimit + HTTPServeStage.spareConnectionCount, waker: board.waker,
             handler: WatchHandler(board, clientLimit: clientLimit, servesMP4: servesMP4, hasPeers: hasPeers))
         server = opened
-        context.report(.notice("watch at \(place.url(port: opened.port))"))
+        context.report(.notice("watch at \(place.summary(port: opened.port))"))
         guard hasPeers else { return }
         if !place.isSecure, !place.isLoopback { context.report(.notice(PeerSettings.plainHTTPWarning)) }
         do { stun = try STUNResponder(beside: place, port: opened.port) } catch {

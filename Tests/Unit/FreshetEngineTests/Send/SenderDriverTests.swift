@@ -143,7 +143,7 @@ import Testing
         let bench = try StreamBench(UDPSendStage.self, [("to", "rtp://127.0.0.1:\(freePort())")])
         try give(0..<1, isRTP: false, to: bench)
         let error = #expect(throws: StageError.self) { try bench.turn() }
-        #expect(error?.kind == .usage && error?.message.contains("put packetize before it") == true)
+        #expect(error?.kind == .usage && error?.message.contains("put packetize ! pace before it") == true)
     }
 
     @Test func `a destination that nobody listens to is told once and stops nothing`() throws {
