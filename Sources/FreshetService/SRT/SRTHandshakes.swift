@@ -11,6 +11,8 @@ struct SRTAdmission: Sendable {
     let address: SocketAddress
     /// The passphrase that its handshake must prove.
     let passphrase: String?
+    /// The packets that its receive buffer can hold.
+    let packetCount: Int
 
     /// The caller as a publisher.
     var peer: Publisher.Peer {
@@ -94,14 +96,15 @@ final class SRTHandshakes: SRTAccessControl {
         let address = SocketAddress(mapped: peer.high, peer.low, port: peer.port)
         let id: SRTStreamID
         do { id = try SRTStreamID.parse(streamID) } catch { return refuse(address, error) }
-        let admission = SRTAdmission(id: id, address: address, passphrase: passphrase(of: id.channel))
+        let options = options
+        let packetCount = id.mode == .publish ? options.publisherPacketCount : SRTHandshakes.readerPacketCount
+        let admission = SRTAdmission(
+            id: id, address: address, passphrase: passphrase(of: id.channel), packetCount: packetCount)
         if let rejection = id.mode == .publish
             ? rejection(ofPublisher: admission) : rejection(ofReader: admission)
         {
             return rejection
         }
-        let packetCount =
-            id.mode == .publish ? SRTTerms.publisherPacketCount : SRTHandshakes.readerPacketCount
         guard
             socket.configure(
                 passphrase: admission.passphrase, latency: options.latency, receivePacketCount: packetCount)

@@ -82,10 +82,10 @@ final class SRTPublisher {
         let count = socket.unreadCount
         if count > heldCount { publisher.noteActivity() }
         heldCount = count
-        guard count > SRTTerms.publisherPacketCount / 16 * 15 else { return }
+        guard count > admission.packetCount / 32 * 31 else { return }
         publisher.end(
-            "its latency of \(socket.receiveLatency.count / 1_000_000) ms fills the buffer of "
-                + "\(SRTTerms.publisherPacketCount) packets; lower its latency or bit rate, or send larger packets"
+            "it is refused because its latency of \(socket.receiveLatency.count / 1_000_000) ms fills the buffer of "
+                + "\(admission.packetCount) packets; lower its latency or bit rate, or send larger packets"
         )
     }
 

@@ -5,10 +5,7 @@ import FreshetWire
 
 /// The latency and MSS that a caller has negotiated, and the limits on them.
 struct SRTTerms {
-    /// The packets that a publisher's receive buffer can hold. libsrt fixes this before it tells the negotiated values, so
-    /// it is made for the limits. Only its index, 2 MiB, is allocated at once; packets take memory while they wait.
-    static let publisherPacketCount = 65_536
-    /// At this latency, the buffer holds 30 Mbit/s in messages of the full size.
+    /// At this latency, a publisher's buffer holds 20 Mbit/s in messages of the full size.
     private static let latencyLimit = Nanoseconds.seconds(20)
 
     let latency: Nanoseconds

@@ -63,4 +63,16 @@ struct ServeSRTTermsTests {
             service.url("read:a", "&mss=200"), "its MSS of 200 holds no TS packet")
         #expect(try await service.stop() == [])
     }
+
+    @Test func `a publisher that fills its buffer is disconnected with the reason`() async throws {
+        try await Turnstile.shared.pass {
+            let scratch = try Scratch()
+            let service = try await SRTService(channels: SRTService.channel("a", in: scratch), in: scratch)
+            let publisher = try service.publish(
+                to: service.url("publish:a:key-a", "&latency=20000000&pkt_size=188"), muxRate: 8_000_000)
+            try await service.log(has: "its latency of 20000 ms fills the buffer")
+            publisher.signal(SIGKILL)
+            #expect(try await service.stop() == [])
+        }
+    }
 }
