@@ -58,7 +58,9 @@ struct SilenceAdvice {
         if let last = silent.lastSilence {
             if now - last < SilenceAdvice.newSilenceInterval { return }
         } else {
-            notices.append("nothing has come to \(silent.place); to find the cause, run \(silent.command)")
+            notices.append(
+                "nothing has come to \(silent.place) for some seconds; to find the cause, run \(silent.command)"
+            )
         }
         guard !silent.wasHeldElsewhere, silent.membership()?.isHeldElsewhere == true else { return }
         paths[path]?.wasHeldElsewhere = true

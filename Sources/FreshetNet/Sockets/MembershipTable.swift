@@ -19,6 +19,8 @@ enum MembershipTable {
     private struct Group {
         /// By the descriptors of their sockets.
         var members: [Int32: MulticastMembership] = [:]
+        /// The open sockets that have joined, also those that have left for a moment to join again.
+        var sockets: Set<Int32> = []
         var lastRenewal: Instant?
     }
 
@@ -26,10 +28,6 @@ enum MembershipTable {
         var groups: [Key: Group] = [:]
         var keys: [Int32: Set<Key>] = [:]
 
-        mutating func remove(_ number: Int32, from key: Key) {
-            groups[key]?.members[number] = nil
-            if groups[key]?.members.isEmpty == true { groups[key] = nil }
-        }
     }
 
     /// The least time between two renewals of a group, and the time for which a packet shows that a membership works.
@@ -40,22 +38,24 @@ enum MembershipTable {
     static func add(_ membership: MulticastMembership, of number: Int32) {
         state.withLock { state in
             state.groups[Key(membership), default: Group()].members[number] = membership
+            state.groups[Key(membership)]?.sockets.insert(number)
             state.keys[number, default: []].insert(Key(membership))
         }
     }
 
     /// The socket `number` is about to leave.
     static func remove(_ membership: MulticastMembership, of number: Int32) {
-        state.withLock { state in
-            state.remove(number, from: Key(membership))
-            state.keys[number]?.remove(Key(membership))
-        }
+        state.withLock { $0.groups[Key(membership)]?.members[number] = nil }
     }
 
     /// The socket `number` is about to be closed.
     static func removeAll(of number: Int32) {
         state.withLock { state in
-            for key in state.keys.removeValue(forKey: number) ?? [] { state.remove(number, from: key) }
+            for key in state.keys.removeValue(forKey: number) ?? [] {
+                state.groups[key]?.members[number] = nil
+                state.groups[key]?.sockets.remove(number)
+                if state.groups[key]?.sockets.isEmpty == true { state.groups[key] = nil }
+            }
         }
     }
 
@@ -72,14 +72,15 @@ enum MembershipTable {
                 try? member.change(number, isJoin: true)
                 member.block(number)
             }
-            state.groups[Key(silent)]?.lastRenewal = now
+            // A socket that another thread is joining just now may have held the group. That thread renews next.
+            if group.members.count == group.sockets.count { state.groups[Key(silent)]?.lastRenewal = now }
         }
     }
 
     /// True when the kernel counts more sockets in the group of `membership` than this process has there.
     static func isHeldElsewhere(_ membership: MulticastMembership) -> Bool {
         let key = Key(membership)
-        func ownCount() -> Int { state.withLock { $0.groups[key]?.members.count ?? 0 } }
+        func ownCount() -> Int { state.withLock { $0.groups[key]?.sockets.count ?? 0 } }
         // Other threads may join or leave while the kernel's table is read.
         let countBefore = ownCount()
         let hostCount = key.group.family == .ipv4 ? igmpUserCount(key) : mldUserCount(key)

@@ -1,5 +1,5 @@
-import FreshetCore
 import CLinux
+import FreshetCore
 
 /// A socket's membership of a group on one interface, from any source or from one (RFC 3678). Ends with the
 /// socket.
