@@ -6,11 +6,12 @@ enum ExecPorts {
         "takes", .choice(["any", "ts", "rtp"]), default: "any",
         "what the program reads; with any, RTP packets cause a warning")
     static let givesParameter = StageParameter(
-        "gives", .choice(["ts", "bytes"]), default: "ts",
-        "what the program writes: MPEG-TS, or any other bytes")
+        "gives", .choice(["ts", "bytes"]), default: "",
+        "what the program writes (default: ts; with takes=rtp, bytes)")
     /// What is said when RTP reaches a program that is not declared to read it.
     static let rtpWarning =
-        "the program gets RTP packets with their headers; put reorder ! depacketize before it, or say takes=rtp"
+        "the program gets RTP packets with their headers; put reorder ! depacketize before it, "
+        + "unless it reads RTP (takes=rtp)"
 
     /// `descriptor` with the input port that `node` declares, if that is an exec stage.
     static func narrowing(_ descriptor: StageDescriptor, by node: StageNode) -> StageDescriptor {
@@ -26,7 +27,9 @@ enum ExecPorts {
 
     /// The output port of a stage with `arguments`.
     static func output(_ arguments: StageArguments) -> PortKinds {
-        arguments.text("gives") == "ts" ? [.transportStream, .bytes] : .bytes
+        let takesRTP = arguments.has("takes") && arguments.text("takes") == "rtp"
+        let givesStream = arguments.has("gives") ? arguments.text("gives") == "ts" : !takesRTP
+        return givesStream ? [.transportStream, .bytes] : .bytes
     }
 
     /// The warning for an exec stage that may get RTP and does not declare it.

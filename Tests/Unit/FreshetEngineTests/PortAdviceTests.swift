@@ -28,7 +28,10 @@ import Testing
         _ = try Pipeline(text: "\(start) ! \(advice) ! \(end)")
     }
 
-    @Test(arguments: ["exec-source command=cat gives=bytes ! packetize", "demux input=a.ts ! verify"])
+    @Test(arguments: [
+        "exec-source command=cat gives=bytes ! packetize", "demux input=a.ts ! verify",
+        "demux input=a.ts ! packetize ! exec command=cat takes=rtp ! packetize",
+    ])
     func `there is no advice where no stage helps`(text: String) {
         let error = #expect(throws: PipelineError.self) { try Pipeline(text: text + " ! stdout") }
         #expect(error?.message.contains(" takes ") == true && error?.message.contains("put") == false)
