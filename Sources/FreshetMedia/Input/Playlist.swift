@@ -70,7 +70,10 @@ enum Playlist {
                     let start = line.prefix { $0 != "|" }
                     let base = start.contains("://") ? String(start) : list
                     let isRemote = base.contains("://") && !base.lowercased().hasPrefix("file:")
-                    let url = ProviderURL(isRemote ? try next.headers.take(from: String(line)) : String(line))
+                    let url = ProviderURL(
+                        isRemote
+                            ? try next.headers.take(from: ProviderURL.droppingFinalLabel(of: String(line)))
+                            : String(line))
                     next.location = try location(of: url.text, in: list)
                     next.notices += url.notices
                     members.append(next)

@@ -37,6 +37,13 @@ struct ProviderURL {
         if !options.isEmpty { text += "?" + options.joined(separator: "&") }
     }
 
+    /// `line` without a `$label` behind its headers. Their values often have spaces, so a space shows no label here.
+    static func droppingFinalLabel(of line: String) -> String {
+        guard line.contains("|"), let dollar = labelStart(in: line) else { return line }
+        let label = line[dollar...].dropFirst().lowercased()
+        return qualityLabels.contains(label) || !label.allSatisfy(\.isASCII) ? String(line[..<dollar]) : line
+    }
+
     /// Where `$label` begins. A dollar sign may also belong to a path or a token, so the label must be recognisable.
     private static func labelStart(in url: String) -> String.Index? {
         guard let dollar = url.lastIndex(of: "$") else { return nil }

@@ -109,14 +109,22 @@ package struct RequestHeaders: Sendable {
             && (name.contains("-") || plainNames.contains(name.lowercased()))
     }
 
-    /// The parts of `text` between ampersands that are outside double quotes.
+    /// The parts of `text` between ampersands. A value that begins with a quote may have some before the closing one.
     private static func pairs(in text: Substring) -> [Substring] {
-        let hasPairedQuotes = text.count { $0 == "\"" }.isMultiple(of: 2)
-        var isQuoted = false
-        return text.split { character in
-            if character == "\"", hasPairedQuotes { isQuoted.toggle() }
-            return character == "&" && !isQuoted
+        var pairs: [Substring] = []
+        var rest = text
+        while !rest.isEmpty {
+            var value = rest.drop { $0 != "=" && $0 != "&" }
+            if value.first == "=", let quote = value.dropFirst().first, "\"'".contains(quote),
+                let closing = value.dropFirst(2).firstIndex(of: quote)
+            {
+                value = value[closing...]
+            }
+            let end = value.firstIndex(of: "&") ?? rest.endIndex
+            if end > rest.startIndex { pairs.append(rest[..<end]) }
+            rest = rest[end...].dropFirst()
         }
+        return pairs
     }
 
     /// `value` without the quotes that enclose all of it.

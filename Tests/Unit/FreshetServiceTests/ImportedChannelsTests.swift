@@ -199,6 +199,7 @@ import Testing
         ("IGMP://239.1.1.1:5004$高清, 1", "udp://239.1.1.1:5004"),
         ("http://tv.test/a.m3u8$Line1", "http://tv.test/a.m3u8"),
         ("http://tv.test/7?k=1$线路", "http://tv.test/7?k=1"),
+        ("http://tv.test/a|Referer='r?a=1&b=2'&X-A=Z$高清", "http://tv.test/a|Referer=r?a=1%26b=2&X-A=Z"),
         ("http://tv.test/7?k=a$b", "http://tv.test/7?k=a$b"),
         ("http://tv.test/a$é.ts", "http://tv.test/a$é.ts"),
         ("#EXTVLCOPT:http-origin='http://o.test'\nhttp://tv.test/a", "http://tv.test/a|Origin=http://o.test"),
