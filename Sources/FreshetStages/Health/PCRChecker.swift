@@ -20,7 +20,8 @@ struct PCRChecker {
     private static let lossTolerance: Int64 = 27_000_000
 
     private var last: Sample?
-    private var lastStep: Int64?
+    /// The longest recent interval. It shrinks by a quarter with each shorter one.
+    private var usualStep: Int64?
     private var hasFrameBetween = false
     private var hasLossBetween = false
     /// Intervals in a row that were too long. Loss explains only the first two.
@@ -45,7 +46,7 @@ struct PCRChecker {
         }
         guard let last else { return nil }
         let step = ClockReference.step(from: last.value, to: sample.value)
-        defer { lastStep = step }
+        defer { usualStep = max(min(step, PCRChecker.frameIntervalLimit), (usualStep ?? 0) * 3 / 4) }
         if (0...PCRChecker.intervalLimit).contains(step) {
             longCount = 0
             if hasLossBetween { return nil }
@@ -67,7 +68,7 @@ struct PCRChecker {
 
     /// Muxers of variable rate write a PCR only with a frame, and a steady frame rate may be below ten a second.
     private func isFrameInterval(_ step: Int64, from last: Sample, to sample: Sample) -> Bool {
-        guard !hasFrameBetween, step <= PCRChecker.frameIntervalLimit, step <= 2 * (lastStep ?? step),
+        guard !hasFrameBetween, step <= PCRChecker.frameIntervalLimit, step <= 2 * (usualStep ?? step),
             let start = last.frameTime, let end = sample.frameTime
         else { return false }
         return ClockReference.step(from: start * 300, to: end * 300) >= step / 2
