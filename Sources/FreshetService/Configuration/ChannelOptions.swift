@@ -29,6 +29,7 @@ struct ChannelOptions {
         self.name = name
         self.location = location
         try settings.removeFalse(among: ChannelOptions.optionalParts)
+        for name in ["tree", "announce"] { settings.replaceZero(name) }
         sources = try settings.texts("source")
         destinations = try settings.texts("to")
         let http = try settings.value("http", as: .flag)

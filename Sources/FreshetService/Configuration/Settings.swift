@@ -54,6 +54,15 @@ struct Settings {
         }
     }
 
+    /// Makes `name: 0` stand for `false`, as it does for a flag.
+    mutating func replaceZero(_ name: String) {
+        for index in members.indices where members[index].name == name {
+            if case .number("0") = members[index].value.content {
+                members[index].value.content = .boolean(false)
+            }
+        }
+    }
+
     /// Makes `name: true` stand for `text`.
     mutating func replaceTrue(_ name: String, by text: String) {
         for index in members.indices

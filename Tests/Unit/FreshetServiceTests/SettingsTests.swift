@@ -84,4 +84,9 @@ import Testing
         try read("out: 'false', loop: true")
         #expect(throws: PipelineError.self) { try read("out: false") }
     }
+
+    @Test func `0 is no name of a tree or an announcement`() throws {
+        let base = "source: 'a.ts', to: 'rtp://239.1.1.1:5004'"
+        #expect(try channel(base + ", tree: 0, announce: 0").runsLike(channel(base)))
+    }
 }
