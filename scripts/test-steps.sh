@@ -67,7 +67,7 @@ step-network() {
     local status=0 suite
     # These suites each start many processes at once. Together with the others, they delay every test by seconds.
     local crowds=('NetworkTests\.(Cluster|Hybrid|Rejoin|SiteUplink|TreeCongestion)Tests'
-        'NetworkTests\.(Cache|ChannelPart|Chat|Program|Sender|Serve(Fault|File|Import|Output|SRTPublisher|SRTReader)?)Tests')
+        'NetworkTests\.(Cache|ChannelPart|Chat|Program|Sender|Serve(Fault|File|Import|Output|SRT[A-Za-z]+)?)Tests')
     # This suite measures a rate from gaps of a millisecond between packets, which other processes distort.
     local sensitive=TreeUplinkTests
     FRESHET_PROGRAM=$(realpath .build/release/freshet)

@@ -22,7 +22,9 @@ struct EventLines {
         case .sourceChanged(let source) where !hasSource:
             hasSource = true
             isReceiving = showsStatus
-            return showsStatus ? "receiving from \(source)" : nil
+            guard showsStatus else { return nil }
+            // A tree names its source only by the SSRC.
+            return source.hasPrefix("SSRC") ? "receiving" : "receiving from \(source)"
         // The status line at the start has said what is waited for.
         case .silent: return showsStatus && !hasSource ? nil : text
         case .resumed: return wasReceiving ? nil : text

@@ -37,6 +37,8 @@ struct PushStage: Stage, ~Copyable {
     private static let closeTimeout = Nanoseconds.milliseconds(500)
 
     private let url: String
+    /// Names the peer without the path and the options, which may have keys.
+    private let statusLine: String
     private let passes: Bool
     private let transcodes: Bool
     private let trust: TLSTrust
@@ -61,7 +63,10 @@ struct PushStage: Stage, ~Copyable {
         }
         if try parts.port(from: 1) == nil, scheme == "srt" { throw parts.error("the port is missing") }
         let trust = try TLSTrust(arguments: arguments)
+        let host = parts.host.contains(":") ? "[\(parts.host)]" : parts.host
+        let place = try "\(scheme)://\(host)" + (parts.port(from: 1).map { ":\($0)" } ?? "")
         url = parts.text
+        statusLine = (URLParts.isListener(parts.text) ? "waiting for a caller at " : "connecting to ") + place
         passes = arguments.flag("pass")
         transcodes = arguments.text("transcode") == "auto"
         self.trust = trust
@@ -75,6 +80,7 @@ struct PushStage: Stage, ~Copyable {
         connection = try PushConnection(
             url: url, trust: trust, transcodes: transcodes, random: context.random.split(by: 1))
         health?.report(StageHealth.Status(state: .starting))
+        context.statusLines.append(statusLine)
         nextDeadline = context.now
     }
 

@@ -65,7 +65,7 @@ package enum StreamURLOptions {
             throw url.error("\(key) is not supported; Freshet speaks RIST Simple Profile, without encryption")
         case "bitrate", "burst_bits":
             throw url.error(
-                "\(key) is not supported; packets are paced by PCR, and --transcode all --video-rate sets the rate"
+                "\(key) is not supported; packets are paced by PCR, and --mux-rate sets a constant rate"
             )
         case "block": throw url.error("block is not supported; source=ADDRESS accepts one sender only")
         case "fec":

@@ -183,10 +183,8 @@ struct SourceAdmission: ~Copyable {
 
     /// No more will come. If there has been no stream, the sender of the most packets has sent it.
     mutating func endProbation(_ paths: inout Paths, hadStream: Bool, context: inout StageContext) {
-        guard !hadStream,
-            let best = candidates.all.filter({ !$0.coherence.isNoise }).max(by: {
-                $0.heldCount < $1.heldCount
-            }),
+        let senders = candidates.all.filter { !$0.coherence.isNoise }
+        guard !hadStream, let best = senders.max(by: { $0.heldCount < $1.heldCount }),
             best.heldCount > 0
         else { return candidates.dropHeld(counters: &context.counters) }
         follow(best, for: .selected, &paths, context: &context)

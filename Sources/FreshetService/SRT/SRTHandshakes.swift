@@ -1,8 +1,8 @@
-import Glibc
 import FreshetCore
 import FreshetEngine
 import FreshetMedia
 import FreshetNet
+import Glibc
 import Synchronization
 
 /// An SRT caller whose stream ID was accepted.
