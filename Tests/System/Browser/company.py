@@ -94,6 +94,9 @@ class Company(ExitStack):
               "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=gateway "
               f"-keyout '{self.pem}' -out '{self.pem}' 2>/dev/null"
               + "".join(SITE.replace("N", str(number)) for number in range(1, site_count + 1)))
+        # Chromium aborts its requests when the host gets an address, as it does when duplicate address detection ends.
+        unsettled = "ip -all netns exec sh -c 'ip -6 address show tentative; ip link show type veth | grep NO-CARRIER || :'"
+        self.wait("the hosts' addresses", lambda: "mtu" not in shell(unsettled))
 
     def start(self, words: list[str], host: str | None = None, log: str = "log") -> subprocess.Popen[bytes]:
         with on(host), open(os.path.join(self.folder, log), "a") as file:
