@@ -41,9 +41,9 @@ struct SRTOptions: Equatable {
         return latency
     }
 
-    /// The packets that a publisher's receive buffer can hold: 50 Mbit/s for 8 s more than the latency.
+    /// The packets that a publisher's receive buffer can hold: 50 Mbit/s for 7 s more than the latency.
     ///
     /// libsrt fixes this before it tells which latency and MSS a caller has negotiated, so it has room for those. Only its
     /// index is allocated at once, with 32 bytes a packet. The packets take memory while they wait.
-    var publisherPacketCount: Int { Int((latency + .seconds(8)).count / 200_000) }
+    var publisherPacketCount: Int { Int((latency + .seconds(7)).count / 200_000) }
 }

@@ -5,7 +5,7 @@ import FreshetWire
 
 /// The latency and MSS that a caller has negotiated, and the limits on them.
 struct SRTTerms {
-    /// At this latency, a publisher's buffer holds 20 Mbit/s in messages of the full size.
+    /// At this latency, a publisher's buffer holds 18 Mbit/s in messages of the full size.
     private static let latencyLimit = Nanoseconds.seconds(20)
 
     let latency: Nanoseconds
