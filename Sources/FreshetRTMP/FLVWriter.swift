@@ -12,8 +12,6 @@ package enum FLVLevel: Comparable, Sendable {
 struct FLVWriter {
     private static let (audioFlag, videoFlag): (UInt8, UInt8) = (4, 1)
 
-    /// Clauses about the publisher, for the log. The caller removes them.
-    var notices: [String] = []
     private var audio: TrackFilter
     private var video: TrackFilter
     /// The `onMetaData` that came before the first frame.
@@ -27,10 +25,12 @@ struct FLVWriter {
         video = TrackFilter(level: level)
     }
 
-    /// Appends `message`. Throws for a codec that the demuxer does not read.
-    mutating func write(_ message: RTMPMessage, into bytes: inout [UInt8]) throws(RTMPError) {
+    /// Appends `message`, and adds to the `notices` for the log. Throws for a codec that the demuxer does not read.
+    mutating func write(_ message: RTMPMessage, into bytes: inout [UInt8], notices: inout [String])
+        throws(RTMPError)
+    {
         switch message.kind {
-        case .data, .amf3Data: takeData(message.amf)
+        case .data, .amf3Data: takeData(message.amf, notices: &notices)
         case .audio, .video:
             if message.payload.isEmpty { return }
             let passes =
@@ -44,7 +44,7 @@ struct FLVWriter {
     }
 
     /// Later metadata is left out: FFmpeg would make a subtitle track of it.
-    private mutating func takeData(_ data: ArraySlice<UInt8>) {
+    private mutating func takeData(_ data: ArraySlice<UInt8>, notices: inout [String]) {
         var (body, rest) = (data, data.prefix(AMFValue.byteLimit))
         var name = AMFValue.read(&rest)?.text
         if name == "@setDataFrame" {

@@ -120,12 +120,10 @@ package struct RTMPSession {
         default:
             guard case .publishing(var writer) = state else { return nil }
             if message.kind == .aggregate {
-                for part in try message.parts() { try writer.write(part, into: &flv) }
+                for part in try message.parts() { try writer.write(part, into: &flv, notices: &notices) }
             } else {
-                try writer.write(message, into: &flv)
+                try writer.write(message, into: &flv, notices: &notices)
             }
-            notices += writer.notices
-            writer.notices = []
             state = .publishing(writer)
         }
         return nil

@@ -80,10 +80,9 @@ package struct ChannelList {
             number += 1
             // Lists are often joined from several files, each with its own encoding and byte order mark.
             if bytes[start..<end].starts(with: TextDecoder.utf8Mark) { start += TextDecoder.utf8Mark.count }
-            if String(validating: bytes[start..<end], as: UTF8.self) == nil {
-                note(Playlist.encodingNotice, line: number)
-            }
-            let line = TextFile.trimmed(TextDecoder.utf8OrWindows1252(bytes[start..<end])[...])
+            let utf8 = String(validating: bytes[start..<end], as: UTF8.self)
+            if utf8 == nil { note(Playlist.encodingNotice, line: number) }
+            let line = TextFile.trimmed((utf8 ?? TextDecoder.utf8OrWindows1252(bytes[start..<end]))[...])
             if !line.isEmpty { try take(line, number: number, of: path) }
             start = end + (bytes[end...].starts(with: [0x0D, 0x0A]) ? 2 : 1)
         }

@@ -104,6 +104,8 @@ enum Playlist {
             for field in fields {
                 try headers.add(RequestHeaders.corrected(field.name[...]), field.value.scalarText?[...] ?? "")
             }
+        } else {
+            return
         }
         member.headers.merge(headers)
         guard member.headers.count <= headerLimit else {
