@@ -43,6 +43,9 @@ public struct JSON5Value: Sendable {
         return members.first { $0.name == name }?.value
     }
 
+    /// True for `true` and `false`.
+    package var isBoolean: Bool { if case .boolean = content { true } else { false } }
+
     /// What the value is, for error messages: "an object", "a string" …
     public var kindName: String {
         switch content {

@@ -63,10 +63,9 @@ struct PushStage: Stage, ~Copyable {
         }
         if try parts.port(from: 1) == nil, scheme == "srt" { throw parts.error("the port is missing") }
         let trust = try TLSTrust(arguments: arguments)
-        let host = parts.host.contains(":") ? "[\(parts.host)]" : parts.host
-        let place = try "\(scheme)://\(host)" + (parts.port(from: 1).map { ":\($0)" } ?? "")
         url = parts.text
-        statusLine = (URLParts.isListener(parts.text) ? "waiting for a caller at " : "connecting to ") + place
+        statusLine =
+            (URLParts.isListener(parts.text) ? "waiting for a caller at " : "connecting to ") + parts.origin
         passes = arguments.flag("pass")
         transcodes = arguments.text("transcode") == "auto"
         self.trust = trust

@@ -67,9 +67,6 @@ extension JSON5Value {
         try items.map { item throws(PipelineError) in try item.text(name) }
     }
 
-    /// True for `true` and `false`.
-    package var isBoolean: Bool { if case .boolean = content { true } else { false } }
-
     /// The value of `true` or `false`.
     package func flag(_ name: String) throws(PipelineError) -> Bool {
         guard case .boolean(let flag) = content else {

@@ -236,8 +236,7 @@ public final class Recorder {
         guard let header = RTPHeader(parsing: bytes), header.payloadByteCount >= TSPacket.byteCount else {
             return false
         }
-        let hasType = header.payloadType == RTPHeader.transportStreamPayloadType || header.payloadType >= 96
-        return hasType && bytes.uint8(at: header.headerByteCount) == TSPacket.syncByte
+        return header.hasTransportStreamType && bytes.uint8(at: header.headerByteCount) == TSPacket.syncByte
     }
 
     private func decide(_ first: borrowing Packet) throws(StageError) {

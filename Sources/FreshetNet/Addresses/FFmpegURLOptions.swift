@@ -183,9 +183,7 @@ package struct FFmpegURLOptions {
     }
 
     private func error(_ message: String) -> StageError {
-        let host = url.host.contains(":") ? "[\(url.host)]" : url.host
-        let port = (try? url.port(from: 0)).map { ":\($0)" } ?? ""
-        return .usage("'\(url.scheme ?? "")://\(host)\(port)\(url.path.isEmpty ? "?" : "/")***': \(message)")
+        .usage("'\(url.origin)\(url.path.isEmpty ? "?" : "/")***': \(message)")
     }
 }
 

@@ -82,6 +82,13 @@ package struct URLParts: Sendable {
         return port
     }
 
+    /// The scheme, the host and a valid port, which leaves out everything that may be a secret.
+    package var origin: String {
+        let writtenHost = host.contains(":") ? "[\(host)]" : host
+        let writtenPort = (try? port(from: 0)).map { ":\($0)" } ?? ""
+        return "\(scheme ?? "")://\(writtenHost)\(writtenPort)"
+    }
+
     /// The `key=value` pairs of the query, with keys in lower case. Throws when a key has two different values.
     package func options(
         separatedBy separators: String = "&"

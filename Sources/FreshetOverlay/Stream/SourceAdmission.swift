@@ -284,11 +284,6 @@ struct SourceAdmission: ~Copyable {
 }
 
 extension RTPHeader {
-    /// True for the static payload type of MPEG-TS, and for the dynamic ones.
-    var hasTransportStreamType: Bool {
-        payloadType == RTPHeader.transportStreamPayloadType || payloadType >= 96
-    }
-
     /// True when the packet `bytes`, which has this header, holds nothing but TS packets.
     fileprivate func carriesTransportStream(in bytes: RawSpan) -> Bool {
         hasTransportStreamType

@@ -121,7 +121,7 @@ enum ScenarioForm {
                 throw TextError(
                     "\(form.name) has no '\(member.name)'; it has \(known)", at: member.location)
             }
-            if case .boolean = member.value.content, parameter.kind == .text {
+            if member.value.isBoolean, parameter.kind == .text {
                 throw TextError("\(member.name) must be text, not a boolean", at: member.value.location)
             }
             do { _ = try ParameterReader.read(text, as: parameter, of: form.name) } catch {

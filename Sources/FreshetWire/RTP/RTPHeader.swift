@@ -26,6 +26,11 @@ public struct RTPHeader: Equatable, Sendable {
     /// The static payload type of MPEG-TS (RFC 3551 §6).
     @inlinable public static var transportStreamPayloadType: UInt8 { 33 }
 
+    /// True for the static payload type of MPEG-TS, and for the dynamic ones.
+    package var hasTransportStreamType: Bool {
+        payloadType == RTPHeader.transportStreamPayloadType || payloadType >= 96
+    }
+
     /// A plain header: no padding, extension or contributing sources.
     public init(
         payloadType: UInt8 = RTPHeader.transportStreamPayloadType, marker: Bool = false,
