@@ -14,7 +14,9 @@ struct PipelineRun {
     /// Runs to the end, or until a signal; a second signal ends the process at once.
     func run() throws(PipelineError) -> Int32 {
         let signals = try StopSignals()
-        let engine = try Engine(pipeline, options: options.engine)
+        var engineOptions = options.engine
+        engineOptions.reportsStatus = true
+        let engine = try Engine(pipeline, options: engineOptions)
         // After the engine: the statistics file is checked against the stages' files.
         var reporter = try Reporter(options: options)
         try engine.watch(signals.number)

@@ -28,7 +28,7 @@ struct Reporter {
 
     /// Called now and then while the pipeline runs.
     mutating func tick(_ engine: Engine) {
-        show(engine.takeEventsAndStatus())
+        show(engine.takeEvents())
         let now = MonotonicClock.now
         guard now >= nextReport else { return }
         nextReport = now + .seconds(1)
@@ -76,7 +76,7 @@ struct Reporter {
 
     /// Called once when the pipeline has ended.
     mutating func finish(_ engine: Engine) {
-        show(engine.takeEventsAndStatus())
+        show(engine.takeEvents())
         endProgressLine()
         let stages = engine.counters()
         let totals = RunTotals(stages)

@@ -50,6 +50,8 @@ public struct StageContext: ~Copyable {
     public var events = FixedRing<StageEvent>(capacity: 64)
     /// Lines for a person at a terminal about what goes as it should, such as where the stage sends. Logs leave them out.
     package var statusLines: [String] = []
+    /// Set by the engine when somebody reads ``statusLines``.
+    package var reportsStatus = false
     /// True while the stage's own descriptor (``Stage/pollDescriptor``) may have something to read; a stage
     /// that has read it dry sets it to false and is called again when there is more.
     public var isReadable = false
@@ -114,6 +116,11 @@ public struct StageContext: ~Copyable {
     /// Reports `event` to the control plane.
     public mutating func report(_ event: StageEvent) {
         if !events.isFull { events.append(event) }
+    }
+
+    /// Adds to ``statusLines``. `lines` is evaluated only if somebody reads them.
+    package mutating func reportStatus(_ lines: @autoclosure () -> [String]) {
+        if reportsStatus { statusLines += lines() }
     }
 
     /// Asks for a clean end (a recording has its length): of the branch in which the stage stands, or of the whole

@@ -79,7 +79,7 @@ struct PushStage: Stage, ~Copyable {
         connection = try PushConnection(
             url: url, trust: trust, transcodes: transcodes, random: context.random.split(by: 1))
         health?.report(StageHealth.Status(state: .starting))
-        context.statusLines.append(statusLine)
+        context.reportStatus([statusLine])
         nextDeadline = context.now
     }
 

@@ -40,7 +40,7 @@ final class NodeSockets: NodeOutput {
     ) throws(SystemCallError) -> DirectPath.Configuration {
         let media = try listen(.media(path), at: url.address, of: url, options)
         silence.add(url, path: path, options) { [weak media] in media?.listening.membership }
-        if let place = silence.place(of: path) { context.statusLines.append("waiting for \(place)") }
+        context.reportStatus(silence.place(of: path).map { ["waiting for \($0)"] } ?? [])
         let byteCount = media.listening.bufferByteCount
         if byteCount < options.bufferByteCount {
             context.report(

@@ -61,7 +61,7 @@ final class ReceiverSockets: ReceiverHost {
             if places[stream] == nil, let address = try resolve(url) { places[stream] = (url, address) }
             guard let place = places[stream] else { return nil }
             if !isReplaced {
-                context.statusLines.append("waiting for the stream \(url.name) of \(place.address)")
+                context.reportStatus(["waiting for the stream \(url.name) of \(place.address)"])
             }
             plan = try treePlan(place.url, arguments, coordinator: place.address, context: &context)
         }

@@ -133,11 +133,6 @@ public final class Engine {
     /// What the stages reported since the last call.
     public func takeEvents() -> [StageEventReport] { loops.flatMap { $0.report.takeEvents() } }
 
-    /// The same with the stages' status lines.
-    package func takeEventsAndStatus() -> [StageEventReport] {
-        loops.flatMap { $0.report.takeEvents(withStatus: true) }
-    }
-
     /// Watches `descriptor` too: ``run(_:)`` calls its tick when it becomes readable (signals).
     public func watch(_ descriptor: Int32) throws(PipelineError) {
         do { try control.add(descriptor, tag: 1, onEdge: true) } catch {

@@ -79,6 +79,7 @@ struct EngineBuilder {
     private mutating func context(_ pool: PacketPool) -> StageContext {
         stageCount += 1
         var context = StageContext(pool: pool, random: random.split(by: stageCount))
+        context.reportsStatus = options.reportsStatus
         if pool === mainPool { context.shared = sharedState }
         return context
     }

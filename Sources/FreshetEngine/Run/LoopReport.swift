@@ -79,10 +79,10 @@ final class LoopReport: Sendable {
     func counters() -> [StageReport] { board.withLock { $0.stages } }
 
     /// Called by the control plane: the events since the last call.
-    func takeEvents(withStatus: Bool = false) -> [StageEventReport] {
+    func takeEvents() -> [StageEventReport] {
         board.withLock { board in
             defer { board.events = [] }
-            return board.events.filter { withStatus || !$0.isStatus }
+            return board.events
         }
     }
 }

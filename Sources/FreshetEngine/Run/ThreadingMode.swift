@@ -27,6 +27,8 @@ public struct EngineOptions: Sendable {
     public var batchCapacity = 48
     /// The same behind a stage that keeps time, which may release a large batch at once.
     public var timedBatchCapacity = 192
+    /// The events include the stages' status lines.
+    package var reportsStatus = false
 
     /// The defaults.
     public init() {}

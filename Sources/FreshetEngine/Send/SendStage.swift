@@ -83,7 +83,7 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
         sender = try SenderDriver(
             requests, sendBufferByteCount: bufferByteCount, history: history, fec: fec,
             random: &context.random)
-        context.statusLines += statusLines
+        context.reportStatus(statusLines)
         if let trouble = sender?.trouble { context.report(.notice(trouble)) }
         if let notice = unusedInterfaceNotice { context.report(.notice(notice)) }
         if let descriptionFile {

@@ -214,7 +214,7 @@ public final class Recorder {
             if let onComplete = options.onComplete {
                 onComplete(file)
             } else {
-                context.statusLines.append("wrote \(file.summary)")
+                context.reportStatus(["wrote \(file.summary)"])
             }
             if !files.hasIndex { options.fileRule.noteUnlisted(file, of: options.path) }
             outage?.beginSegment(now: context.now)
