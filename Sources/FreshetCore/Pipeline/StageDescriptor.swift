@@ -87,6 +87,10 @@ public struct StageParameter: Sendable {
     public var help: String
     /// It may be given several times; ``StageArguments/list(_:)`` returns the values in order.
     public var isList = false
+    /// The booleans that mean something to a text parameter. Any other is refused, so that it is not taken for a name.
+    package private(set) var acceptedBooleans: [Bool] = []
+    /// For each value that narrows the stage's input, what the stage then takes.
+    package private(set) var inputPorts: [String: PortKinds] = [:]
 
     /// A parameter; see the properties.
     public init(_ name: String, _ kind: Kind, default defaultText: String?, _ help: String) {
@@ -100,6 +104,20 @@ public struct StageParameter: Sendable {
     public init(list name: String, default defaultText: String?, _ help: String) {
         self.init(name, .text, default: defaultText, help)
         isList = true
+    }
+
+    /// This parameter with ``acceptedBooleans``.
+    package func accepting(_ booleans: Bool...) -> StageParameter {
+        var parameter = self
+        parameter.acceptedBooleans = booleans
+        return parameter
+    }
+
+    /// This parameter with ``inputPorts``.
+    package func narrowingInput(to ports: [String: PortKinds]) -> StageParameter {
+        var parameter = self
+        parameter.inputPorts = ports
+        return parameter
     }
 
     /// The unit of a bare number, as help shows it; `nil` where there is none.

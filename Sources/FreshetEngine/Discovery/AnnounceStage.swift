@@ -14,7 +14,8 @@ struct AnnounceStage: Stage, ~Copyable {
             parameters: [
                 StageParameter(
                     "title", .text, default: "true",
-                    "the title; true: the tree's name, the file's or the group"),
+                    "the title; true: the tree's name, the file's or the group"
+                ).accepting(true),
                 StageParameter("to", .text, default: "", "the stream's destinations, joined by commas"),
                 StageParameter("name", .text, default: "", "the name of a tree-send before this stage"),
                 StageParameter("listen", .text, default: "", "the listen parameter of that tree-send"),

@@ -4,7 +4,8 @@ internal import FreshetCore
 enum ExecPorts {
     static let takesParameter = StageParameter(
         "takes", .choice(["any", "ts", "rtp"]), default: "any",
-        "what the program reads; with any, RTP packets cause a warning")
+        "what the program reads; with any, RTP packets cause a warning"
+    ).narrowingInput(to: ["ts": [.transportStream, .bytes], "rtp": .rtp])
     static let givesParameter = StageParameter(
         "gives", .choice(["ts", "bytes"]), default: "",
         "what the program writes (default: ts; with takes=rtp, bytes)")
@@ -12,18 +13,6 @@ enum ExecPorts {
     static let rtpWarning =
         "the program gets RTP packets with their headers; put reorder ! depacketize before it, "
         + "unless it reads RTP (takes=rtp)"
-
-    /// `descriptor` with the input port that `node` declares, if that is an exec stage.
-    static func narrowing(_ descriptor: StageDescriptor, by node: StageNode) -> StageDescriptor {
-        guard readsInput(node.name) else { return descriptor }
-        var narrowed = descriptor
-        switch node.arguments.first(where: { $0.name == "takes" })?.text {
-        case "ts": narrowed.takes = [.transportStream, .bytes]
-        case "rtp": narrowed.takes = .rtp
-        default: break
-        }
-        return narrowed
-    }
 
     /// The output port of a stage with `arguments`.
     static func output(_ arguments: StageArguments) -> PortKinds {
@@ -34,10 +23,10 @@ enum ExecPorts {
 
     /// The warning for an exec stage that may get RTP and does not declare it.
     static func warning(for stage: PlannedStage) -> String? {
-        guard readsInput(stage.name), stage.input.contains(.rtp), stage.arguments.text("takes") == "any"
+        guard ["exec", "exec-sink"].contains(stage.name), stage.input.contains(.rtp),
+            stage.arguments.text("takes") == "any"
         else { return nil }
         return "\(stage.name): \(rtpWarning)"
     }
 
-    private static func readsInput(_ name: String) -> Bool { name == "exec" || name == "exec-sink" }
 }

@@ -86,11 +86,6 @@ extension [PlannedStage] {
 
 /// Checks stages against a registry, and plugs against each other.
 struct PipelinePlanner {
-    /// The stages and text parameters that give a meaning to a boolean.
-    private static let booleanTexts = [
-        ["demux", "loop", "true"], ["demux", "loop", "false"], ["announce", "title", "true"],
-    ]
-
     let registry: StageRegistry
     /// Flags that are set on every stage that has them.
     let flags: [String]
@@ -131,7 +126,7 @@ struct PipelinePlanner {
             throw .usage("there is no stage '\(node.name)'\(hint)", at: node.location)
         }
         let input = try flow(
-            into: ExecPorts.narrowing(kind.descriptor, by: node), at: node, after: earlier, fed: fed)
+            into: narrowed(kind.descriptor, by: node), at: node, after: earlier, fed: fed)
         var texts = PipelinePlanner.texts(node, kind.descriptor)
         for flag in flags where kind.descriptor.parameter(flag)?.kind == .flag {
             texts.removeAll { $0.name == flag }
@@ -188,6 +183,14 @@ struct PipelinePlanner {
         }
     }
 
+    /// `descriptor` with the input port that the arguments of `node` select.
+    private func narrowed(_ descriptor: StageDescriptor, by node: StageNode) -> StageDescriptor {
+        var narrowed = descriptor
+        let ports = node.arguments.compactMap { descriptor.parameter($0.name)?.inputPorts[$0.text] }
+        narrowed.takes = ports.first ?? descriptor.takes
+        return narrowed
+    }
+
     /// Reads a stage's parameters; an error names the place of the one that is wrong.
     private func arguments(
         _ written: [StageArgumentText], _ node: StageNode, _ descriptor: StageDescriptor
@@ -206,7 +209,7 @@ struct PipelinePlanner {
                 throw .usage("\(argument.name) is given twice", at: argument.location)
             }
             if argument.isBoolean, parameter.kind == .text,
-                !PipelinePlanner.booleanTexts.contains([node.name, argument.name, argument.text])
+                !parameter.acceptedBooleans.map(String.init).contains(argument.text)
             {
                 throw .usage(
                     "\(node.name): \(argument.name) must be text, not true or false; give it a value or leave it out",

@@ -24,7 +24,8 @@ public struct DemuxStage: Stage, ~Copyable {
                     "streams", .text, default: "",
                     "which streams: all, or specifiers such as v:0,a:1, or p:N for one program; "
                         + "left out: all, and of an adaptive stream the best rendition"),
-                StageParameter("loop", .text, default: "1", "how many times to play it, or forever"),
+                StageParameter("loop", .text, default: "1", "how many times to play it, or forever")
+                    .accepting(true, false),
                 StageParameter("start", .duration, default: "0", "start at this time of the input"),
                 StageParameter(
                     "timeout", .seconds, default: "",
