@@ -15,7 +15,7 @@ struct EventLines {
 
     private mutating func line(for report: StageEventReport) -> String? {
         let text = EventText.text(report.event)
-        if report.isStatus { return showsStatus ? text : nil }
+        if report.isStatus { return text }
         let wasReceiving = isReceiving
         isReceiving = false
         switch report.event {

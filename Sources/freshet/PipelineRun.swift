@@ -15,7 +15,7 @@ struct PipelineRun {
     func run() throws(PipelineError) -> Int32 {
         let signals = try StopSignals()
         var engineOptions = options.engine
-        engineOptions.reportsStatus = true
+        engineOptions.reportsStatus = options.showsStatus
         let engine = try Engine(pipeline, options: engineOptions)
         // After the engine: the statistics file is checked against the stages' files.
         var reporter = try Reporter(options: options)

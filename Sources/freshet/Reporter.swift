@@ -17,7 +17,7 @@ struct Reporter {
     /// Opens what `--stats` names.
     init(options: RunOptions) throws(PipelineError) {
         self.options = options
-        lines = EventLines(showsStatus: Terminal.hasPerson || options.isVerbose)
+        lines = EventLines(showsStatus: options.showsStatus)
         nextReport = start + .seconds(1)
         last = (start, 0)
         if let path = options.statsPath {
@@ -89,7 +89,7 @@ struct Reporter {
         if Terminal.hasPerson && !options.isQuiet {
             Terminal.error(ProgressText.line(totals, elapsed: elapsed, bitRate: rate))
         }
-        if Terminal.hasPerson || options.isVerbose, !options.isQuiet,
+        if options.showsStatus, !options.isQuiet,
             let errors = totals.health?.counts.text(of: { _ in true })
         {
             Terminal.error("freshet: TR 101 290 errors: \(errors)")

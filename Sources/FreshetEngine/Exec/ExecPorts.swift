@@ -28,5 +28,4 @@ enum ExecPorts {
         else { return nil }
         return "\(stage.name): \(rtpWarning)"
     }
-
 }

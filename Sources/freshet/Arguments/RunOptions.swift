@@ -29,6 +29,8 @@ struct RunOptions {
 
     /// Where statistics go, one JSON object a second; "-" for standard error.
     var statsPath: String?
+    /// True when the run says what goes as it should: in a terminal, or with `--verbose`.
+    var showsStatus: Bool { Terminal.hasPerson || isVerbose }
     /// How the engine runs.
     var engine = EngineOptions()
     /// No existing file is replaced.
