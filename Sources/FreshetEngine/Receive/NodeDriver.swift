@@ -117,9 +117,10 @@ final class NodeDriver: NodeRunner {
         let byteCount = media.indices.map { media[$0].listening.bufferByteCount }.min() ?? 0
         if options.choosesBatch, context.gatherInterval > .zero {
             batching = ReadBatching(latency: options.latency, bufferByteCount: byteCount)
-        } else if options.longestBatch > .zero {
+        } else if options.longestBatch > .zero, options.repair != .designated {
             longerInterval = ReadInterval(
-                longest: options.longestBatch, bufferByteCount: byteCount, now: context.now)
+                longest: options.longestBatch, latency: options.latency, bufferByteCount: byteCount,
+                now: context.now)
         }
     }
 
@@ -198,6 +199,7 @@ final class NodeDriver: NodeRunner {
         if !sockets.multicast.unwatched.isEmpty { try watchMulticast() }
         sockets.report(context: &context)
         deliver(into: &output)
+        if longerInterval != nil { followLoss(context: context) }
         if let interval = batching?.interval(after: context.counters, now: context.now) {
             context.batchDeadline = interval > .zero && !context.isReadable ? context.now + interval : .zero
         }
@@ -275,10 +277,24 @@ final class NodeDriver: NodeRunner {
     /// The time between two reads of the media. Without repair, packets that the pipeline is in no hurry for may wait in
     /// the socket, for as long as a gigabit link takes to fill half of it.
     private func readInterval(_ context: borrowing StageContext) -> Nanoseconds {
-        guard media.count == 1, node.tree == nil, !node.direct.isRepairing else { return batch }
-        if let longer = longerInterval?.next(context: context), longer > .zero { return longer }
+        guard media.count == 1, node.tree == nil else { return batch }
+        let longer = longerInterval?.next(context: context) ?? .zero
+        let isRare = longer > .zero && !repairNeedsReads
+        node.direct.paths[0].group?.isReadRarely = isRare
+        if isRare { return longer }
+        if node.direct.isRepairing { return batch }
         let filling = Nanoseconds(Int64(media[0].listening.bufferByteCount / 2) * 8)
         return max(batch, min(filling, context.gatherInterval))
+    }
+
+    private var repairNeedsReads: Bool { longerInterval?.allowsRepair != true && node.direct.isRepairing }
+
+    /// Ends a long interval when a loss shows, here or at a neighbour.
+    private func followLoss(context: borrowing StageContext) {
+        let hadMargin = longerInterval?.allowsRepair == true
+        let count = node.direct.paths[0].group?.neighbourRequestCount ?? 0
+        longerInterval?.noteTurn(neighbourRequestCount: count, context: context)
+        if hadMargin, repairNeedsReads { readDeadline = context.now }
     }
 
     /// Whose room limits a read.

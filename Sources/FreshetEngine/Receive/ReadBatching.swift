@@ -7,37 +7,31 @@ internal import FreshetCore
 struct ReadBatching {
     /// The rate is measured over this.
     private static let window = Nanoseconds.seconds(1)
-    /// After a NACK, a repair or an overflow, each one is read at once for so long.
-    private static let holdOff = Nanoseconds.seconds(10)
-    /// The latency must allow so many round trips.
-    private static let roundTripCount: Int64 = 8
     /// What the kernel charges for a datagram, about.
     static let datagramByteCount = 2304
 
     /// A tenth of the latency, and no longer than a gigabit link takes to fill half of the buffer.
     private let limit: Nanoseconds
-    private let latency: Nanoseconds
     private let bufferByteCount: Int
     private var start: (time: Instant, packetCount: Int)?
-    private var (packetCount, missingCount) = (0, 0)
-    private var heldOffUntil = Instant.zero
+    private var packetCount = 0
+    private var margin: RepairMargin
     private var suitsRate = false
 
     /// For a socket with a buffer of `bufferByteCount`, whose missing packets are awaited for `latency`.
     init(latency: Nanoseconds, bufferByteCount: Int) {
-        (self.latency, self.bufferByteCount) = (latency, bufferByteCount)
+        self.bufferByteCount = bufferByteCount
+        margin = RepairMargin(repairTime: latency)
         limit = min(latency / 10, Nanoseconds(Int64(bufferByteCount / 2) * 8), .milliseconds(50))
     }
 
     /// Takes the receiver's `counters` after a turn. Returns how long the next read may wait.
     mutating func interval(after counters: borrowing Counters, now: Instant) -> Nanoseconds {
-        let missing = counters[.requestsOut] &+ counters[.recovered] &+ counters[.kernelDrops]
-        if missing != missingCount { (missingCount, heldOffUntil) = (missing, now + ReadBatching.holdOff) }
+        let hasMargin = margin.isAmple(after: counters, now: now)
         guard counters[.received] != packetCount else { return .zero }
         packetCount = counters[.received]
         measureRate(now: now)
-        let hasTime = Int64(counters[.roundTripNanoseconds]) * ReadBatching.roundTripCount <= latency.count
-        return suitsRate && hasTime && now >= heldOffUntil ? limit : .zero
+        return suitsRate && hasMargin ? limit : .zero
     }
 
     /// A batch of one packet saves nothing.

@@ -13,17 +13,31 @@ struct ReadInterval {
     /// The phases between consecutive groups; coprime to `phaseCount`.
     private static let phaseStep: Int64 = 7
 
+    /// True while a receiver that takes part in retransmission may use the interval too.
+    private(set) var allowsRepair = false
     private let longest: Nanoseconds
     private let start: Instant
     /// The packets that fill an eighth of the buffer.
     private let packetLimit: Int
     private var packetCount = 0
+    /// `nil` where the interval would leave less than half of the latency for a repair.
+    private var margin: RepairMargin?
 
-    /// One of up to `longest`; `nil` for a socket whose buffer is too small.
-    init?(longest: Nanoseconds, bufferByteCount: Int, now: Instant) {
+    /// One of up to `longest`, for a receiver that awaits missing packets for `latency`;
+    /// `nil` for a socket whose buffer is too small.
+    init?(longest: Nanoseconds, latency: Nanoseconds, bufferByteCount: Int, now: Instant) {
         guard bufferByteCount >= ReadInterval.leastBufferByteCount else { return nil }
         (self.longest, start) = (longest, now + ReadInterval.startInterval)
+        margin = longest * 2 <= latency ? RepairMargin(repairTime: latency - longest) : nil
         packetLimit = bufferByteCount / 8 / ReadBatching.datagramByteCount
+    }
+
+    /// Called after each turn, to update ``allowsRepair``.
+    mutating func noteTurn(neighbourRequestCount: Int, context: borrowing StageContext) {
+        allowsRepair =
+            margin?.isAmple(
+                after: context.counters, neighbourRequestCount: neighbourRequestCount, now: context.now)
+            == true
     }
 
     /// Called before each read. Returns how long the next may wait; zero for no longer than usual.

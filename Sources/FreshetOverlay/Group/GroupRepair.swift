@@ -95,6 +95,8 @@ public struct GroupRepair: ~Copyable {
         set { retransmitter.cachesPackets = newValue }
     }
 
+    var neighbourRequestCount: Int { retransmitter.requestCount }
+
     /// Limits NACKs under congestion.
     mutating func setThrottle(_ setting: RepairThrottle.Setting) { nacks.setThrottle(setting, in: &session) }
 

@@ -9,6 +9,8 @@ struct GroupRetransmitter: ~Copyable {
     let isEnabled: Bool
     /// False while nobody can request the packets that arrive.
     var cachesPackets = true
+    /// How often members of its LAN have turned to this one, whether it had the packets or not.
+    private(set) var requestCount = 0
     private var cache: HeldPackets
     private var budget: RepairAllowance
     private var requesters: AskerTable
@@ -69,7 +71,9 @@ struct GroupRetransmitter: ~Copyable {
     mutating func noteNackAsMember(
         _ sequence: Int64, from origin: NackOrigin, in session: inout GroupSession, now: Instant
     ) {
-        guard isEnabled, origin.isLocal, cache.contains(sequence) else { return }
+        guard isEnabled, origin.isLocal else { return }
+        requestCount &+= 1
+        guard cache.contains(sequence) else { return }
         var timeout = session.lanResponse.timeout
         if let retry = origin.retryTimeout { timeout = min(timeout, retry - retry / 4) }
         if !session.repairer.isElected, let repairer = session.repairer.holder, repairer.ssrc != origin.ssrc,
@@ -112,6 +116,7 @@ struct GroupRetransmitter: ~Copyable {
         now: Instant
     ) {
         guard isEnabled, session.isSource || session.repairer.isElected else { return }
+        requestCount &+= 1
         let interval = session.configuration.digestInterval
         for index in 0..<digest.bitCount where digest.isMissing(index) {
             let sequence = base &+ Int64(index)

@@ -21,6 +21,8 @@ package struct GroupPath: ~Copyable {
 
     /// The repair node and its peers.
     package var link: GroupLink
+    /// Packets wait in the socket for longer than a neighbour would for a retransmission, so they are not cached.
+    package var isReadRarely = false
     private var localSource = LocalSource(ownAddresses: [])
     private var consent: RepairConsent
     private let expectsRepair: Bool
@@ -48,6 +50,9 @@ package struct GroupPath: ~Copyable {
     /// The source retransmits, as far as is known.
     var isActive: Bool { consent.isGiven }
 
+    /// How often members of its LAN have asked it for packets.
+    package var neighbourRequestCount: Int { link.node.neighbourRequestCount }
+
     /// When ``transmit(path:by:context:)`` is due.
     var deadline: Instant? { isActive ? link.deadline : nil }
 
@@ -67,7 +72,7 @@ package struct GroupPath: ~Copyable {
     @inline(__always)
     mutating func note(_ packet: borrowing Packet, port: RetransmissionPort = .media, now: Instant) {
         guard consent.follows() else { return }
-        link.node.holdsPackets = expectsRepair || isActive
+        link.node.holdsPackets = (expectsRepair || isActive) && !isReadRarely
         link.node.note(packet, isLocal: packet.info.flags.contains(.isFromNeighbour), port: port, now: now)
     }
 

@@ -95,6 +95,38 @@ import Testing
         #expect(media.heard.map(\.bytes) == (0..<10).map { rtp($0) } + [rtp(6, ssrc: 3)])
     }
 
+    @Test(arguments: [false, true])
+    func `a channel reads rarely until it or a neighbour loses a packet, as root`(isNeighbours: Bool) throws {
+        let port = freePort()
+        let bench = try StreamBench.receiver(
+            "rtp://\(Self.group):\(port)?interface=lo",
+            [("buffer", "4194304"), ("latency", "200ms"), ("batch", "20ms"), ("batch-max", "100ms")])
+        let source = try Hand(Self.group, port)
+        var number = 0
+        /// Sends for a second, and returns in how many hundredths of it packets were read.
+        func countReads() throws -> Int {
+            try (0..<100).count { _ in
+                let before = bench.seen.count
+                source.send(rtp(number))
+                number += 1
+                if number == 10 {
+                    source.tell(
+                        ControlDatagram(ssrc: Self.ssrc, highest: 9, count: 10, answersRequests: true))
+                }
+                try bench.run(for: .milliseconds(10))
+                return bench.seen.count > before
+            }
+        }
+        for _ in 0..<3 { _ = try countReads() }
+        #expect(try countReads() < 20)
+        if isNeighbours {
+            try Hand(Self.group, port + 1).send(GroupVectors.request(number - 1, isMarked: true))
+        } else {
+            number += 1
+        }
+        #expect(try countReads() > 40)
+    }
+
     @Test func `without a named interface, neighbours are those of the one that the kernel takes`() throws {
         // The route to this host is the loopback interface, whatever other interfaces there are.
         let host = NetworkInterface.host(on: nil, towards: .loopback(.ipv4, port: 5005))

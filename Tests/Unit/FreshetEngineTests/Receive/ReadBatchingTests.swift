@@ -52,9 +52,13 @@ import Testing
     func `a channel reads more rarely after its start, unless it is urgent or its buffer could overflow`()
         throws
     {
-        #expect(ReadInterval(longest: .milliseconds(60), bufferByteCount: 212_992, now: .zero) == nil)
+        #expect(
+            ReadInterval(
+                longest: .milliseconds(60), latency: .seconds(1), bufferByteCount: 212_992, now: .zero) == nil
+        )
         var interval = try #require(
-            ReadInterval(longest: .milliseconds(60), bufferByteCount: 1 << 20, now: .zero))
+            ReadInterval(
+                longest: .milliseconds(60), latency: .seconds(1), bufferByteCount: 1 << 20, now: .zero))
         var context = StageContext(pool: PacketPool(slotCount: 1), random: PRNG(seed: 0))
         func isLonger(after count: Int) -> Bool {
             context.counters.add(.received, count)
@@ -71,7 +75,8 @@ import Testing
 
     @Test func `channels on one thread read together in groups, and never later than alone`() throws {
         var interval = try #require(
-            ReadInterval(longest: .milliseconds(100), bufferByteCount: 1 << 20, now: .zero))
+            ReadInterval(
+                longest: .milliseconds(100), latency: .seconds(1), bufferByteCount: 1 << 20, now: .zero))
         var context = StageContext(pool: PacketPool(slotCount: 1), random: PRNG(seed: 0))
         var countsByPhase: [Int64: Int] = [:]
         for index in 0..<1280 {
@@ -89,5 +94,23 @@ import Testing
         #expect(small.run(seconds: 2) == 4)
         #expect(fast.run(seconds: 2, packetsPerTurn: 500) == 0)
         #expect(slow.run(seconds: 2, packetsPerTurn: 1) == 0)
+    }
+
+    @Test func `a channel with retransmission reads rarely until a loss shows, if repairs have the time`() {
+        func allowed(latency: Int64 = 200, roundTrip: Int = 1) -> [Bool?] {
+            var interval = ReadInterval(
+                longest: .milliseconds(100), latency: .milliseconds(latency), bufferByteCount: 1 << 20,
+                now: .zero)
+            var context = StageContext(pool: PacketPool(slotCount: 1), random: PRNG(seed: 0))
+            context.counters[.roundTripNanoseconds] = roundTrip * 1_000_000
+            return [0, 1, 0, 0].map { nackCount in
+                context.counters.add(.requestsOut, nackCount)
+                context.now = context.now + .seconds(6)
+                interval?.noteTurn(neighbourRequestCount: 0, context: context)
+                return interval?.allowsRepair
+            }
+        }
+        #expect(allowed() == [true, false, false, true])
+        #expect(!allowed(latency: 150).contains(true) && !allowed(roundTrip: 20).contains(true))
     }
 }
