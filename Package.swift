@@ -31,8 +31,8 @@ let package = Package(
         .target(name: "CLinux", path: "Sources/System/CLinux"),
         .target(name: "CLoader", path: "Sources/System/CLoader"),
         .target(name: "CFFmpeg", dependencies: ["CLoader"], path: "Sources/System/CFFmpeg"),
-        .target(name: "CWebSockets", dependencies: ["CLoader"], path: "Sources/System/CWebSockets"),
-        .target(name: "CHTTPServer", dependencies: ["CLoader"], path: "Sources/System/CHTTPServer"),
+        .target(name: "CTLS", dependencies: ["CLoader"], path: "Sources/System/CTLS"),
+        .target(name: "CHTTP", dependencies: ["CLoader"], path: "Sources/System/CHTTP"),
         .target(name: "CISAL", dependencies: ["CLoader"], path: "Sources/System/CISAL"),
         .target(name: "CCurl", dependencies: ["CLoader"], path: "Sources/System/CCurl"),
         .target(name: "CSodium", dependencies: ["CLoader"], path: "Sources/System/CSodium"),
@@ -49,6 +49,7 @@ let package = Package(
         .target(name: "FreshetStages", dependencies: ["FreshetCore", "FreshetWire"], swiftSettings: pure),
 
         .target(name: "FreshetRTMP", swiftSettings: pure),
+        .target(name: "FreshetHTTP", dependencies: ["FreshetCore", "CHTTP"], swiftSettings: common),
 
         .target(
             name: "FreshetCoding", dependencies: ["FreshetCore", "FreshetWire", "CISAL"],
@@ -75,7 +76,9 @@ let package = Package(
         .target(name: "FreshetThreads", dependencies: ["FreshetCore", "CLinux"], swiftSettings: common),
         .target(
             name: "FreshetNet",
-            dependencies: ["FreshetCore", "FreshetThreads", "CLinux", "CWebSockets", "CHTTPServer", "CCurl"],
+            dependencies: [
+                "FreshetCore", "FreshetWire", "FreshetThreads", "CLinux", "FreshetHTTP", "CTLS", "CCurl",
+            ],
             swiftSettings: common),
         .target(
             name: "FreshetMedia",
@@ -91,12 +94,20 @@ let package = Package(
             ],
             swiftSettings: common, plugins: ["EmbedFiles"]),
 
+        // A stream on its way to players and browsers over HTTP.
+        .target(
+            name: "FreshetGateway",
+            dependencies: [
+                "FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetCoordinator", "FreshetTrust",
+                "FreshetThreads", "FreshetNet", "FreshetMedia", "FreshetWeb",
+            ], swiftSettings: common),
+
         // The engine, which joins pure and I/O modules; the service, the built-in pipelines, and the command line.
         .target(
             name: "FreshetEngine",
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay",
-                "FreshetNet", "FreshetMedia", "FreshetTrust", "FreshetWeb", "FreshetPipelines",
+                "FreshetNet", "FreshetMedia", "FreshetTrust", "FreshetGateway", "FreshetPipelines",
                 "FreshetThreads", "FreshetRTMP", "FreshetCoordinator", "FreshetGossip", "CLinux",
             ],
             swiftSettings: common),
@@ -104,9 +115,15 @@ let package = Package(
             name: "FreshetService",
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetNet", "FreshetMedia", "FreshetEngine",
-                "FreshetCoordinator", "FreshetTrust", "FreshetWeb", "CLinux",
+                "FreshetCoordinator", "FreshetTrust", "FreshetWeb", "FreshetGateway", "CLinux",
             ],
             swiftSettings: common, plugins: ["EmbedFiles"]),
+        .target(
+            name: "FreshetTools",
+            dependencies: [
+                "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetGossip",
+                "FreshetTrust", "FreshetNet", "FreshetEngine",
+            ], swiftSettings: common),
         .target(
             name: "FreshetWeb",
             swiftSettings: common, plugins: ["EmbedFiles"]),
@@ -119,7 +136,7 @@ let package = Package(
             dependencies: [
                 "FreshetEngine", "FreshetService", "FreshetPipelines", "FreshetSimulator", "FreshetNet",
                 "FreshetOverlay", "FreshetWire", "FreshetTrust", "FreshetCore", "FreshetMedia",
-                "FreshetStages", "FreshetCoordinator", "FreshetGossip",
+                "FreshetStages", "FreshetCoordinator", "FreshetGossip", "FreshetGateway", "FreshetTools",
             ],
             swiftSettings: common,
             // One file that runs where Swift is not installed, in 5 MB less memory.
@@ -177,6 +194,7 @@ package.targets += [
 package.targets += [
     unit("FreshetCoreTests", "FreshetCore"),
     unit("FreshetWireTests", "FreshetCore", "FreshetWire"),
+    unit("FreshetHTTPTests", "FreshetCore", "FreshetHTTP"),
     unit("FreshetRTMPTests", "FreshetCore", "FreshetRTMP"),
     unit("FreshetCodingTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetCoding"),
     unit("FreshetStagesTests", "FreshetCore", "FreshetWire", "FreshetStages"),
@@ -199,6 +217,8 @@ package.targets += [
         "FreshetServiceTests", "FreshetCore", "FreshetNet", "FreshetEngine", "FreshetService",
         "FreshetPipelines",
         "FreshetTrust", "FreshetWire", "TestSupport"),
+    unit("FreshetGatewayTests", "FreshetGateway", "TestSupport"),
+    unit("FreshetToolsTests", "FreshetTools"),
     unit("CommandLineTests", "TestSupport", "freshet"),
     unit("RepositoryTests", "TestSupport"),
 ]

@@ -1,3 +1,4 @@
+import FreshetGateway
 import CLinux
 import FreshetCore
 package import FreshetEngine
@@ -32,8 +33,7 @@ package final class Service {
     private let channels: ChannelSet
     private var stopStart: Instant?
     private var certificateDeadline = Instant.zero
-    /// The connections closed for lack of descriptors that are in the log, and when the next may be.
-    private var shed = (count: 0, deadline: Instant.zero)
+    private var serverWarnings = ServerWarnings()
     /// `nil` while no page needs it.
     private var stun: Result<STUNResponder, StageError>?
 
@@ -59,14 +59,13 @@ package final class Service {
         let server: HTTPService
         do {
             server = try HTTPService(
-                at: configuration.fixed.listen, identity: configuration.http.identity,
-                proxies: configuration.http.proxies,
-                connectionLimit: connectionLimit,
-                waker: resources.waker, wakeInterval: Service.writeInterval,
-                handler: Site(directory, publishing: resources.publishing.directory, server: resources.waker))
+                at: configuration.fixed.listen, policy: policy(of: configuration), handle: resources.server,
+                loopCount: resources.threadLimit, writeInterval: Service.writeInterval,
+                handler: Site(directory, publishing: resources.publishing.directory, server: resources.server)
+            )
         } catch { throw PipelineError(error, at: nil) }
         try resources.publishing.start(
-            configuration.fixed.publish, channels: directory, waker: resources.waker)
+            configuration.fixed.publish, channels: directory, gateway: resources.server)
         updateSTUN(port: server.port)
         resources.log.write(.info, "serving at \(configuration.fixed.listen.summary(port: server.port))")
         do { try turnUntilStopped(server) } catch { throw PipelineError(.failure, error.description) }
@@ -76,7 +75,11 @@ package final class Service {
         withExtendedLifetime(server) { resources.log.write(.info, "stopped") }
     }
 
-    private var connectionLimit: Int { resources.clientLimit.limit * 5 / 4 + Service.spareConnectionCount }
+    private func policy(of configuration: ServiceConfiguration) -> HTTPServer.Policy {
+        HTTPServer.Policy(
+            connectionLimit: configuration.clientLimit * 5 / 4 + Service.spareConnectionCount,
+            identity: configuration.http.identity, proxies: configuration.http.proxies)
+    }
 
     private func turnUntilStopped(_ server: HTTPService) throws(SystemCallError) {
         var poller = try Poller()
@@ -93,11 +96,13 @@ package final class Service {
             if now >= sampleDeadline {
                 sampleDeadline = now + Service.sampleInterval
                 channels.sample(at: now)
-                logShedConnections(at: now)
+                while let text = serverWarnings.next(of: resources.server, at: now) {
+                    resources.log.write(.warning, text)
+                }
                 if now >= certificateDeadline { checkCertificate(of: directory.configuration) }
                 directory.contents.withLock { $0.lastTurn = stopStart == nil ? now : nil }
-                // The clients of silent channels are looked after too.
-                resources.waker.wake()
+                // The SRT readers of silent channels are looked after too.
+                resources.server.wakeOtherServer()
             }
             resources.publishing.writeLog()
             var deadline = earliest(sampleDeadline, channels.advance(to: now))
@@ -109,18 +114,6 @@ package final class Service {
             }
             _ = try poller.wait(until: deadline)
         }
-    }
-
-    private func logShedConnections(at now: Instant) {
-        let count = resources.waker.shedCount
-        guard count > shed.count, now >= shed.deadline else { return }
-        let closed = count - shed.count
-        resources.log.write(
-            .warning,
-            "\(closed) HTTP \(closed == 1 ? "connection was" : "connections were") closed at the limit of "
-                + "\(ProcessUsage.current.descriptors.limit) open files; raise it with LimitNOFILE or ulimit -n"
-        )
-        shed = (count, now + .seconds(60))
     }
 
     /// A port that is taken is logged once, and tried again at the next reload.
@@ -165,9 +158,7 @@ package final class Service {
             try configuration.checkReload(of: directory.configuration)
             let changes = try apply(configuration)
             if case .failure = stun { stun = nil }
-            server.update(
-                identity: configuration.http.identity, proxies: configuration.http.proxies,
-                connectionLimit: connectionLimit)
+            server.update(policy(of: configuration))
             directory.isReloadRefused.store(false, ordering: .relaxed)
             resources.log.write(.info, "reloaded \(path): \(changes)")
         } catch {

@@ -22,6 +22,8 @@ public enum ParameterValue: Sendable, Equatable {
 public struct StageArguments: Sendable {
     /// The descriptor they were read against.
     public let descriptor: StageDescriptor
+    /// What the program that runs the stage shares with it, such as a service's rules for files. The engine sets it.
+    package var environment: (any Sendable)?
     private var values: [String: ParameterValue] = [:]
     /// The texts given for each parameter, in order.
     private var given: [String: [String]] = [:]

@@ -13,7 +13,7 @@ struct CacheOptions {
     /// Empty for none.
     var folder = ""
     /// That of the stage which reads the parameters.
-    let fileRule = FileRule.current
+    let fileRule: FileRule
     /// Where a channel learns how the cache is doing.
     private(set) var health: StageHealth?
     var limits = PacketStore.Limits()
@@ -49,11 +49,12 @@ struct CacheOptions {
 
     /// Reads those of the parameters that the stage has.
     init(_ arguments: StageArguments) throws(StageError) {
+        fileRule = arguments.fileRule
         let stage = arguments.descriptor
         folder = arguments.text("cache")
         health =
             stage.name == "cache"
-            ? StageHealth.current.value : folder.isEmpty ? nil : RunHost.current?.treeCacheHealth
+            ? arguments.health : folder.isEmpty ? nil : arguments.host?.treeCacheHealth
         if stage.parameter("serve") != nil, !arguments.text("serve").isEmpty {
             address = try TreeOptions.address(arguments.text("serve"), "serve", of: stage.name)
             servesBothVersions = SocketAddress.split(arguments.text("serve"))?.0.isEmpty == true

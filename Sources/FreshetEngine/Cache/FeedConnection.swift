@@ -14,7 +14,7 @@ final class FeedConnection: FeedLink {
     private var failure: String?
 
     init() throws(StageError) {
-        do { thread = try ControlThread(feedLimit: 16) } catch { throw .failure(error.message) }
+        do { thread = try ControlThread.forFeeds() } catch { throw .failure(error.message) }
     }
 
     /// Sends `request` to `holder`, on a new connection if the last request went to another.

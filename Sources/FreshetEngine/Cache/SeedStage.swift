@@ -29,7 +29,7 @@ struct SeedStage: Stage, ~Copyable {
     private let arguments: StageArguments
     private let options: CacheOptions
     /// A service's log is kept, and must not hold the token.
-    private let isHosted = RunHost.current != nil
+    private let isHosted: Bool
     private var url: ControlURL
     private var service: CoordinatorService?
     private var member: CacheMember?
@@ -38,6 +38,7 @@ struct SeedStage: Stage, ~Copyable {
 
     /// Reads the parameters; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
+        isHosted = arguments.host != nil
         let options = try CacheOptions(arguments)
         if options.folder.isEmpty || options.address == nil {
             throw .usage("seed needs cache=FOLDER and serve=:PORT")

@@ -1,3 +1,4 @@
+internal import FreshetGateway
 internal import FreshetCore
 internal import FreshetNet
 internal import FreshetCoordinator

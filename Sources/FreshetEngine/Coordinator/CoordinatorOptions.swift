@@ -1,3 +1,4 @@
+internal import FreshetGateway
 internal import FreshetCore
 public import FreshetNet
 public import FreshetOverlay

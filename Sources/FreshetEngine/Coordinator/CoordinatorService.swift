@@ -155,11 +155,3 @@ final class CoordinatorBoard: Sendable {
     let pageRequests = Mutex<[PageRequest]>([])
     let counts = Mutex<[String: Counts]>([:])
 }
-
-extension NetworkInterface {
-    /// The host by which others reach a TCP server that listens at `address`. One at `::` takes both families.
-    static func reachableHost(of address: SocketAddress) -> String {
-        guard address.isAny else { return address.host }
-        return (outside(.ipv4) ?? outside(address.family))?.host ?? "127.0.0.1"
-    }
-}

@@ -81,7 +81,6 @@ package enum Token {
 
 extension ControlURL {
     /// This URL with the token that ``Token`` finds beside its own, in a tree stage's `arguments` or in the environment.
-    /// To be called in the stage's `init`.
     func withToken(_ arguments: StageArguments) throws(StageError) -> ControlURL {
         var url = self
         for name in ["token", "token-file"] where arguments.isGiven(name) && arguments.text(name).isEmpty {
@@ -89,7 +88,7 @@ extension ControlURL {
         }
         let option = arguments.isGiven("token") ? arguments.text("token") : ""
         let file = arguments.text("token-file")
-        if !file.isEmpty { try FileRule.current.check(file, for: .key) }
+        if !file.isEmpty { try arguments.fileRule.check(file, for: .key) }
         url.token = try Token.find(given: [token, option], file: file)
         return url
     }

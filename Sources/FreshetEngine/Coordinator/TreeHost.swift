@@ -25,11 +25,13 @@ final class TreeHost {
     private var local: LocalTrees.Tree?
     private var service: CoordinatorService?
     private var closing: BackgroundJob<Void>?
-    private let fileRule = FileRule.current
-    private let runHost = RunHost.current
+    private let fileRule: FileRule
+    private let runHost: RunHost?
 
     /// Reads the parameters; opens nothing.
     init(_ arguments: StageArguments) throws(StageError) {
+        runHost = arguments.host
+        fileRule = arguments.fileRule
         self.arguments = arguments
         rendition = try SentRendition(arguments)?.plan.rendition ?? .source
         let place = arguments.text("coordinator")

@@ -45,15 +45,17 @@ struct AnnounceStage: Stage, ~Copyable {
     private let passes: Bool
     private let groups: [StreamURL]
     private let remoteTree: ControlURL?
-    private let fileRule = FileRule.current
+    private let fileRule: FileRule
     private var announcers: [Announcer] = []
     private var trouble: String?
     private var isAwaitingTree = false
-    private var monitor = OutputMonitor()
+    private var monitor: OutputMonitor?
     private(set) var nextDeadline: Instant?
 
     /// Reads the parameters; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
+        monitor = OutputMonitor(arguments.health)
+        fileRule = arguments.fileRule
         var groups: [StreamURL] = []
         var tree: ControlURL?
         // A destination that cannot be used, as with an unknown host name, is its sender's failure.
@@ -67,7 +69,7 @@ struct AnnounceStage: Stage, ~Copyable {
         }
         groups.removeAll { !$0.address.isMulticast }
         if let unusable,
-            groups.isEmpty && tree == nil && arguments.text("name").isEmpty || RunHost.current == nil
+            groups.isEmpty && tree == nil && arguments.text("name").isEmpty || arguments.host == nil
         {
             throw unusable
         }

@@ -1,3 +1,4 @@
+internal import FreshetGateway
 package import FreshetCore
 internal import FreshetMedia
 package import FreshetNet
@@ -61,7 +62,7 @@ package final class HostedRun {
                     pipeline, options: EngineOptions(), seed: SystemRandom.next(), controlWakeup: wakeup,
                     channel: (supervision, environment))
                 return Result { () throws(PipelineError) in
-                    let loops = try host.whileCurrent { () throws(PipelineError) in try builder.loops() }
+                    let loops = try builder.loops()
                     return Built(loops: loops, builder: builder)
                 }
             }, completion: { wakeup.signal() })
@@ -90,7 +91,7 @@ package final class HostedRun {
     /// be held by the run that this one will replace. So are host names, which are not looked up.
     package static func check(_ pipeline: Pipeline) throws(PipelineError) {
         let host = RunHost(
-            board: StreamBoard(ringByteCount: 188, waker: ServerWaker()), fileRule: .unrestricted)
+            board: StreamBoard(ringByteCount: 188), fileRule: .unrestricted)
         let pool = PacketPool(slotCount: 1)
         func check(_ stages: [PlannedStage]) throws(PipelineError) {
             for stage in stages {
@@ -101,7 +102,8 @@ package final class HostedRun {
                         continue
                     }
                     _ = try AssumedAddress.check { () throws(StageError) in
-                        try stage.kind.make(stage.arguments, StageContext(pool: pool, random: PRNG(seed: 0)))
+                        try stage.kind.make(
+                            stage.arguments.hosted(by: host), StageContext(pool: pool, random: PRNG(seed: 0)))
                     }
                 } catch {
                     if error.kind == .usage { throw PipelineError(error, at: stage.location) }
@@ -109,7 +111,7 @@ package final class HostedRun {
                 for branch in stage.branches { try check(branch) }
             }
         }
-        try host.whileCurrent { () throws(PipelineError) in try check(pipeline.stages) }
+        try check(pipeline.stages)
     }
 
     private var loops: [Loop] { (network.map { [$0.loop] } ?? []) + threads.loops }

@@ -1,15 +1,14 @@
+package import FreshetGateway
 package import FreshetMedia
 internal import FreshetNet
 internal import Synchronization
 
-/// What the stages of a ``HostedRun`` share with the service that runs them. A stage takes ``current`` in its `init`.
+/// What the stages of a ``HostedRun`` share with the service that runs them. A stage finds it in its arguments.
 package final class RunHost: Sendable {
     private struct Tree {
         weak var service: CoordinatorService?
         var url: ControlURL
     }
-
-    private static let local = ThreadLocal<RunHost>()
 
     /// Where `channel-serve` puts the stream.
     let board: StreamBoard
@@ -44,14 +43,6 @@ package final class RunHost: Sendable {
         self.publishPoint = publishPoint
         self.board = board
         rule = Mutex(fileRule)
-    }
-
-    /// The host of the stages that this thread is making; `nil` outside a service.
-    static var current: RunHost? { local.value }
-
-    /// Runs `body`, which makes stages, with this host as ``current``.
-    func whileCurrent<Made, Failure>(_ body: () throws(Failure) -> Made) throws(Failure) -> Made {
-        try RunHost.local.with(self, body)
     }
 
     /// A recording has completed `file`.

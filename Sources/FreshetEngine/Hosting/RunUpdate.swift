@@ -125,9 +125,7 @@ final class RunUpdate {
             [handover, changes, environment, wakeup = handover.builder.controlWakeup] in
             var hasSucceeded = false
             environment.scope.run {
-                hasSucceeded = environment.host.whileCurrent {
-                    changes.added.allSatisfy { (try? Self.build($0, into: handover)) != nil }
-                }
+                hasSucceeded = changes.added.allSatisfy { (try? Self.build($0, into: handover)) != nil }
             }
             handover.result.withLock { $0 = hasSucceeded }
             wakeup.signal()

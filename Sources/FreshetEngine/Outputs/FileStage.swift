@@ -25,9 +25,9 @@ public struct FileStage: Stage, ~Copyable {
     public init(arguments: StageArguments) throws(StageError) {
         let policy = OutputReservation.Policy(noOverwrite: arguments.flag("no-overwrite"))
         // A channel restarts by itself, and must not replace what it wrote before.
-        let appends = arguments.flag("append") || RunHost.current != nil && policy == .replace
+        let appends = arguments.flag("append") || arguments.host != nil && policy == .replace
         reservation = try OutputReservation(
-            path: arguments.text("path"), policy: appends ? .append : policy, rule: .current)
+            path: arguments.text("path"), policy: appends ? .append : policy, rule: arguments.fileRule)
     }
 
     /// Opens the file.

@@ -1,3 +1,4 @@
+internal import FreshetGateway
 internal import FreshetCore
 internal import FreshetMedia
 internal import FreshetNet
@@ -28,7 +29,7 @@ final class PushConnection: @unchecked Sendable {
     private let scope: InterruptScope
     private let isClosed = Atomic<Bool>(false)
     private var thread: LoopThread?
-    private var cursor = BroadcastRing.Cursor()
+    private var cursor = BroadcastRing.Cursor.atKeyframe
     private var output: ProtocolOutput?
     private var writeFailure: StageError?
     /// True once this attempt of a listener has bound its port.

@@ -1,3 +1,4 @@
+internal import FreshetGateway
 internal import FreshetCore
 internal import FreshetMedia
 internal import FreshetNet
@@ -44,8 +45,8 @@ struct PushStage: Stage, ~Copyable {
     private let trust: TLSTrust
     /// Keeps outputs off the file of the authorities.
     private let files: InputFiles
-    private let rule = FileRule.current
-    private let health = StageHealth.current.value
+    private let rule: FileRule
+    private let health: StageHealth?
     private var connection: PushConnection?
     private var feed: StreamFeed?
     private var drainDeadline: Instant?
@@ -53,6 +54,8 @@ struct PushStage: Stage, ~Copyable {
     private(set) var nextDeadline: Instant?
 
     init(arguments: StageArguments) throws(StageError) {
+        health = arguments.health
+        rule = arguments.fileRule
         try FFmpegURL.check(arguments.text("to"))
         let parts = try URLParts(URLParts.lowercasingScheme(arguments.text("to")))
         guard let scheme = parts.scheme, URLParts.isPushed(parts.text) else {
@@ -69,7 +72,7 @@ struct PushStage: Stage, ~Copyable {
         passes = arguments.flag("pass")
         transcodes = arguments.text("transcode") == "auto"
         self.trust = trust
-        files = InputFiles(trust.caFile, rule: .current)
+        files = InputFiles(trust.caFile, rule: arguments.fileRule)
     }
 
     deinit { connection?.stop() }

@@ -51,11 +51,11 @@ public struct RecordStage: Stage, ~Copyable {
     /// A stage with the given parameters; reserves its files and changes nothing on disk.
     public init(arguments: StageArguments) throws(StageError) {
         var options = try RecordStage.options(arguments)
-        if let health = StageHealth.current.value {
+        if let health = arguments.health {
             options.onWrite = { health.writeCount.add(1, ordering: .relaxed) }
         }
         // A channel restarts by itself, and must not replace what it recorded before.
-        if let host = RunHost.current {
+        if let host = arguments.host {
             options.keepsExisting = true
             options.fileRule = host.fileRule
             options.onComplete = { host.add($0) }

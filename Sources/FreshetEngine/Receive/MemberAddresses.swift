@@ -68,12 +68,4 @@ extension NetworkInterface {
         return all.contains { $0.addresses.contains { $0.isSameHost(as: address) } }
     }
 
-    /// The addresses by which others can reach this host.
-    static func outsideAddresses(_ family: SocketAddress.Family) -> [SocketAddress] {
-        ((try? list()) ?? []).filter { $0.isUp && !$0.isLoopback }.flatMap(\.addresses)
-            .filter { $0.family == family && $0.scope == 0 }
-    }
-
-    /// The first of them.
-    static func outside(_ family: SocketAddress.Family) -> SocketAddress? { outsideAddresses(family).first }
 }

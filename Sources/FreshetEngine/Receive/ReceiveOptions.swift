@@ -1,9 +1,9 @@
-internal import FreshetCore
-internal import FreshetNet
+package import FreshetNet
+package import FreshetCore
 internal import FreshetOverlay
 
 /// The parameters that both receiving stages have beside their address, read.
-struct ReceiveOptions {
+package struct ReceiveOptions {
     /// Whether a stage listens on the FEC ports.
     enum FECMode: String, CaseIterable {
         /// Beside groups, whose ports are shared. A unicast port may be meant for another stream.
@@ -58,7 +58,7 @@ struct ReceiveOptions {
                 "read the socket only this often: fewer wake-ups, more delay; left out: see record --batch"),
             StageParameter(
                 "batch-max", .duration, default: "0",
-                "with batch: read this rarely while the source offers no retransmission and no page watches"),
+                "with batch: read this rarely while no packet needs retransmission and no page watches"),
             StageParameter(
                 "buffer", .integer(4096...1 << 30), default: "4194304", "bytes of the socket's receive buffer"
             ),
@@ -77,7 +77,7 @@ struct ReceiveOptions {
         ] + CongestionParameters.all
 
     /// The places that `text` names, joined by commas.
-    static func urls(_ text: String) throws(StageError) -> [StreamURL] {
+    package static func urls(_ text: String) throws(StageError) -> [StreamURL] {
         var urls: [StreamURL] = []
         for part in StreamURL.split(list: text) { urls.append(try StreamURL(part)) }
         if urls.isEmpty {

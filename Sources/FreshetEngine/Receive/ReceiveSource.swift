@@ -1,3 +1,4 @@
+internal import FreshetGateway
 internal import FreshetCore
 internal import FreshetNet
 internal import FreshetOverlay
@@ -52,7 +53,8 @@ enum ReceiveSource {
                 spelled = second.description
             }
         }
-        return try place.source(try StageArguments(descriptor: descriptor, texts: texts + [("url", spelled)]))
+        let derived = try StageArguments(descriptor: descriptor, texts: texts + [("url", spelled)])
+        return try place.source(derived.hosted(by: arguments.host))
     }
 
     /// What a ``Receiver`` needs to know of it.

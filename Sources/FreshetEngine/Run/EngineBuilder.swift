@@ -200,7 +200,7 @@ struct EngineBuilder {
             return step
         }
         do {
-            let stage = try planned.kind.make(planned.arguments, context(pool))
+            let stage = try planned.kind.make(planned.arguments.hosted(by: environment?.host), context(pool))
             return step(stage, at: planned.location, keepsTime: keepsTime)
         } catch { throw PipelineError(error, at: planned.location) }
     }

@@ -34,7 +34,7 @@ extension ProgramSummary.Track {
 
 extension ProgramSummary {
     /// For people, such as "program 1: h264 1280x720, aac".
-    var text: String {
+    package var text: String {
         let names = tracks.map { ($0.codec ?? "data") + ($0.size.map { " \($0.width)x\($0.height)" } ?? "") }
         return "program \(number): \(names.isEmpty ? "no PMT" : names.joined(separator: ", "))"
     }

@@ -60,13 +60,14 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
     private let history: HistoryOptions
     private var sender: SenderDriver?
     private var destinations: DestinationCheck
-    private var monitor = OutputMonitor()
+    private var monitor: OutputMonitor?
 
     /// Reads the destinations; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
+        monitor = OutputMonitor(arguments.health)
         let requests = try Place.requests(arguments).map { $0.routed() }
         let destinations = try DestinationCheck(requests.map(\.url))
-        let file = try SDPFile(arguments, rule: .current)
+        let file = try SDPFile(arguments, rule: arguments.fileRule)
         fec = try FECPlan(arguments.text("fec"))
         self.requests = requests
         self.destinations = destinations

@@ -60,7 +60,7 @@ struct TreeSendStage: Stage, ~Copyable {
     private let groups: AnnouncedGroups
     private var driver: NodeDriver?
     private var channel: CoordinatorChannel?
-    private var monitor = OutputMonitor()
+    private var monitor: OutputMonitor?
     /// Of the connections to the coordinator. It ends with the stage, so that the loop never waits for it.
     private var thread: ControlThread?
     private var destination: DestinationCheck
@@ -77,6 +77,7 @@ struct TreeSendStage: Stage, ~Copyable {
 
     /// Reads the parameters; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
+        monitor = OutputMonitor(arguments.health)
         let cacheOptions = try CacheOptions(arguments)
         let groups = try AnnouncedGroups(arguments)
         let host = try TreeHost(arguments)

@@ -74,8 +74,8 @@ public struct DemuxStage: Stage, ~Copyable {
             throw .usage(
                 "only a command line can look up '\(announced)'; give the URL that freshet list shows")
         }
-        options.fileRule = .current
-        options.publishPoint = RunHost.current?.publishPoint
+        options.fileRule = arguments.fileRule
+        options.publishPoint = arguments.host?.publishPoint
         options.furtherLocations = Array(locations.dropFirst())
         for location in locations { try FFmpegURL.check(location) }
         let listener = try RTMPListener.attach(to: &options)
@@ -110,8 +110,9 @@ public struct DemuxStage: Stage, ~Copyable {
                 "demux: reconnect is for live sources, not \(options.location); loop plays a file again")
         }
         mayWait = DemuxStage.waiting(arguments: arguments) == .long
-        files = (locations + [options.caFile]).map { InputFiles($0, rule: .current) }
-        medium = ReturningInput(options, returns: returns, listener: listener)
+        files = (locations + [options.caFile]).map { InputFiles($0, rule: arguments.fileRule) }
+        medium = ReturningInput(
+            options, returns: returns, isHosted: arguments.host != nil, listener: listener)
     }
 
     /// A local file keeps nobody waiting for long.

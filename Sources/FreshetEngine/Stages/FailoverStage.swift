@@ -58,7 +58,7 @@ struct FailoverStage: Stage, ~Copyable {
     /// How long the end waits for the backup's thread, which a name lookup can hold.
     private static let stopTimeout = Nanoseconds.seconds(1)
 
-    private let host = RunHost.current
+    private let host: RunHost?
     private var backup: Backup?
     private var check: BackupCheck?
     private var wakeup: Wakeup?
@@ -69,9 +69,10 @@ struct FailoverStage: Stage, ~Copyable {
     private(set) var nextDeadline: Instant?
 
     init(arguments: StageArguments) throws(StageError) {
+        host = arguments.host
         backup =
-            arguments.text("backup").isEmpty && RunHost.current != nil
-            ? nil : try Backup(arguments, rule: .current)
+            arguments.text("backup").isEmpty && arguments.host != nil
+            ? nil : try Backup(arguments, rule: arguments.fileRule)
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {

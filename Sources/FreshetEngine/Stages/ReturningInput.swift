@@ -27,7 +27,8 @@ struct ReturningInput: ~Copyable {
     private var isMissed = false
 
     /// What `options` open; opens nothing yet. Without `returns` its end is the end.
-    init(_ options: MediaInput.Options, returns: Bool, listener: RTMPListener? = nil) {
+    init(_ options: MediaInput.Options, returns: Bool, isHosted: Bool = false, listener: RTMPListener? = nil)
+    {
         self.listener = listener
         self.options = options
         self.returns = returns
@@ -35,7 +36,7 @@ struct ReturningInput: ~Copyable {
         let location = options.location
         let canReopen =
             location.contains("://") ? !URLParts.isListener(location) : MediaInput.isFile(location)
-        watch = canReopen && (returns || RunHost.current != nil) ? TrackWatch() : nil
+        watch = canReopen && (returns || isHosted) ? TrackWatch() : nil
     }
 
     /// True while a source that may be live is open.

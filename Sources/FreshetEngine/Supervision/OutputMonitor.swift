@@ -10,8 +10,8 @@ struct OutputMonitor {
     private var status = StageHealth.Status(state: .running)
     private var last = (time: Instant.zero, offered: 0, dropped: 0)
 
-    /// A monitor for the stage that this thread is making; `nil` outside a channel.
-    init?(_ health: StageHealth? = StageHealth.current.value) {
+    /// A monitor for the stage that has `health`; `nil` outside a channel.
+    init?(_ health: StageHealth?) {
         guard let health else { return nil }
         self.health = health
     }

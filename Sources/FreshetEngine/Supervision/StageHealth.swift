@@ -20,9 +20,6 @@ final class StageHealth: Sendable {
         var stallCount = 0
     }
 
-    /// That of the stage which this thread is making. A stage that retries by itself takes it in its `init`.
-    static let current = ThreadLocal<StageHealth>()
-
     /// How often a recording has written to its files.
     let writeCount = Atomic(0)
     private let shared: Mutex<Shared>

@@ -91,14 +91,11 @@ final class StageSupervisor {
         let made = Attempt()
         let make: @Sendable () -> Void = {
             made.result = Result { () throws(StageError) in
-                try StageHealth.current.with(health) { () throws(StageError) in
-                    try environment.host.whileCurrent { () throws(StageError) in
-                        let stage = try planned.kind.make(
-                            planned.arguments, StageContext(pool: pool, random: random, now: now))
-                        try stage.start()
-                        return stage
-                    }
-                }
+                let arguments = planned.arguments.hosted(by: environment.host, health: health)
+                let stage = try planned.kind.make(
+                    arguments, StageContext(pool: pool, random: random, now: now))
+                try stage.start()
+                return stage
             }
         }
         // A source or an output on the network loop may look up a name.

@@ -27,13 +27,16 @@ struct DecryptStage: Stage, ~Copyable {
     private static let failureLimit = 16
 
     private let path: String
-    private let fileRule = FileRule.current
+    private let fileRule: FileRule
     private var secret: StreamSecret?
     private var hasGiven = false
     /// Packets in a row that could not be read, and why the last could not.
     private var failure: (count: Int, error: StageError)?
 
-    init(arguments: StageArguments) throws(StageError) { path = arguments.text("secret-file") }
+    init(arguments: StageArguments) throws(StageError) {
+        fileRule = arguments.fileRule
+        path = arguments.text("secret-file")
+    }
 
     mutating func start(context: inout StageContext) throws(StageError) {
         secret = try KeyFiles.secret(at: path, rule: fileRule)

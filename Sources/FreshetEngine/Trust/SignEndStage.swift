@@ -19,11 +19,14 @@ struct SignEndStage: Stage, ~Copyable {
     }
 
     private let path: String
-    private let fileRule = FileRule.current
+    private let fileRule: FileRule
     private var pair: KeyPair?
     private var closer = StreamCloser()
 
-    init(arguments: StageArguments) throws(StageError) { path = arguments.text("key-file") }
+    init(arguments: StageArguments) throws(StageError) {
+        fileRule = arguments.fileRule
+        path = arguments.text("key-file")
+    }
 
     mutating func start(context: inout StageContext) throws(StageError) {
         pair = try KeyFiles.key(at: path, rule: fileRule)

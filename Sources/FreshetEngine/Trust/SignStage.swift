@@ -30,13 +30,16 @@ struct SignStage: Stage, ~Copyable {
     static func waiting(arguments: StageArguments) -> StageWaiting { .briefly }
 
     private let arguments: StageArguments
-    private let fileRule = FileRule.current
+    private let fileRule: FileRule
     private var signer: PacketSigner?
     private var closer = StreamCloser()
     private var run = PacketBatch(capacity: PacketSigner.runLimit)
     private var highest: (stream: StreamIdentity, sequence: Int64)?
 
-    init(arguments: StageArguments) throws(StageError) { self.arguments = arguments }
+    init(arguments: StageArguments) throws(StageError) {
+        fileRule = arguments.fileRule
+        self.arguments = arguments
+    }
 
     mutating func start(context: inout StageContext) throws(StageError) {
         let pair = try KeyFiles.key(at: arguments.text("key-file"), rule: fileRule)

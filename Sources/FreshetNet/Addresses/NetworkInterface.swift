@@ -107,3 +107,22 @@ public struct NetworkInterface: Sendable {
         return owners.count == 1 ? address : nil
     }
 }
+
+extension NetworkInterface {
+    /// The host by which others reach a TCP server that listens at `address`. One at `::` takes both families.
+    package static func reachableHost(of address: SocketAddress) -> String {
+        guard address.isAny else { return address.host }
+        return (outside(.ipv4) ?? outside(address.family))?.host ?? "127.0.0.1"
+    }
+
+    /// The addresses by which others can reach this host.
+    package static func outsideAddresses(_ family: SocketAddress.Family) -> [SocketAddress] {
+        ((try? list()) ?? []).filter { $0.isUp && !$0.isLoopback }.flatMap(\.addresses)
+            .filter { $0.family == family && $0.scope == 0 }
+    }
+
+    /// The first of them.
+    package static func outside(_ family: SocketAddress.Family) -> SocketAddress? {
+        outsideAddresses(family).first
+    }
+}

@@ -1,4 +1,4 @@
-import CWebSockets
+import CTLS
 import Glibc
 
 /// The key and the certificate that a ``ControlServer`` shows, in PEM files, and the pin that join URLs carry.
@@ -28,11 +28,11 @@ public struct ControlCertificate: Equatable, Sendable {
         var pin = [UInt8](repeating: 0, count: 32)
         var message = [CChar](repeating: 0, count: 256)
         let status = text.withUnsafeBytes { bytes in
-            cws_certificate_pin(
+            ctls_certificate_pin(
                 bytes.assumingMemoryBound(to: CChar.self).baseAddress!, bytes.count, &pin, &message, 256)
         }
         if status != 0 {
-            throw .failure("cannot use the certificate \(certificatePath): \(ControlHub.text(message))")
+            throw .failure("cannot use the certificate \(certificatePath): \(String(terminated: message))")
         }
         self.pin = pin
     }
@@ -70,7 +70,7 @@ public struct ControlCertificate: Equatable, Sendable {
     public func derivedKey(label: String) throws(ControlError) -> (low: UInt64, high: UInt64) {
         var digest = [UInt8](repeating: 0, count: 32)
         let bytes = Array(label.utf8) + [0] + secret
-        guard cws_sha256(bytes, bytes.count, &digest) == 0 else {
+        guard ctls_sha256(bytes, bytes.count, &digest) == 0 else {
             throw .failure("libcrypto cannot make a hash")
         }
         func word(_ start: Int) -> UInt64 {
@@ -85,8 +85,8 @@ public struct ControlCertificate: Equatable, Sendable {
         try KeyFile.checkFolder(directory, key: path, trustsRoot: false)
         var text = [CChar](repeating: 0, count: 8_192)
         var message = [CChar](repeating: 0, count: 256)
-        let count = cws_certificate_make(&text, text.count, &message, message.count)
-        guard count > 0 else { throw .failure(ControlHub.text(message)) }
+        let count = ctls_certificate_make(&text, text.count, &message, message.count)
+        guard count > 0 else { throw .failure(String(terminated: message)) }
         // Written aside and then linked: two programs or threads that start at once end up with one key.
         let aside = "\(path).\(SystemRandom.next())"
         unlink(aside)

@@ -36,7 +36,7 @@ package final class HTTPClient {
                 ccurl_tls(authorities: at[0], certificate: at[1], key: at[2], pin: at[3]), &message, 512)
         }
         guard let opened else {
-            throw .failure("cannot load libcurl (install libcurl4): \(ControlHub.text(message))")
+            throw .failure("cannot load libcurl (install libcurl4): \(String(terminated: message))")
         }
         client = opened
     }

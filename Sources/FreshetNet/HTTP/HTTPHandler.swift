@@ -1,94 +1,28 @@
-/// An HTTP request.
-package struct HTTPRequest: Sendable {
-    /// The request's method.
-    package enum Method: String, Sendable {
-        case get = "GET"
-        case head = "HEAD"
-        case options = "OPTIONS"
-        case post = "POST"
-        case put = "PUT"
-        case patch = "PATCH"
-        case delete = "DELETE"
-        case other = ""
-    }
-
-    /// The method.
-    package let method: Method
-    /// The path without its query, percent escapes resolved.
-    package let path: String
-    /// The path as it was sent.
-    package var rawPath: String
-    /// The client's address; behind a trusted proxy, the one that it reports.
-    package let client: SocketAddress
-    /// The query's parameters, percent escapes resolved. Of several with one name, the first counts.
-    package var query: [String: String] = [:]
-    /// True when the client used HTTPS.
-    package var isSecure = false
-    /// True when it asks for an upgrade to WebSocket.
-    package var isWebSocket = false
-    /// The `Host` header; empty without one.
-    package var host = ""
-    /// The `Authorization` header; empty without one.
-    package var authorization = ""
-    /// The `If-None-Match` header; empty without one.
-    package var ifNoneMatch = ""
-    /// The `Accept-Encoding` header; empty without one.
-    package var acceptEncoding = ""
-    /// The body; `nil` when it is over 64 KiB.
-    package var body: [UInt8]? = []
-
-    /// A request of `client`.
-    package init(method: Method, path: String, client: SocketAddress) {
-        self.method = method
-        self.path = path
-        rawPath = path
-        self.client = client
-    }
-
-    /// True for GET and HEAD.
-    package var isReading: Bool { method == .get || method == .head }
-
-    /// True when `Accept-Encoding` names gzip with a weight above zero (RFC 9110 §12.5.3).
-    package var acceptsGzip: Bool {
-        acceptEncoding.lowercased().filter { !$0.isWhitespace }.split(separator: ",").contains { coding in
-            coding == "gzip"
-                || coding.hasPrefix("gzip;q=") && Double(coding.dropFirst("gzip;q=".count)) ?? 0 > 0
-        }
-    }
-
-    /// The token of `Authorization: Bearer`; `nil` without that header.
-    package var bearerToken: String? {
-        guard authorization.lowercased().hasPrefix("bearer ") else { return nil }
-        return String(authorization.dropFirst("bearer ".count).drop { $0 == " " })
-    }
-}
-
-/// The next part of a streamed body.
-package enum HTTPPiece: Equatable, Sendable {
-    /// So many bytes were put in the buffer.
-    case bytes(Int)
-    /// Nothing now; it is asked for again after ``HTTPServer/wake()``.
-    case later
-    /// That was all.
-    case end
-}
-
-/// A response that lasts: a stream or a WebSocket.
-package protocol HTTPAbortable: AnyObject {
-    /// True when the server is to close the connection, also if the client does not read. It asks twice a second.
+/// The source of a response that lasts. Its connection's loop calls it, and releases it at the end.
+package protocol HTTPSubscriber: AnyObject {
+    /// True when the connection is to be closed, also if the client does not read.
     var isAborted: Bool { get }
+    /// What its stream raises for all who read it. This may change with each call of the source. A source that has one
+    /// is also called at least once a second.
+    var signal: StreamSignal? { get }
+    /// What is raised for this connection alone.
+    var ownSignal: StreamSignal? { get }
 }
 
-extension HTTPAbortable {
+extension HTTPSubscriber {
     /// Never.
     package var isAborted: Bool { false }
+    /// None.
+    package var signal: StreamSignal? { nil }
+    /// None.
+    package var ownSignal: StreamSignal? { nil }
 }
 
-/// A response body of unknown length. The server releases it when the client has gone or has had all.
-package protocol HTTPStream: HTTPAbortable {
-    /// Puts the next bytes in `buffer`, which has room for at least 188.
-    func read(into buffer: UnsafeMutableRawBufferPointer) -> HTTPPiece
-}
+/// A response body that is read while it is sent.
+package protocol HTTPStream: HTTPBodySource, HTTPSubscriber {}
+
+/// The application at one end of a WebSocket. It is asked for messages after one of the peer, and after its signals.
+package protocol WebSocketSession: WebSocketHandler, HTTPSubscriber {}
 
 /// The response to a request.
 package struct HTTPAnswer {
@@ -172,7 +106,16 @@ package struct HTTPAnswer {
 }
 
 /// Answers the requests of an ``HTTPServer``.
-package protocol HTTPHandler: AnyObject {
-    /// The response to `request`. Called on the server's thread, and must not wait.
+package protocol HTTPHandler: AnyObject, Sendable {
+    /// The response to `request`. It must not wait. All reports are made on one thread, and all other answers on another.
     func answer(_ request: HTTPRequest) -> HTTPAnswer
+
+    /// True when the answer may take long to make, and does not depend on the client's address. Equal requests for a report
+    /// that wait together get the same answer.
+    func isReport(_ request: HTTPRequest) -> Bool
+}
+
+extension HTTPHandler {
+    /// None is.
+    package func isReport(_ request: HTTPRequest) -> Bool { false }
 }

@@ -1,77 +1,134 @@
-import CHTTPServer
-import CLinux
 package import FreshetCore
-import Glibc
-import Synchronization
 
-/// A server of HTTP/1.1, HTTPS and WebSockets.
+/// A server of HTTP/1.1, HTTPS and WebSockets. Any thread may use it. It ends when it is released.
 ///
-/// ``run()`` belongs to one thread of the caller's; the other methods are for any. A connection keeps at most 64 KB that
-/// the kernel did not take, beside the kernel's send buffer of 256 KB. Whole bodies and WebSocket messages are not copied.
-/// A request that takes longer than 5 s, and a client that takes nothing for 30 s, are closed.
-package final class HTTPServer: @unchecked Sendable {
-    // Safe to share: the C server takes these calls from any thread. The handler is called by run()'s thread only,
-    // and by deinit, when no other reference is left.
-    private let server: OpaquePointer
-    private let dispatcher: HTTPDispatcher
+/// Its loops own the connections, and write the streams. The handler runs on two other threads, so no request delays a
+/// viewer. A connection keeps at most 64 KB that the kernel did not take; whole bodies and WebSocket messages are shared.
+package final class HTTPServer: Sendable {
+    /// What may change while it runs. Open connections stay as they are.
+    package struct Policy: Sendable {
+        /// The most connections, which their addresses share (``SharedPlaces``). More are closed as they come.
+        package var connectionLimit: Int
+        /// `nil` for plain HTTP.
+        package var identity: TLSIdentity?
+        /// Their forwarding headers are believed, and their connections are not limited by address.
+        package var proxies: TrustedProxies
 
-    /// Listens on the numeric `address` and `port` (0: any), with at most `connectionLimit` connections at once, which
-    /// the addresses they come from share (``SharedPlaces``); more are closed as they come. Streamed bodies are resumed
-    /// at most every `wakeInterval`.
+        /// A policy of these parts.
+        package init(
+            connectionLimit: Int, identity: TLSIdentity? = nil, proxies: TrustedProxies = TrustedProxies()
+        ) {
+            self.connectionLimit = connectionLimit
+            self.identity = identity
+            self.proxies = proxies
+        }
+    }
+
+    /// The probes find clients that vanished while there was nothing to send. The limit shows a slow viewer to its stream,
+    /// however large the kernel makes the buffer.
+    private static let socketOptions: [TCPOption] = [
+        .keepAlive(idle: 10, interval: 10, count: 3), .unsentLimit(256 << 10),
+    ]
+
+    /// The port that it listens on.
+    package let port: Int
+    private let admission: ConnectionAdmission
+    private let router: HTTPRouter
+
+    /// Listens on the numeric `address` and `port` (0: any) with `loopCount` loops. Streamed bodies are resumed at most
+    /// every `writeInterval`.
     package init(
-        address: String, port: Int, connectionLimit: Int, wakeInterval: Nanoseconds = .zero,
+        address: String, port: Int, policy: Policy, loopCount: Int = 1, writeInterval: Nanoseconds = .zero,
         handler: any HTTPHandler
     ) throws(SystemCallError) {
         let failure = "cannot serve HTTP on \(address) port \(port)"
         guard let local = UInt16(exactly: port).flatMap({ SocketAddress(address, port: $0) }) else {
             throw SystemCallError(failure, .invalidArgument)
         }
-        dispatcher = HTTPDispatcher(handler, connectionLimit: connectionLimit)
-        let callbacks = dispatcher.callbacks
-        var code: Int32 = 0
-        var message = [CChar](repeating: 0, count: 512)
-        let opened = withUnsafePointer(to: local.raw.bytes) { bytes in
-            chttp_open(
-                UnsafeRawPointer(bytes).assumingMemoryBound(to: sockaddr.self), socklen_t(local.raw.length),
-                Int32(wakeInterval.count / 1000), callbacks, &code, &message, message.count)
+        let listener: TCPListener
+        do { listener = try TCPListener(local, port: local.port) } catch {
+            throw SystemCallError(failure, error.errno)
         }
-        guard let opened else {
-            throw code == 0
-                ? SystemCallError(message: ControlHub.text(message)) : SystemCallError(failure, Errno(code))
+        for option in Self.socketOptions { option.apply(to: listener.number) }
+        self.port = listener.port
+        admission = ConnectionAdmission(policy)
+        router = try HTTPRouter(handler)
+        let budget = ByteBudget(ProcessUsage.current.memory.limit / 16)
+        let acceptor = Acceptor(listener, noteShed: admission.noteShed) { [admission, router] socket, _ in
+            guard let ticket = admission.admit(socket.peer) else { return }
+            ticket.inbox.perform { loop in
+                loop.add(
+                    Transport(
+                        socket, .server(admission.policy.identity), buffers: loop.buffers, budget: budget),
+                    HTTPConnection(HTTPConnection.Settings(), at: MonotonicClock.now),
+                    owner: ServedClient(ticket, admission: admission, router: router))
+            }
         }
-        server = opened
+        try admission.start(loopCount) { index throws(SystemCallError) in
+            try ConnectionThread(
+                name: "freshet-http-\(index)", streamInterval: writeInterval,
+                acceptor: index == 0 ? acceptor : nil)
+        }
     }
 
-    deinit { withExtendedLifetime(dispatcher) { chttp_close(server) } }
+    deinit { stop() }
+
+    /// The policy for new connections and requests.
+    package var policy: Policy {
+        get { admission.policy }
+        set { admission.policy = newValue }
+    }
 
     /// The connections that it has closed at once for lack of descriptors.
-    package var shedCount: Int { chttp_shed_count(server) }
+    package var shedCount: Int { admission.shedCount }
 
-    /// The port that is listened on.
-    package var port: Int { Int(chttp_port(server)) }
+    /// True while no loop has time for more viewers.
+    package var isOverloaded: Bool { admission.threads.allSatisfy(\.isOverloaded) }
 
-    /// New connections speak HTTPS with `identity`. Open ones stay as they are.
-    package func use(_ identity: TLSIdentity) {
-        withExtendedLifetime(identity) { chttp_set_tls(server, identity.context) }
+    /// Answers that were not ready may be so now.
+    package func pollAnswers() { router.poll() }
+
+    /// Closes the port and all connections, and waits for the threads.
+    package func stop() {
+        ConnectionThread.stop(admission.threads)
+        router.stop()
+    }
+}
+
+/// Passes the requests of one connection to the router, and the answers back.
+private final class ServedClient: ConnectionOwner {
+    private let ticket: ConnectionAdmission.Ticket
+    private let admission: ConnectionAdmission
+    private let router: HTTPRouter
+    private weak var job: RouteJob?
+
+    init(_ ticket: ConnectionAdmission.Ticket, admission: ConnectionAdmission, router: HTTPRouter) {
+        self.ticket = ticket
+        self.admission = admission
+        self.router = router
     }
 
-    /// Believes the forwarding headers of `proxies` from now on, and does not limit their connections by address.
-    package func trust(_ proxies: TrustedProxies) { dispatcher.proxies.withLock { $0 = proxies } }
-
-    /// Changes the most connections. Those that are open stay.
-    package func setConnectionLimit(_ limit: Int) {
-        dispatcher.connectionLimit.store(limit, ordering: .relaxed)
+    func received(_ message: HTTPMessage, on connection: SocketConnection) {
+        let isSecure = connection.transport.isSecure
+        guard
+            let request = HTTPRequest(
+                message, from: ticket.peer, isSecure: isSecure, proxies: admission.policy.proxies)
+        else { return connection.respond(with: .sentence(400, "the path contains a zero byte")) }
+        let job = RouteJob(request) { [inbox = ticket.inbox, id = connection.id] answer in
+            // Safe to send: the handler does not use a stream or a session that it has returned.
+            nonisolated(unsafe) let answer = answer
+            inbox.perform { loop in
+                guard let connection = loop.connections[id] else { return }
+                connection.respond(with: answer)
+                loop.resume(connection)
+            }
+        }
+        self.job = job
+        router.submit(job)
     }
 
-    /// Serves until ``stop()``.
-    package func run() { chttp_run(server) }
-
-    /// Streamed bodies that had nothing may have something now. Cheap while an earlier wake is on its way.
-    package func wake() { chttp_wake(server) }
-
-    /// WebSockets that had nothing may have something now. This does not wait for the `wakeInterval`.
-    package func wakeWebSockets() { chttp_wake_websockets(server) }
-
-    /// Ends ``run()``.
-    package func stop() { chttp_stop(server) }
+    func closed(_ connection: SocketConnection) {
+        job?.cancel()
+        admission.release(ticket)
+    }
 }

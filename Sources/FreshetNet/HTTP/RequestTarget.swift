@@ -8,6 +8,8 @@ package struct RequestTarget: Sendable {
     package let rawPath: String
     /// The path with its percent escapes and dot segments resolved, and without repeated slashes.
     package let path: String
+    /// What stands behind the question mark, as it was sent.
+    let rawQuery: String
     /// The parameters, percent escapes resolved. Of several with one name, the first counts. A `+` is no space.
     package private(set) var query: [String: String] = [:]
 
@@ -23,6 +25,7 @@ package struct RequestTarget: Sendable {
             authority = nil
         }
         self.rawPath = rawPath
+        rawQuery = parameters
         path = RequestTarget.normalized(PercentText.lenient(rawPath[...]))
         if path.utf8.contains(0) { return nil }
         for parameter in parameters.utf8.split(separator: UInt8(ascii: "&")).reversed() {

@@ -5,9 +5,6 @@ package struct ProcessUsage: Sendable {
     /// An amount in use, and its limit.
     package typealias Amount = (used: Int, limit: Int)
 
-    /// A coordinator lowers the limit for a moment as it starts.
-    private static let firstDescriptorLimit = limit(RLIMIT_NOFILE)
-
     /// Open descriptors.
     package var descriptors: Amount
     /// Bytes of resident memory that no file backs, and the least limit of its control groups and of the machine.
@@ -29,9 +26,18 @@ package struct ProcessUsage: Sendable {
         let (mapped, anonymous) = sizes.count > 2 ? (sizes[0], sizes[1] - sizes[2]) : (0, 0)
         let machine = sysconf(Int32(_SC_PHYS_PAGES)) * pageSize
         return ProcessUsage(
-            descriptors: (descriptorCount, max(firstDescriptorLimit, limit(RLIMIT_NOFILE))),
+            descriptors: (descriptorCount, limit(RLIMIT_NOFILE)),
             memory: (anonymous, min(machine, groupLimit(read: KernelFile.text))),
             addressSpace: (mapped, limit(RLIMIT_AS)))
+    }
+
+    /// Raises the limit of open files, as far as the system lets it, where so many connections may not fit the usual one.
+    static func allow(connectionCount: Int) {
+        let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
+        var limit = rlimit()
+        guard connectionCount >= 128, getrlimit(resource, &limit) == 0 else { return }
+        limit.rlim_cur = max(limit.rlim_cur, min(limit.rlim_max, rlim_t(connectionCount) + 4096))
+        setrlimit(resource, &limit)
     }
 
     private static func limit(_ resource: __rlimit_resource) -> Int {

@@ -28,6 +28,12 @@ package final class TCPListener: Sendable {
     /// The descriptor to watch.
     package var number: Int32 { descriptor.number }
 
+    /// The port that it listens on.
+    var port: Int {
+        var raw = clinux_address()
+        return clinux_local_address(number, &raw) < 0 ? 0 : Int(SocketAddress(raw: raw).port)
+    }
+
     /// The next connection; `nil` when none waits.
     package func accept() throws(SystemCallError) -> TCPConnection? {
         var raw = clinux_address()
@@ -37,36 +43,7 @@ package final class TCPListener: Sendable {
         let peer = SocketAddress(raw: raw)
         return TCPConnection(
             Descriptor(taking: result),
-            peer: SocketAddress(mapped: peer.mapped.high, peer.mapped.low, port: peer.port))
+            peer: SocketAddress(mapped: peer.mapped.high, peer.mapped.low, port: peer.port, scope: peer.scope)
+        )
     }
-}
-
-/// An accepted TCP connection that does not block. It is closed when it is released.
-package final class TCPConnection {
-    /// The other end. An IPv4 address is not mapped into IPv6.
-    package let peer: SocketAddress
-    private let descriptor: Descriptor
-
-    fileprivate init(_ descriptor: consuming Descriptor, peer: SocketAddress) {
-        self.descriptor = descriptor
-        self.peer = peer
-    }
-
-    /// The descriptor to watch.
-    package var number: Int32 { descriptor.number }
-
-    /// Reads into `buffer`, and returns how many bytes have come, perhaps none; `nil` at the end or after a reset.
-    package func receive(into buffer: inout [UInt8]) -> Int? {
-        let capacity = buffer.count
-        let result = systemCall { clinux_tcp_receive(number, &buffer, capacity) }
-        return result > 0 ? Int(result) : result == -Errno.wouldBlock.code ? 0 : nil
-    }
-
-    /// Returns how many of `bytes` were sent. An error sends none, and ``receive(into:)`` reports it.
-    package func send(_ bytes: [UInt8]) -> Int {
-        Int(max(0, systemCall { clinux_tcp_send(number, bytes, bytes.count) }))
-    }
-
-    /// Sends the end of the stream, and goes on receiving.
-    package func shutDown() { _ = clinux_tcp_shut_down(number) }
 }

@@ -1,3 +1,4 @@
+import FreshetGateway
 import FreshetEngine
 import FreshetNet
 import FreshetWeb
@@ -94,6 +95,7 @@ private final class GuardedStream: HTTPStream {
     init(_ stream: any HTTPStream, _ permit: AccessPermit) { (self.stream, self.permit) = (stream, permit) }
 
     var isAborted: Bool { stream.isAborted }
+    var signal: StreamSignal? { stream.signal }
 
     func read(into buffer: UnsafeMutableRawBufferPointer) -> HTTPPiece {
         permit.check() == nil ? stream.read(into: buffer) : .end
@@ -113,6 +115,8 @@ private final class GuardedSession: WebSocketSession {
     }
 
     var isAborted: Bool { session.isAborted }
+    var signal: StreamSignal? { session.signal }
+    var ownSignal: StreamSignal? { session.ownSignal }
 
     func receive(_ message: UnsafeRawBufferPointer, isText: Bool) {
         if permit.check() == nil { session.receive(message, isText: isText) }

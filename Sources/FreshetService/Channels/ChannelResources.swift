@@ -1,8 +1,8 @@
+import FreshetGateway
 import FreshetCore
 import FreshetEngine
 import FreshetMedia
 import FreshetNet
-import Glibc
 
 /// What all channels of a service share: threads, the client limit, the log and the hooks.
 final class ChannelResources {
@@ -16,8 +16,7 @@ final class ChannelResources {
     let publishing: Publishing
     /// Wakes the service's thread.
     let wakeup: Wakeup
-    /// Wakes the HTTP server.
-    let waker = ServerWaker()
+    let server: ServerHandle
     /// What the channels' file rules share.
     let files = FileRule.Shared()
     /// The hook of channels that have none of their own.
@@ -32,14 +31,16 @@ final class ChannelResources {
         history: ByteBudget(16 << 20), growth: ByteBudget(ProcessUsage.current.memory.limit / 16))
     /// For the clients of all channels together.
     let clientLimit = ClientLimit(0)
-    private let threadLimit: Int
+    /// The most threads for channels, and the loops of the HTTP server.
+    let threadLimit: Int
     private var loops: [SharedLoop] = []
 
     init(_ fixed: ServiceConfiguration.Fixed) throws(PipelineError) {
         do { wakeup = try Wakeup() } catch { throw PipelineError(.failure, error.description) }
         hooks = HookRunner(log: log)
         publishing = Publishing(log: log, wakeup: wakeup)
-        threadLimit = fixed.threadCount ?? min(8, max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))))
+        threadLimit = fixed.threadCount ?? HTTPService.defaultLoopCount
+        server = ServerHandle(admission: admission)
     }
 
     deinit {
@@ -62,7 +63,8 @@ final class ChannelResources {
     func routes(for definition: ChannelDefinition, limit: ClientLimit) -> StreamRoutes {
         StreamRoutes(
             StreamBoard(
-                ringByteCount: definition.ringByteCount, policy: bufferPolicy(for: definition), waker: waker),
+                ringByteCount: definition.ringByteCount, policy: bufferPolicy(for: definition), server: server
+            ),
             limits: [limit, clientLimit], startTimeout: ChannelResources.startTimeout, transcodes: transcodes)
     }
 

@@ -1,3 +1,4 @@
+import FreshetGateway
 import FreshetCore
 import FreshetEngine
 import FreshetNet
@@ -174,7 +175,8 @@ final class ChannelSet {
         if !isStopping { publish() }
         directory.hasUnsavedChanges.store(editor.hasUnsavedChanges, ordering: .relaxed)
         for (request, outcome) in zip(requests, outcomes) { request.outcome.withLock { $0 = outcome } }
-        resources.waker.wake()
+        resources.server.pollAnswers()
+        resources.server.wakeOtherServer()
     }
 
     private func make(_ change: ChannelDirectory.Request.Change, at now: Instant) throws(Outcome) -> Outcome {

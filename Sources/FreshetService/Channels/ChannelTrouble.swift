@@ -1,3 +1,4 @@
+import FreshetGateway
 import FreshetCore
 import FreshetEngine
 

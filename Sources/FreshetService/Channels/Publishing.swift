@@ -1,3 +1,4 @@
+import FreshetGateway
 import FreshetCore
 import FreshetEngine
 import FreshetMedia
@@ -17,9 +18,9 @@ final class Publishing {
         directory = PublishDirectory(log: PublishLog { wakeup.signal() })
     }
 
-    /// Opens the ports of `settings`. SRT also has readers of the `channels`, which `waker` wakes.
+    /// Opens the ports of `settings`. SRT also has readers of the `channels`, which `gateway` wakes.
     func start(
-        _ settings: PublishSettings, channels: ChannelDirectory, waker: ServerWaker
+        _ settings: PublishSettings, channels: ChannelDirectory, gateway: ServerHandle
     ) throws(PipelineError) {
         do throws(StageError) {
             if let address = settings.rtmp {
@@ -28,7 +29,7 @@ final class Publishing {
             }
             if let address = settings.srt {
                 servers.append(
-                    try SRTServer(at: address, channels: channels, points: directory, waker: waker))
+                    try SRTServer(at: address, channels: channels, points: directory, gateway: gateway))
                 log.write(.info, "accepting SRT publishers and readers at \(address)")
             }
         } catch { throw PipelineError(error, at: nil) }

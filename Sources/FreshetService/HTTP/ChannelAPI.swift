@@ -1,3 +1,4 @@
+import FreshetGateway
 import FreshetCore
 import FreshetEngine
 import FreshetNet
@@ -114,7 +115,7 @@ struct ChannelAPI {
     /// The status of an imported channel that is not in use.
     private func unlisted(_ name: String) -> ChannelStatus? {
         guard let definition = try? directory.configuration.imports[name]?.definition() else { return nil }
-        let board = StreamBoard(ringByteCount: definition.ringByteCount, waker: ServerWaker())
+        let board = StreamBoard(ringByteCount: definition.ringByteCount)
         return ChannelStatus(
             definition: definition, routes: StreamRoutes(board, limits: []), state: .idle,
             outputs: ChannelOutputs(definition.plan).reports)

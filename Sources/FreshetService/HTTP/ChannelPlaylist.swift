@@ -1,3 +1,4 @@
+import FreshetGateway
 import FreshetCore
 import FreshetEngine
 import FreshetNet
@@ -6,7 +7,7 @@ import Synchronization
 /// `/channels.m3u` for one request: the open channels, and the closed ones that its token opens.
 struct ChannelPlaylist {
     /// A token does not name its channel, so it is tried with each. So many are tried at once, between which the server
-    /// goes on with its streams.
+    /// answers other requests.
     private static let searchStep = 2048
 
     private let request: HTTPRequest
@@ -54,25 +55,36 @@ struct ChannelPlaylist {
     private func playlist(opens: (String) -> Bool) -> HTTPAnswer {
         let (base, imports) = (base, configuration.imports)
         let query = request.tokenQuery.isEmpty ? "" : "?" + request.tokenQuery
+        let ends = (open: "/stream.ts\n", closed: "/stream.ts\(query)\n")
         func isListed(_ name: String, _ access: Access?) -> Bool {
             !rules.isClosed(by: access) || opens(name)
         }
-        func url(_ name: String, _ access: Access?) -> String {
-            base + name + "/stream.ts" + (rules.isClosed(by: access) ? query : "") + "\n"
-        }
+        func end(_ access: Access?) -> String { rules.isClosed(by: access) ? ends.closed : ends.open }
         let guides = imports.guides { isListed($0.name, $0.access) }.joined(separator: ",")
         var text = "#EXTM3U" + (guides.isEmpty ? "" : ChannelLabels.attribute("url-tvg", guides)) + "\n"
         for channel in own
         where channel.plan.servesHTTP && channel.origin != .udpxy && isListed(channel.name, channel.access) {
             text += channel.plan.labels.line(name: channel.name, title: channel.title)
-            text += url(channel.name, channel.access)
+            text += base + channel.name + end(channel.access)
         }
         let taken = Set(own.map(\.name))
-        for channel in imports.channels
-        where !taken.contains(channel.name) && isListed(channel.name, channel.access) {
-            text += channel.playlistLine + url(channel.name, channel.access)
+        let channels = imports.channels
+        let listed = channels.indices.filter {
+            !taken.contains(channels[$0].name) && isListed(channels[$0].name, channels[$0].access)
         }
-        return .content(type: "audio/x-mpegurl; charset=utf-8", body: Array(text.utf8))
+        // The imported lines are shared, however many clients download them, and whatever their URLs begin and end with.
+        let body = JoinedText(count: 1 + 4 * listed.count) { [text] part in
+            guard part > 0 else { return text }
+            let index = listed[(part - 1) / 4]
+            switch (part - 1) % 4 {
+            case 0: return channels[index].playlistLine
+            case 1: return base
+            case 2: return channels[index].name
+            default: return end(channels[index].access)
+            }
+        }
+        return .stream(type: "audio/x-mpegurl; charset=utf-8", body).with(
+            header: "content-length", "\(body.byteCount)")
     }
 
     /// What stands before the paths.

@@ -1,3 +1,4 @@
+import FreshetGateway
 import FreshetCore
 import FreshetEngine
 import FreshetNet
@@ -12,7 +13,7 @@ struct ChannelRoutes {
 
     let directory: ChannelDirectory
     /// The server, whose port is also that of its STUN responder.
-    let server: ServerWaker
+    let server: ServerHandle
 
     /// The response to `request`; `nil` when its path is none of these.
     func answer(_ request: HTTPRequest) -> HTTPAnswer? {

@@ -1,3 +1,4 @@
+import FreshetGateway
 import FreshetCore
 import FreshetEngine
 package import FreshetNet
@@ -8,12 +9,12 @@ import Synchronization
 /// The paths of a service's HTTP server. It knows no channels, so a coordinator can have one too.
 package final class Site: HTTPHandler {
     /// Answers a request, or returns `nil` for a path that is not its own.
-    package typealias Route = (HTTPRequest) -> HTTPAnswer?
+    package typealias Route = @Sendable (HTTPRequest) -> HTTPAnswer?
     /// Refuses a request, or answers it by calling its second argument.
-    package typealias Gate = (HTTPRequest, () -> HTTPAnswer) -> HTTPAnswer
+    package typealias Gate = @Sendable (HTTPRequest, () -> HTTPAnswer) -> HTTPAnswer
 
-    private let metrics: (HTTPRequest, inout PrometheusWriter) -> Void
-    private let health: (HTTPRequest, inout JSONWriter) -> Bool
+    private let metrics: @Sendable (HTTPRequest, inout PrometheusWriter) -> Void
+    private let health: @Sendable (HTTPRequest, inout JSONWriter) -> Bool
     private let gate: Gate
     private let routes: [Route]
     private let page: WebFile.Page
@@ -22,8 +23,8 @@ package final class Site: HTTPHandler {
     /// A site with `page` at `/`, and `routes` beside its own. `metrics` writes `/metrics`. `health` writes the
     /// members of `/healthz`, and returns whether all is well. Every request passes `gate` first.
     package init(
-        page: WebFile.Page, metrics: @escaping (HTTPRequest, inout PrometheusWriter) -> Void,
-        health: @escaping (HTTPRequest, inout JSONWriter) -> Bool,
+        page: WebFile.Page, metrics: @escaping @Sendable (HTTPRequest, inout PrometheusWriter) -> Void,
+        health: @escaping @Sendable (HTTPRequest, inout JSONWriter) -> Bool,
         routes: [Route], gate: @escaping Gate = { $1() }
     ) {
         self.gate = gate
@@ -35,6 +36,11 @@ package final class Site: HTTPHandler {
 
     /// The response to `request`.
     package func answer(_ request: HTTPRequest) -> HTTPAnswer { gate(request) { route(request) } }
+
+    /// True for the API, the metrics and the playlist, which grow with the channels and their viewers.
+    package func isReport(_ request: HTTPRequest) -> Bool {
+        ["api", "metrics", "channels.m3u"].contains(request.path.dropFirst().prefix { $0 != "/" })
+    }
 
     private func route(_ request: HTTPRequest) -> HTTPAnswer {
         for route in routes {
@@ -72,7 +78,7 @@ extension Site {
 
     /// The site of the channels in `directory`.
     convenience init(
-        _ directory: ChannelDirectory, publishing: PublishDirectory, server: ServerWaker = ServerWaker()
+        _ directory: ChannelDirectory, publishing: PublishDirectory, server: ServerHandle = ServerHandle()
     ) {
         self.init(
             page: .channels,
@@ -84,6 +90,14 @@ extension Site {
                     help: "Refused connections at the ports for publishers, also those that named no channel."
                 )
                 writer.add(publishing.refusedCount)
+                writer.begin(
+                    "freshet_http_overloaded", .gauge,
+                    help: "1 while the HTTP server has no time for more viewers.")
+                writer.add(server.isOverloaded ? 1 : 0)
+                writer.begin(
+                    "freshet_http_overload_refusals_total", .counter,
+                    help: "Requests of new viewers that an overloaded server has refused.")
+                writer.add(server.overloadRefusalCount)
                 writer.begin(
                     "freshet_reload_refused", .gauge, help: "1 while the last reload has been refused.")
                 writer.add(directory.isReloadRefused.load(ordering: .relaxed) ? 1 : 0)

@@ -8,7 +8,7 @@ struct ImportedChannel: Sendable {
     var name = "import"
     var title: String
     var labels: ChannelLabels
-    /// Its `#EXTINF` line. It is made once, since the thread that writes `/channels.m3u` also serves the streams.
+    /// Its `#EXTINF` line. It is made once, and all downloads of `/channels.m3u` share it.
     var playlistLine = ""
     let source: String
     let program: UInt16?

@@ -1,3 +1,4 @@
+import FreshetGateway
 import FreshetCore
 import FreshetEngine
 import FreshetMedia
@@ -37,12 +38,13 @@ final class SRTServer {
     }
 
     private let signal: Signal
-    private let waker: ServerWaker
+    private let gateway: ServerHandle
     private let thread: LoopThread
 
-    /// Listens at `address`. `waker` reports that the stream of one of the `channels` has grown.
+    /// Listens at `address`. `gateway` reports that the stream of one of the `channels` has grown.
     init(
-        at address: PublishAddress, channels: ChannelDirectory, points: PublishDirectory, waker: ServerWaker
+        at address: PublishAddress, channels: ChannelDirectory, points: PublishDirectory,
+        gateway: ServerHandle
     ) throws(StageError) {
         let signal = Signal()
         let handshakes = SRTHandshakes(channels: channels, points: points, wake: signal.raise)
@@ -59,12 +61,12 @@ final class SRTServer {
             }
         }
         guard let thread else { throw .failure("cannot start a thread") }
-        (self.signal, self.waker, self.thread) = (signal, waker, thread)
-        waker.alsoWake(signal.raise)
+        (self.signal, self.gateway, self.thread) = (signal, gateway, thread)
+        gateway.alsoWake(signal.raise)
     }
 
     deinit {
-        waker.alsoWake(nil)
+        gateway.alsoWake(nil)
         signal.isStopping.store(true, ordering: .releasing)
         signal.raise()
         thread.join()

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -33,6 +34,29 @@ int clinux_tcp_accept(int listener, struct clinux_address *peer) {
     int result = or_errno(accept4(listener, (struct sockaddr *)peer->bytes, &length, SOCK_NONBLOCK | SOCK_CLOEXEC));
     peer->length = length;
     return result;
+}
+
+int clinux_tcp_connect(const struct clinux_address *peer, const struct clinux_address *local) {
+    int descriptor = socket(clinux_address_family(peer), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (descriptor < 0) return -errno;
+    setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    if ((local->length == 0 || bind(descriptor, (const struct sockaddr *)local->bytes, local->length) == 0)
+        && (connect(descriptor, (const struct sockaddr *)peer->bytes, peer->length) == 0 || errno == EINPROGRESS)) {
+        return descriptor;
+    }
+    int error = errno;
+    close(descriptor);
+    return -error;
+}
+
+int clinux_tcp_error(int descriptor) {
+    int error = 0;
+    return getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof error}) < 0 ? -errno : -error;
+}
+
+int clinux_tcp_queued_byte_count(int descriptor) {
+    int count = 0;
+    return ioctl(descriptor, TIOCOUTQ, &count) < 0 ? -errno : count;
 }
 
 int clinux_tcp_receive(int descriptor, void *bytes, size_t capacity) {

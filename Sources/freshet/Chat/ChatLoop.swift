@@ -1,3 +1,4 @@
+import FreshetTools
 import FreshetGossip
 import FreshetCore
 import FreshetEngine

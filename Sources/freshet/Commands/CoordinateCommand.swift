@@ -1,3 +1,4 @@
+import FreshetGateway
 import FreshetCore
 import FreshetEngine
 import FreshetNet
@@ -116,7 +117,9 @@ struct CoordinateCommand {
         } catch { throw PipelineError(error) }
         var site: HTTPService?
         if let http {
-            do { site = try HTTPService(at: http, connectionLimit: 64, handler: Site(service)) } catch {
+            do {
+                site = try HTTPService(at: http, policy: .init(connectionLimit: 64), handler: Site(service))
+            } catch {
                 throw PipelineError(.failure, error.message)
             }
             Terminal.error("freshet: the dashboard is at \(http.summary(port: site?.port ?? 0))")

@@ -1,3 +1,4 @@
+import FreshetTools
 import FreshetCore
 import FreshetEngine
 import FreshetNet

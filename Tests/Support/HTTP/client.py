@@ -11,6 +11,7 @@ import select
 import socket
 import ssl
 import sys
+import time
 
 PORT, SCHEME, CHECK = int(sys.argv[1]), sys.argv[2], sys.argv[3]
 TEXT, BINARY, CLOSE, PING, PONG = 1, 2, 8, 9, 10
@@ -120,6 +121,7 @@ def mistakes() -> None:
         (b"GET / HTTP/2.0\r\n\r\n", 505),
         (head("GET /a%00b"), 400),
         (head("GET /", "Host: b"), 400),
+        (b"GET / HTTP/1.1\r\n\r\n", 400),
         (head("GET /", "A : b"), 400),
         (head("GET /", "Authorization: \0a"), 400),
         (head("PUT /", "Content-Length: -1"), 400),
@@ -167,12 +169,13 @@ def http10() -> None:
 
 
 def halfclose() -> None:
+    start = time.monotonic()
     links = [Link(head("GET /stream") + b"\r\n"), Link(head("GET /stream")).half_close(), Link(head("GET /stream"))]
     expect([link.status() for link in links], [200] * 3)
     links[2].half_close()
-    # A server that spins would read the streams in each turn of its loop.
+    # A server that spins would read the streams in each turn of its loop, and not twice a second.
     counts = [int(get("/reads")) for _ in range(30)]
-    expect(counts[-1] < 15, True)
+    expect(counts[-1] < 15 + 6 * (time.monotonic() - start), True)
     get("/wake")
     expect([(link.chunk(), link.chunk()) for link in links], [(b"woken", b"")] * 3)
 
@@ -231,7 +234,8 @@ def closing() -> None:
         (b"\x81\x01a", 1002),
     ]:
         link = websocket("/echo").send(sent)
-        expect((link.frame(), link.input.read()), ((CLOSE, code.to_bytes(2, "big")), b""))
+        reason = b"a message is longer than 16384 bytes" if code == 1009 else b""
+        expect((link.frame(), link.input.read()), ((CLOSE, code.to_bytes(2, "big") + reason), b""))
     await_release()
 
 
@@ -241,6 +245,15 @@ def backlog() -> None:
     # Each message has 1000 bytes. The socket's buffer alone would take 400 of them.
     expect(0 < counts[-1] < 150, True)
     expect({link.frame() for _ in range(1000)}, {(BINARY, b"x" * 1000)})
+
+
+def crowd() -> None:
+    links = [websocket("/echo") for _ in range(40)]
+    while links:
+        get("/wake")
+        links.pop().close()
+        expect([link.frame() for link in links], [(TEXT, b"woken")] * len(links))
+    await_release()
 
 
 globals()[CHECK]()

@@ -1,16 +1,18 @@
 import FreshetNet
+import Synchronization
 
 /// The paths that `Tests/Support/HTTP/client.py` requests. Any other path is answered with the request in one line.
 final class CheckedHandler: HTTPHandler {
-    /// What the streams and sessions share. It belongs to the server's thread.
-    private final class State {
+    /// What the streams and sessions share.
+    private final class State: Sendable {
         let large = WebSocketMessage(
             Array(
                 (0..<12_534).reduce(into: [UInt8]()) { bytes, _ in bytes += CheckedHandler.pattern }[
                     ..<(3 << 20)]))
-        var wakeCount = 0
-        var readCount = 0
-        var openCount = 0
+        let signal = StreamSignal(.chunks)
+        let counts = Mutex((wakes: 0, reads: 0, open: 0))
+
+        var wakeCount: Int { counts.withLock { $0.wakes } }
     }
 
     /// As a stream, it is silent until a wake, says so and ends. As a WebSocket, it reports wakes and echoes.
@@ -23,13 +25,15 @@ final class CheckedHandler: HTTPHandler {
 
         init(_ state: State, flood: WebSocketMessage? = nil) {
             (self.state, self.flood, wakeCount) = (state, flood, state.wakeCount)
-            state.openCount += 1
+            state.counts.withLock { $0.open += 1 }
         }
 
-        deinit { state.openCount -= 1 }
+        deinit { state.counts.withLock { $0.open -= 1 } }
+
+        var signal: StreamSignal? { state.signal }
 
         func read(into buffer: UnsafeMutableRawBufferPointer) -> HTTPPiece {
-            state.readCount += 1
+            state.counts.withLock { $0.reads += 1 }
             if hasWritten { return .end }
             guard wakeCount < state.wakeCount else { return .later }
             buffer.copyBytes(from: "woken".utf8)
@@ -46,7 +50,7 @@ final class CheckedHandler: HTTPHandler {
         }
 
         func next() -> WebSocketOutput {
-            state.readCount += 1
+            state.counts.withLock { $0.reads += 1 }
             if let flood { return .message(flood) }
             guard wakeCount < state.wakeCount else { return replies.isEmpty ? .later : replies.removeFirst() }
             wakeCount += 1
@@ -56,7 +60,6 @@ final class CheckedHandler: HTTPHandler {
 
     private static let pattern = [UInt8](0..<251)
 
-    weak var server: HTTPServer?
     private let state = State()
 
     func answer(_ request: HTTPRequest) -> HTTPAnswer {
@@ -66,8 +69,9 @@ final class CheckedHandler: HTTPHandler {
         case "/echo": return .webSocket(Source(state))
         case "/flood":
             return .webSocket(Source(state, flood: WebSocketMessage([UInt8](repeating: 120, count: 1000))))
-        case "/reads": return text("\(state.readCount)")
-        case "/released": return .later { [self] in state.openCount == 0 ? text("yes") : nil }
+        case "/reads": return text("\(state.counts.withLock { $0.reads })")
+        case "/released":
+            return .later { [self] in state.counts.withLock { $0.open == 0 } ? text("yes") : nil }
         case "/bad-header": return text("").with(header: "location", "a\r\nb: c")
         case "/client": return text("\(request.client.host) \(request.isSecure)")
         case "/later":
@@ -79,11 +83,8 @@ final class CheckedHandler: HTTPHandler {
                     ? .webSocket(Source(state)) : .sentence(404, "not found")
             }
         case "/wake":
-            state.wakeCount += 1
-            if request.query["quietly"] == nil {
-                server?.wake()
-                server?.wakeWebSockets()
-            }
+            state.counts.withLock { $0.wakes += 1 }
+            if request.query["quietly"] == nil { state.signal.raise() }
             return text("")
         default:
             guard let body = request.body else { return .sentence(413, "too large") }

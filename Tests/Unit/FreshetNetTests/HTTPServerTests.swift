@@ -1,3 +1,4 @@
+import Foundation
 import FreshetCore
 import FreshetNet
 import Glibc
@@ -36,12 +37,8 @@ import Testing
 
     @Test func `connections of one address that say nothing leave room for those of others`() throws {
         let server = try HTTPServer(
-            address: "127.0.0.1", port: 0, connectionLimit: 10, handler: NotFound())
-        let thread = LoopThread(name: "test-http") { server.run() }
-        defer {
-            server.stop()
-            thread?.join()
-        }
+            address: "127.0.0.1", port: 0, policy: .init(connectionLimit: 10), handler: NotFound())
+        defer { server.stop() }
         var descriptors: [Int32] = []
         defer { for descriptor in descriptors { close(descriptor) } }
         for _ in 0..<20 { descriptors.append(try call(server.port, from: "127.0.0.2")) }
@@ -58,15 +55,10 @@ import Testing
     private func withServer(connectionLimit: Int = 200, _ body: (HTTPServer) async throws -> Void)
         async throws
     {
-        let handler = CheckedHandler()
         let server = try HTTPServer(
-            address: "127.0.0.1", port: 0, connectionLimit: connectionLimit, handler: handler)
-        handler.server = server
-        let thread = LoopThread(name: "test-http") { server.run() }
-        defer {
-            server.stop()
-            thread?.join()
-        }
+            address: "127.0.0.1", port: 0, policy: .init(connectionLimit: connectionLimit), loopCount: 3,
+            handler: CheckedHandler())
+        defer { server.stop() }
         try await body(server)
     }
 
@@ -74,14 +66,14 @@ import Testing
         arguments: [
             "limits", "mistakes", "bodies", "pipelining", "http10", "halfclose", "departure", "deadline",
             "messages",
-            "closing", "backlog",
+            "closing", "backlog", "crowd",
         ], ["http", "https"])
     func `a client's check passes`(check: String, scheme: String) async throws {
         try await withServer { server in
             let scratch = try Scratch()
             if scheme == "https" {
                 let files = try await TestCertificate("a", in: scratch)
-                server.use(try TLSIdentity(certificatePath: files.chain, keyPath: files.key))
+                server.policy.identity = try TLSIdentity(certificatePath: files.chain, keyPath: files.key)
             }
             let script = Repository.path("Tests/Support/HTTP/client.py")
             let outcome = try await run("python3", [script, "\(server.port)", scheme, check], within: 120)
@@ -91,7 +83,7 @@ import Testing
 
     @Test func `forwarding headers count only from a trusted proxy`() async throws {
         try await withServer { server in
-            server.trust(TrustedProxies([try #require(Subnet("127.0.0.2"))]))
+            server.policy.proxies = TrustedProxies([try #require(Subnet("127.0.0.2"))])
             let headers = [
                 "X-Forwarded-For: 192.0.2.9", "X-Forwarded-For: 192.0.2.1", "X-Forwarded-Proto: https",
             ]
@@ -104,7 +96,7 @@ import Testing
 
     @Test func `a trusted proxy may have all connections`() async throws {
         try await withServer(connectionLimit: 10) { server in
-            server.trust(TrustedProxies([try #require(Subnet("127.0.0.2"))]))
+            server.policy.proxies = TrustedProxies([try #require(Subnet("127.0.0.2"))])
             let descriptors = try (0..<11).map { _ in try call(server.port, from: "127.0.0.2") }
             defer { for descriptor in descriptors { close(descriptor) } }
             let request = "GET / HTTP/1.1\r\n\r\n"
@@ -114,6 +106,33 @@ import Testing
                     && recv(descriptor, &byte, 1, 0) == 1
             }
             #expect(areServed == [Bool](repeating: true, count: 10) + [false])
+        }
+    }
+
+    /// In a process of its own, because OpenSSL reads its configuration once.
+    @Test func `a system that asks for TLS 1.3 gets no older version`() async {
+        await #expect(processExitsWith: .success) {
+            let scratch = try Scratch()
+            let files = try await TestCertificate("a", in: scratch)
+            let policy = "openssl_conf=a\n[a]\nssl_conf=b\n[b]\nsystem_default=c\n[c]\nMinProtocol=TLSv1.3\n"
+            try policy.write(toFile: scratch.file("openssl.cnf"), atomically: false, encoding: .utf8)
+            setenv("OPENSSL_CONF", scratch.file("openssl.cnf"), 1)
+            let identity = try TLSIdentity(certificatePath: files.chain, keyPath: files.key)
+            let server = try HTTPServer(
+                address: "127.0.0.1", port: 0, policy: .init(connectionLimit: 10, identity: identity),
+                handler: NotFound())
+            for version in ["1.2", "1.3"] {
+                let curl = [
+                    "-u", "OPENSSL_CONF", "curl", "-sSk", "--tls-max", version,
+                    "https://127.0.0.1:\(server.port)/",
+                ]
+                let outcome = try await run("env", curl)
+                #expect(
+                    version == "1.3"
+                        ? outcome.status == 0 : outcome.errors.contains("alert protocol version"),
+                    "\(outcome)")
+            }
+            withExtendedLifetime(scratch) { server.stop() }
         }
     }
 }

@@ -49,7 +49,7 @@ import Testing
     private func hasEnded(_ answer: HTTPAnswer) -> Bool {
         switch answer.body {
         case .stream(let stream): stream.read(into: .init(start: nil, count: 0)) == .end
-        case .webSocket(let session): if case .close(1008) = session.next() { true } else { false }
+        case .webSocket(let session): if case .close(1008, _) = session.next() { true } else { false }
         default: false
         }
     }
@@ -109,7 +109,13 @@ import Testing
         func playlist(_ token: String?) throws -> String {
             let answer = outcome(
                 ChannelPlaylist(for: request("/channels.m3u", token: token), directory).answer)
-            guard case .bytes(let bytes)? = answer?.body else { return "" }
+            guard case .stream(let stream)? = answer?.body else { return "" }
+            var bytes: [UInt8] = []
+            var buffer = [UInt8](repeating: 0, count: 188)
+            while case .bytes(let count) = buffer.withUnsafeMutableBytes(stream.read) {
+                bytes += buffer[..<count]
+            }
+            #expect(answer?.headers["content-length"] == "\(bytes.count)")
             return String(decoding: bytes, as: UTF8.self)
         }
         let (free, paid) = (try write("free", count: 1), try write("paid", count: 2100))

@@ -85,4 +85,28 @@ import Testing
         #expect(ProcessUsage.groupLimit { older[$0] ?? "" } == 7000)
         #expect(ProcessUsage.groupLimit { _ in "" } == .max)
     }
+
+    @Test func `remuxers and channels share the memory, until a remuxer ends`() throws {
+        let process = Process()
+        process.usage.memory.limit = 256 << 20
+        func admit() throws(StageError) -> any Sendable {
+            try process.admission.admitRemuxer(byteCount: 100 << 20, at: .zero)
+        }
+        var remuxers = [try admit(), try admit()]
+        let error = #expect(throws: StageError.self) { try admit() }
+        #expect(error?.message.contains("256 MiB of memory") == true)
+        #expect(process.fill(bufferByteCount: 20 << 20) != nil && process.claims.isEmpty)
+        remuxers.removeLast()
+        #expect(process.fill(bufferByteCount: 20 << 20) != nil && process.claims.count == 5)
+        withExtendedLifetime(remuxers) {}
+    }
+
+    @Test func `remuxers that start together count before the address space shows them`() {
+        let process = Process()
+        process.usage.addressSpace = (1400 << 20, 2048 << 20)
+        let admitted = [0, 0, 0, 0, 2].map {
+            (try? process.admission.admitRemuxer(byteCount: 0, at: .zero + .seconds($0))) != nil
+        }
+        #expect(admitted == [true, true, true, false, true])
+    }
 }

@@ -1,3 +1,5 @@
+import FreshetNet
+import FreshetGateway
 import FreshetEngine
 import Testing
 

@@ -1,3 +1,4 @@
+import FreshetGateway
 import Foundation
 import FreshetEngine
 import FreshetNet
@@ -28,7 +29,7 @@ import Testing
         }
         let read = try configuration("{ api: { token: 'sesame' }, channels: { \(channels.joined()) } }")
         let handles = zip(read.channels, changes).map { definition, change in
-            let routes = StreamRoutes(StreamBoard(ringByteCount: 1 << 18, waker: ServerWaker()), limits: [])
+            let routes = StreamRoutes(StreamBoard(ringByteCount: 1 << 18), limits: [])
             var status = ChannelStatus(definition: definition, routes: routes, state: .running)
             change.value(&status)
             return ChannelHandle(status)

@@ -1,3 +1,4 @@
+import FreshetGateway
 import FreshetCore
 import FreshetNet
 import Testing
@@ -24,7 +25,7 @@ import Testing
     @Test func `continuity errors are loss without sequence numbers, and damage with them`() throws {
         func trouble(_ scheme: String, errors: Int, lost: Int = 0) throws -> ChannelTrouble? {
             let channel = try configuration("{ channels: { a: '\(scheme)://127.0.0.1:5004' } }").channels[0]
-            let routes = StreamRoutes(StreamBoard(ringByteCount: 1 << 18, waker: ServerWaker()), limits: [])
+            let routes = StreamRoutes(StreamBoard(ringByteCount: 1 << 18), limits: [])
             var status = ChannelStatus(definition: channel, routes: routes, state: .running)
             var stage = StageReport(name: "health", branch: [], counters: Counters(), health: StreamHealth())
             stage.counters[.received] = 96

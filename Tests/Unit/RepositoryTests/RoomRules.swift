@@ -7,6 +7,7 @@ enum RoomRules {
         "FreshetCore": ["Synchronization", "CPrefetch"],
         "FreshetWire": ["FreshetCore"],
         "FreshetRTMP": [],
+        "FreshetHTTP": ["FreshetCore", "CHTTP"],
         "FreshetCoding": ["FreshetCore", "FreshetWire", "CISAL"],
         "FreshetStages": ["FreshetCore", "FreshetWire"],
         "FreshetOverlay": ["FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages"],
@@ -14,7 +15,9 @@ enum RoomRules {
         "FreshetGossip": ["FreshetCore", "FreshetWire", "FreshetOverlay"],
         "FreshetTrust": ["FreshetCore", "FreshetWire", "CSodium"],
         "FreshetThreads": ["FreshetCore", "CLinux"],
-        "FreshetNet": ["FreshetCore", "FreshetThreads", "CLinux", "CWebSockets", "CHTTPServer", "CCurl"],
+        "FreshetNet": [
+            "FreshetCore", "FreshetWire", "FreshetThreads", "CLinux", "FreshetHTTP", "CTLS", "CCurl",
+        ],
         "FreshetMedia": ["FreshetCore", "FreshetWire", "FreshetThreads", "CFFmpeg", "CLinux"],
         "FreshetSimulator": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
@@ -23,21 +26,30 @@ enum RoomRules {
         "FreshetPipelines": [],
         "FreshetWeb": [],
         "EmbedFiles": [],
+        "FreshetGateway": [
+            "FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetCoordinator", "FreshetTrust",
+            "FreshetThreads", "FreshetNet", "FreshetMedia", "FreshetWeb",
+        ],
+        "FreshetTools": [
+            "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetGossip", "FreshetTrust",
+            "FreshetNet", "FreshetEngine",
+        ],
         "FreshetEngine": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
             "FreshetCoordinator", "FreshetGossip",
-            "FreshetThreads", "FreshetNet", "FreshetMedia", "FreshetPipelines", "FreshetWeb", "CLinux",
+            "FreshetThreads", "FreshetNet", "FreshetMedia", "FreshetPipelines", "FreshetGateway", "CLinux",
             "FreshetRTMP",
         ],
         "FreshetService": [
             "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetNet", "FreshetMedia",
-            "FreshetCoordinator", "FreshetTrust", "FreshetEngine", "FreshetWeb", "CLinux",
+            "FreshetCoordinator", "FreshetTrust", "FreshetEngine", "FreshetWeb", "FreshetGateway", "CLinux",
         ],
         "freshet": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
             "FreshetCoordinator", "FreshetGossip",
             "FreshetNet",
             "FreshetMedia", "FreshetEngine", "FreshetService", "FreshetPipelines", "FreshetSimulator",
+            "FreshetGateway", "FreshetTools",
             "CLinux",
         ],
     ]
@@ -45,6 +57,7 @@ enum RoomRules {
     /// Rooms that know bytes, packets and instants and nothing else.
     static let pure: Set<String> = [
         "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetRTMP",
+        "FreshetHTTP",
         "FreshetCoordinator", "FreshetGossip",
     ]
 

@@ -8,6 +8,12 @@
 int clinux_tcp_listen(const struct clinux_address *address);
 // The next connection, without Nagle's delay.
 int clinux_tcp_accept(int listener, struct clinux_address *peer);
+// A socket that begins to connect to `peer`, without Nagle's delay. `local` may have no length.
+int clinux_tcp_connect(const struct clinux_address *peer, const struct clinux_address *local);
+// The socket's pending error; 0 without one.
+int clinux_tcp_error(int descriptor);
+// The bytes that are unsent or unacknowledged.
+int clinux_tcp_queued_byte_count(int descriptor);
 // How many bytes were read, 0 at the end; how many were written. Neither raises SIGPIPE.
 int clinux_tcp_receive(int descriptor, void *bytes, size_t capacity);
 int clinux_tcp_send(int descriptor, const void *bytes, size_t byte_count);

@@ -1,3 +1,4 @@
+@testable import FreshetGateway
 import Foundation
 import FreshetCore
 import FreshetMedia

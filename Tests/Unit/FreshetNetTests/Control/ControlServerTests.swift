@@ -215,4 +215,24 @@ import Testing
         #expect(try server.wait() == .message(number, [66]))
         #expect(server.connectionCount == 9)
     }
+
+    /// In a process of its own, because the environment names the authorities.
+    @Test func `without a pin, an authority of the system must vouch for the very host`() async {
+        await #expect(processExitsWith: .success) {
+            let scratch = try Scratch()
+            let files = try await TestCertificate("a", in: scratch)
+            setenv("SSL_CERT_FILE", files.authority, 1)
+            let certificate = try ControlCertificate(certificatePath: files.chain, keyPath: files.key)
+            for host in ["127.0.0.1", "127.0.0.2"] {
+                let server = try ControlServer(
+                    listen: try #require(SocketAddress(host, port: 0)), certificate: certificate)
+                let event = try ControlClient(
+                    ControlURL(host: host, port: UInt16(server.port), name: "a"), seed: 1
+                ).wait()
+                #expect(
+                    host == "127.0.0.1" ? event == .connected : "\(event)".contains("untrusted certificate"))
+                withExtendedLifetime(scratch) { server.close() }
+            }
+        }
+    }
 }

@@ -1,0 +1,161 @@
+package import FreshetGateway
+internal import FreshetCore
+internal import FreshetMedia
+internal import FreshetNet
+internal import Glibc
+
+/// What `freshet check` finds in valid pipelines that cannot run as they are, alone or side by side.
+package struct PipelineWarnings {
+    /// The warnings, each a sentence that begins with its owner.
+    package private(set) var lines: [String] = []
+    /// The ports in use by their numbers, and the user of each cache folder.
+    private var ports: [UInt16: [(claim: PortClaim, owner: String)]] = [:]
+    private var caches: [String: String] = [:]
+    /// The sender of each group, by its address, port and interface.
+    private var groups: [String: String] = [:]
+
+    /// No warnings.
+    package init() {}
+
+    /// Notes that `owner` has an HTTP server at `address`.
+    package mutating func add(server address: ListenAddress, of owner: String) {
+        let claim = PortClaim(.tcp, url: address.url(port: address.port), use: "HTTP server")
+        if let claim { add(claim, of: owner) }
+    }
+
+    /// Notes that `owner` takes publishers at these addresses.
+    package mutating func add(rtmp: PublishAddress?, srt: PublishAddress?, of owner: String) {
+        let claims = [
+            rtmp.flatMap { PortClaim(.tcp, url: "\($0)", use: "RTMP server") },
+            srt.flatMap { PortClaim(.udp, url: "\($0)", use: "SRT server") },
+        ]
+        for case let claim? in claims { add(claim, of: owner) }
+    }
+
+    /// Checks `pipeline`, which messages call `owner`, also against those that were added before.
+    package mutating func add(_ pipeline: Pipeline, of owner: String) {
+        let stages = pipeline.stages.flattened
+        var found: [String] = []
+        for stage in stages {
+            for claim in PortClaim.all(of: stage) { add(claim, of: owner) }
+            found +=
+                missingFiles(of: stage) + unknownNames(of: stage)
+                + [shortKeep(of: stage), ExecPorts.warning(for: stage), TLSFiles.problem(of: stage)]
+                .compactMap { $0 }
+            found += sharedGroups(of: stage, owner: owner)
+            let folder = stage.text(ifAny: "cache")
+            if !folder.isEmpty,
+                let other = caches.updateValue(owner, forKey: RealPath.of(folder))
+            {
+                found.append("the cache \(folder) is also that of \(other); give each its own folder")
+            }
+        }
+        let sources = PipelineWarnings.sources(of: stages[0])
+        for stage in stages {
+            for target in OutputKind(of: stage)?.targets(of: stage) ?? []
+            where sources.contains(where: { isLoop(from: $0, stages[0], to: target, stage) }) {
+                found.append("the destination '\(target)' is its own source")
+            }
+        }
+        var seen: Set<String> = []
+        lines += found.filter { seen.insert($0).inserted }.map { "\(owner): \($0)" }
+    }
+
+    private mutating func add(_ claim: PortClaim, of owner: String) {
+        if let other = ports[claim.port]?.first(where: { $0.claim.clashes(with: claim) }) {
+            let line =
+                "\(owner): its \(claim.use) needs port \(claim.port), which the \(other.claim.use) of \(other.owner) has"
+            // A tree has several ports.
+            if claim.use != "tree" || lines.last?.hasPrefix("\(owner): its tree needs") != true {
+                lines.append(line)
+            }
+        } else {
+            ports[claim.port, default: []].append((claim, owner))
+        }
+    }
+
+    private mutating func sharedGroups(of stage: PlannedStage, owner: String) -> [String] {
+        (OutputKind(of: stage)?.groups(of: stage) ?? []).compactMap { text in
+            guard let url = try? StreamURL(text, defaultScheme: .rtp),
+                let other = groups.updateValue(
+                    owner, forKey: "\(url.address) \(url.interface ?? stage.text(ifAny: "interface"))"),
+                other != owner
+            else { return nil }
+            return
+                "it sends to \(url.address), as \(other) does; renditions take the addresses that follow their source's"
+        }
+    }
+
+    private static func sources(of stage: PlannedStage) -> [String] {
+        if stage.name == "demux" { return stage.arguments.list("input") }
+        let url = stage.text(ifAny: "url")
+        return stage.name == "tree-receive" ? [url] : StreamURL.split(list: url)
+    }
+
+    private func missingFiles(of stage: PlannedStage) -> [String] {
+        var paths = [stage.text(ifAny: "ca-file")]
+        // With a format, an input may be a device's name or a filter graph. A colon may end a protocol.
+        if stage.name == "demux", stage.text(ifAny: "format").isEmpty {
+            paths += stage.arguments.list("input").filter {
+                $0 != "-" && !$0.contains(":") && !$0.contains("%")
+            }
+        }
+        if stage.name == "failover" {
+            paths += [stage.arguments.text("backup")].filter { !$0.contains("://") }
+        }
+        return KeyFiles.problems(of: stage)
+            + paths.compactMap { path in
+                path.isEmpty || access(path, R_OK) == 0
+                    ? nil : "cannot read \(path): \(String(cString: strerror(errno)))"
+            }
+    }
+
+    private func unknownNames(of stage: PlannedStage) -> [String] {
+        let urls =
+            stage.input.isEmpty
+            ? PipelineWarnings.sources(of: stage) : OutputKind(of: stage)?.targets(of: stage) ?? []
+        let parts = urls.filter(URLParts.Schemes.datagram.contains).compactMap { try? URLParts($0) }
+        let hosts = parts.map(\.host).filter {
+            !["", "*"].contains($0) && SocketAddress.resolve($0, port: 0) == nil
+        }
+        let interfaces = parts.compactMap(PipelineWarnings.interface) + [stage.text(ifAny: "interface")]
+        return hosts.map { "the host name '\($0)' is not known now" }
+            + interfaces.filter { !$0.isEmpty && (try? NetworkInterface.named($0)) == nil }
+            .map { "this host has no interface '\($0)' now" }
+    }
+
+    private func shortKeep(of stage: PlannedStage) -> String? {
+        guard stage.name == "record", let keep = stage.arguments.duration("keep"), keep > .zero,
+            let segment = stage.arguments.duration("segment"), keep < segment
+        else { return nil }
+        return "keep is shorter than a segment, so each file is deleted soon after it is finished"
+    }
+
+    private func isLoop(
+        from source: String, _ receiver: PlannedStage, to target: String, _ sender: PlannedStage
+    ) -> Bool {
+        guard URLParts.scheme(of: source) != nil, URLParts.scheme(of: target) != nil else {
+            return ["record", "file"].contains(sender.name)
+                && RealPath.of(source) == RealPath.of(target)
+        }
+        guard let from = try? URLParts(source), let to = try? URLParts(target),
+            (try? from.port(from: 0)) == (try? to.port(from: 0))
+        else { return false }
+        let isSameHost =
+            PortClaim.numeric(from.host) == PortClaim.numeric(to.host)
+            || PortClaim.isAny(from.host) && PortClaim.isLoopback(to.host)
+        guard URLParts.Schemes.datagram.contains(source), URLParts.Schemes.datagram.contains(target) else {
+            // One SRT server has many streams, which the stream ID tells apart.
+            let isSameStream = from.scheme != "srt" || from.query == to.query || URLParts.isListener(source)
+            return isSameHost && from.scheme == to.scheme && from.path == to.path && isSameStream
+        }
+        // A bridge may send a group on by another interface.
+        let joined = PipelineWarnings.interface(of: from) ?? receiver.text(ifAny: "interface")
+        let used = PipelineWarnings.interface(of: to) ?? sender.text(ifAny: "interface")
+        return isSameHost && (joined == used || SocketAddress(to.host, port: 0)?.isMulticast != true)
+    }
+
+    private static func interface(of parts: URLParts) -> String? {
+        (try? StreamURLOptions.read(parts))?.first { $0.0 == "interface" }?.1
+    }
+}

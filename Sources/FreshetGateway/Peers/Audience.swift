@@ -1,0 +1,149 @@
+internal import FreshetCoordinator
+internal import FreshetCore
+internal import FreshetNet
+internal import FreshetWire
+internal import Synchronization
+
+/// The pages of one channel, and its counters for each site.
+package final class Audience: Sendable {
+    /// Further unnamed sites are counted as one.
+    private static let siteLimit = 1000
+    /// A site no longer counts as full when none of its pages has confirmed that for so long.
+    private static let fullLifetime = Nanoseconds.seconds(5)
+    private static let lastChannel = Atomic(0)
+
+    private struct Page {
+        let address: SocketAddress
+        let place: SharedSite.Page
+        /// The name under which it is counted.
+        let site: String
+        let hasLocalGateway: Bool
+        var rendition = Rendition.source
+        var report: PeerRequest.Report?
+    }
+
+    private struct State {
+        var pages: [Int: Page] = [:]
+        var totals: [String: AudienceReport.Totals] = [:]
+        /// For each site, the page with a parent that has last probed its uplink.
+        var probes: [String: (page: Int, start: Instant)] = [:]
+        var fullSites: [SiteID: (name: String, expiry: Instant)] = [:]
+        var lastID = 0
+    }
+
+    /// Tells its pages from those of other channels in a site.
+    let channel = Audience.lastChannel.add(1, ordering: .relaxed).newValue
+    let signer = ChunkSigner()
+    let board: StreamBoard
+    /// Its connections are being closed. Pages keep their links then, so nobody is told of those that leave.
+    let isClosing = Atomic(false)
+    private let state = Mutex(State())
+
+    /// The pages that watch the stream of `board`.
+    init(_ board: StreamBoard) { self.board = board }
+
+    /// Its sites and pages now.
+    package var report: AudienceReport {
+        let (pages, totals) = state.withLock { ($0.pages, $0.totals) }
+        let ids = Dictionary(uniqueKeysWithValues: pages.map { ($1.place, $0) })
+        let reported = pages.map { id, page in
+            let site = page.place.site
+            let position = site.withNode { $0.position(of: page.place.id) }
+            return AudienceReport.Page(
+                id: id, site: page.site, missesGateway: page.hasLocalGateway && position.state != .local,
+                lacksPermission: page.report?.lacksPermission == true, address: page.address.host,
+                state: position.state,
+                parent: position.parent.flatMap { ids[SharedSite.Page(site: site, id: $0)] },
+                depth: position.depth, rendition: page.rendition,
+                delayMilliseconds: page.report?.delayMilliseconds)
+        }
+        return AudienceReport(reported, totals: totals, fullSites: fullSites)
+    }
+
+    /// The names of its sites whose uplinks are full, in order.
+    package var fullSites: [String] {
+        let now = MonotonicClock.now
+        return state.withLock { state in
+            state.fullSites = state.fullSites.filter { now < $1.expiry }
+            return Set(state.fullSites.values.map(\.name)).sorted()
+        }
+    }
+
+    /// Adds the page at `address` and `place`, and returns its number. It keeps a `former` one.
+    func add(_ former: Int?, at address: SocketAddress, place: SharedSite.Page, site: SiteTable.Site) -> Int {
+        state.withLock { state in
+            let isCounted = state.totals.count < Audience.siteLimit || state.totals[site.name] != nil
+            let name = isCounted || !site.subnets.isEmpty ? site.name : SiteID.otherLabel
+            if state.totals[name] == nil { state.totals[name] = AudienceReport.Totals() }
+            if former == nil { state.lastID += 1 }
+            let id = former ?? state.lastID
+            state.pages[id] = Page(
+                address: address, place: place, site: name, hasLocalGateway: site.gateway != nil)
+            return id
+        }
+    }
+
+    /// Page `id` has disconnected.
+    func remove(_ id: Int) { state.withLock { $0.pages[id] = nil } }
+
+    /// Whether page `id`, which has a parent, may probe. Such pages share an uplink, so one may every half minute.
+    func mayProbe(_ id: Int, at now: Instant) -> Bool {
+        state.withLock { state in
+            guard let site = state.pages[id]?.site else { return true }
+            if let last = state.probes[site], now - last.start < .seconds(30) {
+                return last.page == id && now - last.start < .seconds(5)
+            }
+            state.probes[site] = (id, now)
+            return true
+        }
+    }
+
+    /// Counts what the gateway has sent page `id` since the last call.
+    func count(_ byteCount: Int, of rendition: Rendition, sentTo id: Int) {
+        state.withLock { state in
+            state.pages[id]?.rendition = rendition
+            if let site = state.pages[id]?.site { state.totals[site]?.gatewayBytes += byteCount }
+        }
+    }
+
+    /// Notes whether the uplink of `site` is full, and logs a change.
+    func noteUplink(of site: SiteTable.Site, isFull: Bool, at now: Instant) {
+        let wasFull = state.withLock {
+            exchange(&$0.fullSites[site.id], with: isFull ? (site.name, now + Audience.fullLifetime) : nil)
+                != nil
+        }
+        guard isFull != wasFull else { return }
+        let setting = site.uplink.map { " (uplink is set to \($0 / 1000)k)" } ?? ""
+        let news = isFull ? "is full\(setting); its pages may stall, step down or wait" : "is no longer full"
+        board.notices.post("the uplink of site \(site.id) \(news)", mayRepeat: true)
+    }
+
+    /// Page `id` has had a forged chunk from the page at `parent`.
+    func noteForgery(by parent: SharedSite.Page, reportedBy id: Int) {
+        state.withLock { state in
+            guard let child = state.pages[id],
+                let accused = state.pages.values.first(where: { $0.place == parent })
+            else { return }
+            state.totals[child.site]?.forgeries += 1
+            board.notices.post(
+                "the page at \(child.address.host) reports an altered or replayed chunk "
+                    + "from the page at \(accused.address.host)", mayRepeat: true)
+        }
+    }
+
+    /// Counts the `report` of page `id`.
+    func add(_ report: PeerRequest.Report, of id: Int) {
+        state.withLock { state in
+            guard let page = state.pages[id] else { return }
+            state.pages[id]?.report = report
+            state.totals[page.site]?.add(report)
+            guard page.hasLocalGateway, report.lacksPermission, page.report?.lacksPermission != true else {
+                return
+            }
+            board.notices.post(
+                "a page in site \(page.site) cannot reach that site's gateway, and lacks the browser's permission "
+                    + "for local network access; see the policy LocalNetworkAccessAllowedForUrls")
+        }
+    }
+
+}

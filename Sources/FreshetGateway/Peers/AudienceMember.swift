@@ -1,0 +1,193 @@
+internal import FreshetCoordinator
+internal import FreshetCore
+internal import FreshetNet
+internal import FreshetOverlay
+internal import FreshetWire
+internal import Synchronization
+
+/// One connection's part in an ``Audience`` and in its site. A client counts as a page once it has said whether it shares.
+final class AudienceMember {
+    /// What the page has been told.
+    private struct Terms: Equatable {
+        var gateway: String?
+        var key: [UInt8]?
+        var stun: String
+    }
+
+    private static let paddingByteLimit = 1 << 20
+
+    /// Raised when its site has something for it.
+    let signal = StreamSignal(.immediate)
+    /// Bytes that have been sent and not counted yet.
+    var sentByteCount = 0
+    /// What the page has last asked of its feed.
+    var feedRequest = FeedRequest.start {
+        didSet { withNode { $0.note(feedRequest, of: $1) } }
+    }
+    private let audience: Audience
+    private let address: SocketAddress
+    private var id: Int?
+    private var place: SharedSite.Page?
+    private var settings: PeerSettings?
+    private var site = SiteTable.Site(name: "")
+    private var terms: Terms?
+    private var share: PeerRequest.Share?
+    private var paddingByteCount = 0
+    private var outbox: ArraySlice<WebSocketMessage> = []
+    /// The bytes of all chunks and padding so far, which the page acknowledges.
+    private(set) var mediaByteCount = 0
+    /// For all but acknowledgements and the signals that are passed on. The gateway and other pages cause those.
+    private var requests = RateLimit(interval: .milliseconds(100), burst: 100)
+
+    /// The client at `address`.
+    init(of audience: Audience, at address: SocketAddress) {
+        self.audience = audience
+        self.address = address
+    }
+
+    deinit {
+        guard let id else { return }
+        audience.count(sentByteCount, of: .source, sentTo: id)
+        audience.remove(id)
+        leaveSite(at: MonotonicClock.now)
+    }
+
+    /// The renditions that pages of its site share.
+    var sharedRenditions: [Rendition] { withNode { $0.sharedRenditions(for: $1) } ?? [] }
+
+    /// Handles `request`. Returns false when the page sends too many.
+    func handle(_ request: PeerRequest, at now: Instant) -> Bool {
+        defer { _ = place?.site.advance(to: now) }
+        switch request {
+        case .signal, .received:
+            return withNode(at: now) { $0.handle(request, from: $1, at: $2) } == true
+                || requests.take(at: now)
+        default: guard requests.take(at: now) else { return false }
+        }
+        if case .share(let next) = request { share = next }
+        guard let id, let place else { return true }
+        if case .report(let report) = request { audience.add(report, of: id) }
+        if case .failed(.forged, let link) = request,
+            let parent = place.site.withNode({ $0.parent(on: link, of: place.id) })
+        {
+            audience.noteForgery(by: SharedSite.Page(site: place.site, id: parent), reportedBy: id)
+        }
+        withNode(at: now) { $0.handle(request, from: $1, at: $2) }
+        return true
+    }
+
+    /// Follows the operator's `next` settings, and the page's `selection` among `offers`. Returns the rendition to send.
+    func update(_ next: PeerSettings, _ selection: PageSelection, offers: [RenditionOffer], at now: Instant)
+        -> Rendition
+    {
+        if next != settings { adopt(next, at: now) }
+        if place == nil { joinSite(of: next.registry, at: now) }
+        let byteCount = exchange(&sentByteCount, with: 0)
+        guard let id, let place else {
+            return offers.contains { $0.rendition == selection.wanted } ? selection.wanted : .source
+        }
+        let (rendition, uplink) = place.site.withNode(at: now) { node, now in
+            node.setLimit(bitsPerSecond: site.uplink)
+            return (node.select(selection, offers: offers, for: place.id, at: now), node.uplinkState)
+        }
+        audience.count(byteCount, of: rendition, sentTo: id)
+        audience.noteUplink(of: site, isFull: uplink == .full, at: now)
+        return rendition
+    }
+
+    /// Which chunks the page may be sent; `nil` for none.
+    var grant: FeedGrant? {
+        guard let place else { return .unlimited }
+        return place.site.grant(of: place.id, waits: feedRequest != .parked)
+    }
+
+    /// The page is sent a chunk or padding of `byteCount` bytes, which the gateway has had since `dueAt`.
+    func noteMedia(_ byteCount: Int, dueAt: Instant, at now: Instant) {
+        mediaByteCount += byteCount
+        withNode(at: now) { $0.noteSent(byteCount, total: mediaByteCount, dueAt: dueAt, to: $1, at: $2) }
+    }
+
+    /// The bytes of padding that a probe of the site's uplink needs now.
+    func takePadding() -> Int? { paddingByteCount > 0 ? exchange(&paddingByteCount, with: 0) : nil }
+
+    /// True when the page may have padding for a probe of its own now.
+    func mayProbe(at now: Instant) -> Bool {
+        guard let id, let (uplink, state) = withNode({ ($0.uplinkState, $0.position(of: $1).state) }) else {
+            return true
+        }
+        return uplink != .full && (state != .peer || audience.mayProbe(id, at: now))
+    }
+
+    /// The next message for the page.
+    func nextMessage(at now: Instant) -> WebSocketMessage? {
+        if outbox.isEmpty, let place, !audience.isClosing.load(ordering: .relaxed) {
+            collect(from: place, at: now)
+        }
+        return outbox.popFirst()
+    }
+
+    @discardableResult
+    private func withNode<Result: Sendable>(_ body: (SiteNode, SiteNode.PageID) -> Result) -> Result? {
+        place.map { place in place.site.withNode { body($0, place.id) } }
+    }
+
+    @discardableResult
+    private func withNode<Result: Sendable>(
+        at now: Instant, _ body: (SiteNode, SiteNode.PageID, Instant) -> Result
+    ) -> Result? {
+        place.map { place in place.site.withNode(at: now) { body($0, place.id, $1) } }
+    }
+
+    private func collect(from place: SharedSite.Page, at now: Instant) {
+        guard let news = place.site.advance(to: now, collecting: place.id) else { return }
+        outbox = (Array(outbox) + news.messages.map(BrowserMessage.peer))[...]
+        paddingByteCount = min(paddingByteCount + news.paddingByteCount, Self.paddingByteLimit)
+    }
+
+    private func joinSite(of registry: SiteRegistry, at now: Instant) {
+        guard let share, let terms else { return }
+        let shared = registry.retain(site.id)
+        let number = shared.withNode(at: now) { node, now in
+            // Only a new connection brings links.
+            node.add(
+                id == nil ? share : share.withoutLinks, channel: audience.channel,
+                address: address.peerAddress,
+                mayShare: terms.key != nil, at: now)
+        }
+        let place = SharedSite.Page(site: shared, id: number)
+        self.place = place
+        shared.setSignal(signal, for: number)
+        id = audience.add(id, at: address, place: place, site: site)
+        withNode { $0.note(feedRequest, of: $1) }
+    }
+
+    private func leaveSite(at now: Instant) {
+        withNode(at: now) { $0.remove($1, at: $2) }
+        guard let place = place.take() else { return }
+        collect(from: place, at: now)
+        paddingByteCount = 0
+        place.site.setSignal(nil, for: place.id)
+        settings?.registry.release(site.id)
+    }
+
+    private func adopt(_ next: PeerSettings, at now: Instant) {
+        let nextSite = next.sites.site(of: address)
+        defer {
+            settings = next
+            site = nextSite
+        }
+        if !next.isOn { audience.signer.stop() }
+        guard next.isOn || !nextSite.subnets.isEmpty || terms != nil else { return }
+        var key: [UInt8]?
+        do { key = next.isOn && nextSite.allowsPeers ? try audience.signer.start() : nil } catch {
+            audience.board.notices.post("pages cannot forward: \(error.message)", mayRepeat: true)
+        }
+        let new = Terms(gateway: nextSite.gateway, key: key, stun: next.stun)
+        if new == terms, nextSite.id == site.id { return }
+        terms = new
+        outbox.append(
+            BrowserMessage.site(gateway: new.gateway, token: next.siteToken, key: key, stun: new.stun))
+        // The page loses its links, and gets new ones.
+        leaveSite(at: now)
+    }
+}

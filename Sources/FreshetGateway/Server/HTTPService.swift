@@ -1,0 +1,51 @@
+package import FreshetCore
+package import FreshetNet
+internal import Glibc
+
+/// The HTTP server at a ``ListenAddress``, known to its streams by a ``ServerHandle``. Ends when it is released.
+package final class HTTPService: Sendable {
+    private let handle: ServerHandle
+    private let server: HTTPServer
+
+    /// Serves at `place` from now on. Streams are resumed at most every `writeInterval`. An `https://` address needs a
+    /// `policy` with an identity.
+    package init(
+        at place: ListenAddress, policy: HTTPServer.Policy, handle: ServerHandle = ServerHandle(),
+        loopCount: Int = 1,
+        writeInterval: Nanoseconds = .zero, handler: any HTTPHandler
+    ) throws(StageError) {
+        guard place.isSecure == (policy.identity != nil) else {
+            throw .usage(
+                "\(place.url(port: place.port)) \(place.isSecure ? "needs a" : "cannot use a") TLS certificate"
+            )
+        }
+        do {
+            server = try HTTPServer(
+                address: place.address, port: place.port, policy: policy, loopCount: loopCount,
+                writeInterval: writeInterval, handler: handler)
+        } catch {
+            let hint =
+                error.errno == .addressInUse ? ": another program listens there; choose another port" : ""
+            throw .failure(error.message + hint)
+        }
+        self.handle = handle
+        handle.set(server)
+    }
+
+    deinit { stop() }
+
+    /// One for each core, and at most eight.
+    package static var defaultLoopCount: Int { min(8, max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))) }
+
+    /// The port that it listens on.
+    package var port: Int { server.port }
+
+    /// Renews the certificate of an HTTPS server, and replaces the trusted proxies and the limit. Open connections stay.
+    package func update(_ policy: HTTPServer.Policy) { server.policy = policy }
+
+    /// Ends serving, and waits for the threads.
+    package func stop() {
+        server.stop()
+        handle.set(nil)
+    }
+}

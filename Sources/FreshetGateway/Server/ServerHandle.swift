@@ -1,0 +1,58 @@
+package import FreshetCore
+internal import FreshetNet
+internal import Synchronization
+
+/// Decides whether the process has memory for another remuxer. Any thread may ask.
+package protocol RemuxerAdmission: Sendable {
+    /// Reserves `byteCount` bytes for as long as the result lives, or throws a sentence that names the limit.
+    func admitRemuxer(byteCount: Int, at now: Instant) throws(StageError) -> any Sendable
+}
+
+/// What the streams of one HTTP server know of it. They may exist before and after the server.
+package final class ServerHandle: Sendable {
+    let admission: (any RemuxerAdmission)?
+    private let server = Mutex<HTTPServer?>(nil)
+    private let wakeOther = Mutex<(@Sendable () -> Void)?>(nil)
+    private let overloadRefusals = Atomic(0)
+
+    /// A handle without a server. Without an `admission`, every remuxer may start.
+    package init(admission: (any RemuxerAdmission)? = nil) { self.admission = admission }
+
+    /// The server from now on.
+    func set(_ server: HTTPServer?) { self.server.withLock { $0 = server } }
+
+    /// The connections that its server has closed at once for lack of descriptors.
+    package var shedCount: Int { server.withLock { $0?.shedCount ?? 0 } }
+
+    /// The port that its server listens on; 0 without one.
+    package var port: Int { server.withLock { $0?.port ?? 0 } }
+
+    /// True while its server has no time for more viewers.
+    package var isOverloaded: Bool { server.withLock { $0?.isOverloaded ?? false } }
+
+    /// The requests that have been refused for that.
+    package var overloadRefusalCount: Int { overloadRefusals.load(ordering: .relaxed) }
+
+    /// The response to a new viewer while the server is overloaded; `nil` while it is not.
+    func refuseIfOverloaded() -> HTTPAnswer? {
+        guard isOverloaded else { return nil }
+        overloadRefusals.add(1, ordering: .relaxed)
+        return .retryLater("the server is too busy for another viewer; try again later")
+    }
+
+    /// Answers that were not ready may be so now.
+    package func pollAnswers() { server.withLock { $0?.pollAnswers() } }
+
+    /// From now on, calls `wake` for a second server when one of the streams has grown.
+    package func alsoWake(_ wake: (@Sendable () -> Void)?) { wakeOther.withLock { $0 = wake } }
+
+    /// Has that server look after its clients.
+    package func wakeOtherServer() { wakeOther.withLock { $0?() } }
+}
+
+extension HTTPAnswer {
+    /// Status 503 for a lack of room, with the seconds after which a client may ask again.
+    static func retryLater(_ text: String) -> HTTPAnswer {
+        sentence(503, text).with(header: "retry-after", "5")
+    }
+}

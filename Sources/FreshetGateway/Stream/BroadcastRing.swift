@@ -1,0 +1,330 @@
+package import FreshetCore
+internal import FreshetMedia
+internal import FreshetNet
+internal import FreshetThreads
+
+/// The newest bytes of a stream, once for all its readers, each of whom has a place of its own in it.
+///
+/// One thread appends, any may read. The writer never waits for a reader: what does not fit any more goes, and
+/// a reader who
+/// had not come that far goes on at the newest start, or ends where the stream cannot be entered in the middle.
+/// With a ``BufferPolicy`` it keeps only what a reader has still to read, and what a new one starts with. Memory
+/// becomes resident as that needs it.
+package final class BroadcastRing: @unchecked Sendable {
+    // Safe to share: every access to the state below is made with the condition locked.
+
+    /// A reader's place. A new one is put at the newest start by its first read.
+    package struct Cursor {
+        fileprivate(set) var position: Int64 = -1
+        fileprivate var pin: Pin?
+        /// What the reader has of the head; `nil` when it needs none of it.
+        fileprivate var headOffset: Int?
+        /// Bytes that the reader was too slow for.
+        package fileprivate(set) var skippedByteCount: Int64 = 0
+        /// It waits for the next start when the newest has left the ring.
+        fileprivate var needsStart = false
+        fileprivate var wantsHistory = false
+        /// It enters at the oldest start since this time, if there is one.
+        var earliestStart = Instant.distantFuture
+
+        /// A reader that cannot begin between keyframes, such as a remuxer.
+        package static var atKeyframe: Cursor { Cursor(needsStart: true) }
+        /// A reader that begins far enough in the past for the first playlist of HLS.
+        static var atHistory: Cursor { Cursor(wantsHistory: true) }
+        /// A reader of the stream from its first byte.
+        package static var atFirstByte: Cursor { Cursor(position: 0) }
+    }
+
+    /// What a read came to.
+    package enum Outcome: Equatable {
+        /// So many bytes were put in the buffer.
+        case bytes(Int)
+        /// The reader has all there is.
+        case nothing
+        /// The reader has all there ever will be, or has lost its place for good.
+        case ended
+    }
+
+    /// The ring's copy of a cursor's position. It counts until the cursor is gone.
+    fileprivate final class Pin {
+        var position: Int64 = 0
+    }
+
+    private struct Mark {
+        var position: Int64
+        /// A reader can start here.
+        var isStart: Bool
+        /// A reader who starts here must have the head first.
+        var needsHead: Bool
+        var time: Instant
+    }
+
+    /// Where readers may be taken away from and put back.
+    package enum Joints {
+        /// At every multiple of so many bytes.
+        case every(Int)
+        /// Where ``mark(isStart:needsHead:)`` was called; a stream can then only be entered at a start.
+        case marks
+    }
+
+    private let condition = Condition()
+    private var store: BlockStore
+    private var policy: BufferPolicy?
+    private var initialCapacity: Int
+    private var growthShare: ByteBudget.Share?
+    /// `nil` while no history is kept.
+    private var historyShare: ByteBudget.Share?
+    private var pins: [Pin] = []
+    private let joints: Joints
+    private var marks = FixedRing<Mark>(capacity: 1024)
+    private var head: [UInt8] = []
+    private var isClosed = false
+    private var waiterCount = 0
+
+    /// An empty ring for the newest `capacity` bytes. Without a `policy` it keeps them all, and never more.
+    package init(capacity: Int, policy: BufferPolicy? = nil, joints: Joints) {
+        self.joints = joints
+        self.policy = policy
+        initialCapacity = capacity
+        growthShare = policy?.growth.map(ByteBudget.Share.init)
+        historyShare = policy?.history.map(ByteBudget.Share.init)
+        store = BlockStore(capacity: capacity)
+    }
+
+    private var start: Int64 { store.start }
+    private var end: Int64 { store.end }
+
+    // MARK: The writer
+
+    /// What readers who start in the middle are given first (tables, a container's header).
+    func setHead(_ bytes: [UInt8]) {
+        condition.lock()
+        head = bytes
+        condition.unlock()
+    }
+
+    /// Says what begins `back` bytes before the next that is appended. When there are too many marks the oldest goes.
+    func mark(back: Int = 0, isStart: Bool, needsHead: Bool, at time: Instant = .zero) {
+        condition.lock()
+        if marks.isFull { _ = marks.popFirst() }
+        marks.append(Mark(position: end - Int64(back), isStart: isStart, needsHead: needsHead, time: time))
+        condition.unlock()
+    }
+
+    /// Adds `bytes`; of more than fit, the last.
+    func append(_ bytes: UnsafeRawBufferPointer) {
+        guard bytes.count > 0 else { return }
+        condition.lock()
+        if policy != nil, store.needsBlock(for: bytes.count) { discardUnneeded() }
+        store.append(bytes)
+        if waiterCount > 0 { condition.broadcast() }
+        condition.unlock()
+    }
+
+    private func discardUnneeded() {
+        removeUnusedPins()
+        var needed = end
+        if let newest = newestStart() {
+            let first = historyShare.flatMap { share in
+                historyStart { share.raise(to: Int(newest.position - $0.position)) }
+            }
+            needed = (first ?? newest).position
+            grow(for: Int(end - needed), since: newest.time)
+        }
+        // A reader that has lost its place goes on at the newest start.
+        for pin in pins where pin.position >= start { needed = min(needed, pin.position) }
+        store.discard(before: needed)
+    }
+
+    /// Makes room for `byteCount` bytes, and for a reader who starts with them. Video without keyframes gets none.
+    private func grow(for byteCount: Int, since keyframe: Instant) {
+        guard byteCount > store.capacity / 3 * 2, MonotonicClock.now - keyframe < FrameRing.longestHistory
+        else { return }
+        let wanted = min(store.capacity / 2 * 3, BufferPolicy.growthLimit)
+        if growthShare?.raise(to: wanted - initialCapacity) == true { store.resize(to: wanted) }
+    }
+
+    /// False for a ring that keeps no more than the newest GOP for new readers.
+    var hasHistory: Bool { condition.withLock { policy == nil || policy?.history != nil } }
+
+    /// Goes on with another `capacity` and `policy`. Readers keep their places, as far as those still fit.
+    func resize(to capacity: Int, policy next: BufferPolicy) {
+        condition.withLock {
+            let isSuspended = policy?.history != nil && historyShare == nil
+            policy = next
+            initialCapacity = capacity
+            growthShare = next.growth.map(ByteBudget.Share.init)
+            historyShare = isSuspended ? nil : next.history.map(ByteBudget.Share.init)
+            store.resize(to: capacity)
+        }
+    }
+
+    /// Frees the history, which a ``FrameRing`` keeps from now on.
+    func suspendHistory() {
+        condition.withLock {
+            guard historyShare.take() != nil else { return }
+            discardUnneeded()
+            store.releaseFreeBlocks()
+        }
+    }
+
+    /// Keeps the history again.
+    func resumeHistory() { condition.withLock { historyShare = policy?.history.map(ByteBudget.Share.init) } }
+
+    private func removeUnusedPins() {
+        for index in pins.indices.reversed() where isKnownUniquelyReferenced(&pins[index]) {
+            pins.swapAt(index, pins.count - 1)
+            pins.removeLast()
+        }
+    }
+
+    /// Nothing more comes: readers get the rest and the end.
+    package func close() {
+        condition.lock()
+        isClosed = true
+        condition.broadcast()
+        condition.unlock()
+    }
+
+    // MARK: Readers
+
+    /// True when nothing more is appended.
+    var isAtEnd: Bool { condition.withLock { isClosed } }
+
+    /// The bytes that were ever appended.
+    var byteCount: Int { condition.withLock { Int(end) } }
+
+    /// Puts the next bytes for `cursor` in `buffer`; waits up to `span` for some.
+    package func read(
+        _ cursor: inout Cursor, into buffer: UnsafeMutableRawBufferPointer, waiting span: Nanoseconds = .zero
+    ) -> Outcome {
+        condition.lock()
+        defer { condition.unlock() }
+        var outcome = Outcome.nothing
+        waiterCount += 1
+        condition.wait(timeout: span) {
+            outcome = next(&cursor, buffer)
+            pin(&cursor)
+            return outcome != .nothing
+        }
+        waiterCount -= 1
+        return outcome
+    }
+
+    /// Moves `cursor` to the newest start, if that lies ahead of it.
+    func skipAhead(_ cursor: inout Cursor) {
+        condition.withLock {
+            if cursor.position >= 0, let mark = newestStart(), mark.position > cursor.position {
+                _ = resume(&cursor)
+                pin(&cursor)
+            }
+        }
+    }
+
+    private func pin(_ cursor: inout Cursor) {
+        guard policy != nil else { return }
+        if cursor.pin == nil {
+            if pins.count == pins.capacity { removeUnusedPins() }
+            let pin = Pin()
+            pins.append(pin)
+            cursor.pin = pin
+        }
+        // A reader that waits for a start holds what comes from now on.
+        cursor.pin?.position = cursor.position < 0 ? end : cursor.position
+    }
+
+    private func next(_ cursor: inout Cursor, _ buffer: UnsafeMutableRawBufferPointer) -> Outcome {
+        if cursor.position < 0, !enter(&cursor) { return isClosed ? .ended : .nothing }
+        if let offset = cursor.headOffset {
+            let rest = head[min(offset, head.count)...].prefix(buffer.count)
+            buffer.copyBytes(from: rest)
+            cursor.headOffset = rest.endIndex == head.count ? nil : rest.endIndex
+            if !rest.isEmpty { return .bytes(rest.count) }
+        }
+        if cursor.position < start, !resume(&cursor) { return .ended }
+        var count = min(buffer.count, Int(end - cursor.position))
+        switch joints {
+        case .every(let size): count -= count % size
+        case .marks: count = min(count, Int(nextMark(after: cursor.position) - cursor.position))
+        }
+        if count == 0 { return isClosed ? .ended : .nothing }
+        store.copy(from: cursor.position, into: UnsafeMutableRawBufferPointer(rebasing: buffer[..<count]))
+        cursor.position += Int64(count)
+        return .bytes(count)
+    }
+
+    /// Puts a new reader at the newest start or, where the stream can be entered anywhere, at its end.
+    private func enter(_ cursor: inout Cursor) -> Bool {
+        let past = cursor.wantsHistory ? historyStart { _ in true } : oldestStart(since: cursor.earliestStart)
+        if let mark = past ?? newestStart() {
+            cursor.position = mark.position
+            cursor.headOffset = mark.needsHead ? 0 : nil
+            return true
+        }
+        guard case .every = joints, end > 0, !cursor.needsStart || marks.isEmpty else { return false }
+        cursor.position = end
+        cursor.headOffset = 0
+        return true
+    }
+
+    /// Puts a reader who was too slow at the newest start behind its place; false when it is in the midst of
+    /// something.
+    private func resume(_ cursor: inout Cursor) -> Bool {
+        if case .marks = joints, !isMark(cursor.position) { return false }
+        var target = end
+        if let mark = newestStart() { target = mark.position } else if case .marks = joints { return false }
+        cursor.skippedByteCount += target - cursor.position
+        cursor.position = target
+        return true
+    }
+
+    private func newestStart() -> Mark? {
+        for offset in stride(from: marks.count - 1, through: 0, by: -1) {
+            let mark = marks[offset]
+            if mark.position < start { return nil }
+            if mark.isStart { return mark }
+        }
+        return nil
+    }
+
+    /// Starts in the oldest quarter of the ring are no history: they would be overwritten before they are read.
+    private var safeStart: Int64 { max(start, end - Int64(store.capacity / 4 * 3)) }
+
+    /// The newest start that is as old as the history, or else the oldest one that `isAffordable`.
+    private func historyStart(isAffordable: (Mark) -> Bool) -> Mark? {
+        let now = MonotonicClock.now
+        var found: Mark?
+        for offset in (firstMark(atOrAfter: safeStart)..<marks.count).reversed() where marks[offset].isStart {
+            let mark = marks[offset]
+            guard now - mark.time <= FrameRing.longestHistory, isAffordable(mark) else { break }
+            found = mark
+            if now - mark.time >= FrameRing.history { break }
+        }
+        return found
+    }
+
+    private func oldestStart(since time: Instant) -> Mark? {
+        let offsets = firstMark(atOrAfter: safeStart)..<marks.count
+        return offsets.first { marks[$0].isStart && marks[$0].time >= time }.map { marks[$0] }
+    }
+
+    private func isMark(_ position: Int64) -> Bool {
+        let offset = firstMark(atOrAfter: position)
+        return offset < marks.count && marks[offset].position == position
+    }
+
+    private func nextMark(after position: Int64) -> Int64 {
+        let offset = firstMark(atOrAfter: position + 1)
+        return offset < marks.count ? marks[offset].position : end
+    }
+
+    private func firstMark(atOrAfter position: Int64) -> Int {
+        var low = 0
+        var high = marks.count
+        while low < high {
+            let middle = (low + high) / 2
+            if marks[middle].position < position { low = middle + 1 } else { high = middle }
+        }
+        return low
+    }
+}

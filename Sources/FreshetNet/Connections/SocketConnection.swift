@@ -1,0 +1,133 @@
+import FreshetCore
+
+/// The server or client that a ``SocketConnection`` belongs to. It is called on the connection's loop.
+protocol ConnectionOwner: AnyObject {
+    /// A server must answer `request`, now or later.
+    func received(_ request: HTTPMessage, on connection: SocketConnection)
+    /// A client's WebSocket is open.
+    func opened(_ connection: SocketConnection)
+    /// The last call for `connection`.
+    func closed(_ connection: SocketConnection)
+}
+
+extension ConnectionOwner {
+    func received(_ request: HTTPMessage, on connection: SocketConnection) {}
+    func opened(_ connection: SocketConnection) {}
+}
+
+/// Runs an `HTTPConnection` on a ``Transport``. It belongs to the thread of one ``ConnectionLoop``.
+final class SocketConnection {
+    /// What the loop must wait for.
+    struct Interest: Equatable {
+        var reads = false
+        var writes = false
+    }
+
+    /// Writes of one connection before the others have their turn.
+    private static let writeLimit = 4
+    /// The kernel takes no more of a WebSocket while so many bytes are unsent, so its session learns early of a slow peer.
+    private static let webSocketUnsentLimit = 16 << 10
+    /// OpenSSL answers some input by itself. Reading pauses when more waits than one write can leave.
+    private static let unsentByteLimit = 128 << 10
+
+    /// No other connection of its loop has had this number.
+    let id: UInt64
+    let transport: Transport
+    let http: HTTPConnection
+    let owner: any ConnectionOwner
+    /// The source of its stream or WebSocket.
+    private(set) var subscriber: (any HTTPSubscriber)?
+    /// What has ended it below HTTP.
+    private(set) var failure: ConnectionFailure?
+    /// True while output waits for the peer.
+    private(set) var isBlocked = false
+    /// What its loop keeps about it.
+    var schedule = ConnectionSchedule()
+
+    init(
+        id: UInt64, _ transport: Transport, _ http: HTTPConnection, owner: any ConnectionOwner,
+        subscriber: (any HTTPSubscriber)?
+    ) {
+        self.id = id
+        self.transport = transport
+        self.http = http
+        self.owner = owner
+        self.subscriber = subscriber
+    }
+
+    var interest: Interest {
+        Interest(
+            reads: http.wantsInput && !(isBlocked && transport.writer.unsentByteCount > Self.unsentByteLimit),
+            writes: isBlocked || transport.isHandshaking && transport.isConnecting)
+    }
+
+    /// Answers the last request. The caller must have the loop visit the connection.
+    func respond(with answer: HTTPAnswer) {
+        let body: HTTPResponse.Body
+        switch answer.body {
+        case .bytes(let bytes): body = .bytes(bytes)
+        case .stream(let stream):
+            body = .stream(stream)
+            subscriber = stream
+        case .webSocket(let session):
+            body = .webSocket(session)
+            subscriber = session
+            if session.signal != nil { transport.socket.set(.unsentLimit(Self.webSocketUnsentLimit)) }
+        case .later: preconditionFailure("only an answer that is ready is sent")
+        }
+        http.respond(with: HTTPResponse(status: answer.status, headers: answer.headers, body: body))
+    }
+
+    /// Reads from the socket once.
+    func read(at now: Instant) {
+        do {
+            if try !transport.read(deliver: http.receive) { http.receiveEnd(at: now) }
+            http.lacksTLS = transport.lacksTLS
+        } catch { close(error) }
+    }
+
+    /// Does what can be done without waiting, within a limit. Returns true if there is more.
+    func advance(at now: Instant) -> Bool {
+        if subscriber?.isAborted == true { close() }
+        let writer = transport.writer
+        let sentBefore = writer.sentByteCount
+        var hasMore = !transport.isHandshaking && !http.isClosed
+        var isFlushed = writer.flush()
+        if !isFlushed { http.deliverMessages() }
+        for _ in 0..<Self.writeLimit {
+            guard hasMore, isFlushed else { break }
+            hasMore = step(at: now)
+            isFlushed = writer.unsentByteCount == 0
+        }
+        if isBlocked || !isFlushed {
+            isBlocked = !isFlushed
+            http.noteOutput(isBlocked: isBlocked, hasProgressed: writer.sentByteCount != sentBefore, at: now)
+        }
+        if !http.hasSource { subscriber = nil }
+        return hasMore && isFlushed
+    }
+
+    /// Returns true if another step is due.
+    private func step(at now: Instant) -> Bool {
+        do {
+            switch try transport.send(by: { http.advance(into: &$0, at: now) }) {
+            case .wait: return false
+            case .again: break
+            case .request(let request): owner.received(request, on: self)
+            case .opened: owner.opened(self)
+            case .shutDown:
+                transport.shutDown()
+                _ = transport.writer.flush()
+            case .close: close()
+            }
+        } catch { close(error) }
+        return !http.isClosed
+    }
+
+    /// Ends it, whatever is unsent. The loop removes it at its next visit.
+    func close(_ cause: ConnectionFailure? = nil) {
+        failure = failure ?? cause
+        subscriber = nil
+        http.close()
+    }
+}

@@ -1,0 +1,69 @@
+import FreshetMedia
+import FreshetCore
+import FreshetNet
+import Synchronization
+import Testing
+
+@testable import FreshetGateway
+
+@Suite struct StreamRoutesTests {
+    private let board = StreamBoard(ringByteCount: 1880)
+
+    private func begin() {
+        let ring = BroadcastRing(capacity: 1880, joints: .every(188))
+        board.source.withLock { $0 = (ring, StreamFeed.Kind.bytes) }
+    }
+
+    @Test func `one address cannot watch in all places, and has those back that it leaves`() throws {
+        begin()
+        let routes = StreamRoutes(board, limits: [ClientLimit(10)])
+        var clients: [HTTPAnswer] = []
+        func watch(_ host: String) throws -> Bool {
+            clients.append(routes.answer("stream.ts", from: try #require(SocketAddress(host, port: 9))))
+            return clients.last?.status == 200
+        }
+        while try watch("192.0.2.1") {}
+        #expect(board.counts.clients == 8)
+        #expect(try watch("192.0.2.2"))
+        #expect(try !watch("192.0.2.1"))
+        // The last place is for a proxy on this host too.
+        #expect(try watch("127.0.0.1"))
+        #expect(try !watch("127.0.0.1"))
+        clients = []
+        #expect(try watch("192.0.2.1"))
+    }
+
+    @Test func `a request waits for the first packet`() throws {
+        let routes = StreamRoutes(board, limits: [], startTimeout: .seconds(600))
+        guard case .later(let poll) = routes.answer("stream.ts", from: .loopback(.ipv4, port: 9)).body else {
+            Issue.record("the answer did not wait")
+            return
+        }
+        #expect(poll() == nil)
+        begin()
+        #expect(poll()?.status == 200)
+    }
+
+    private struct NoMemory: RemuxerAdmission {
+        func admitRemuxer(byteCount: Int, at now: Instant) throws(StageError) -> any Sendable {
+            throw .failure("no room")
+        }
+    }
+
+    @Test func `without memory for a remuxer, only the viewers who need one are refused`() {
+        let board = StreamBoard(ringByteCount: 1880, server: ServerHandle(admission: NoMemory()))
+        let ring = BroadcastRing(capacity: 1880, joints: .every(188))
+        board.source.withLock { $0 = (ring, StreamFeed.Kind.transportStream) }
+        let routes = StreamRoutes(board, limits: [])
+        let answers = ["stream.ts", "stream.mp4", "index.m3u8"].map {
+            routes.answer($0, from: .loopback(.ipv4, port: 9))
+        }
+        #expect(
+            answers.map(\.status) == [200, 503, 503]
+                && answers.map { $0.headers["retry-after"] } == [nil, "5", "5"])
+        #expect(board.takeNotice() == "a viewer was refused: no room")
+        #expect(throws: StageError.self) {
+            try BrowserFeed(board, transcodes: TranscodeLimit(0)).job(.off, of: ring)
+        }
+    }
+}

@@ -1,0 +1,84 @@
+import FreshetCore
+import FreshetHTTP
+import Testing
+
+@Suite struct HTTPConnectionTests {
+    private final class Letters: HTTPBodySource {
+        var pieces: [HTTPPiece] = [.bytes(26), .later, .bytes(1), .end]
+
+        func read(into buffer: UnsafeMutableRawBufferPointer) -> HTTPPiece {
+            buffer.copyBytes(from: UInt8(ascii: "a")...UInt8(ascii: "z"))
+            return pieces.removeFirst()
+        }
+    }
+
+    private let peer: Peer
+
+    init() throws { peer = try Peer() }
+
+    @Test func `a stream ends by its last chunk, its length, or the connection`() throws {
+        let letters = "abcdefghijklmnopqrstuvwxyz"
+        let cases = [
+            (
+                head("GET /"), [:], "date: today\r\ntransfer-encoding: chunked",
+                "00001a\r\n\(letters)\r\n000001\r\na\r\n0\r\n\r\n"
+            ),
+            (head("GET /"), ["content-length": "27"], "content-length: 27\r\ndate: today", letters + "a"),
+            (head("HEAD /"), ["content-length": "27"], "content-length: 27\r\ndate: today", ""),
+            ("GET / HTTP/1.0\r\n\r\n", [:], "connection: close\r\ndate: today", letters + "a"),
+        ]
+        for (request, headers, lines, body) in cases {
+            let peer = try Peer()
+            peer.feed(request.utf8)
+            peer.respond(.stream(Letters()), headers: headers)
+            peer.feed()
+            #expect(peer.text == "HTTP/1.1 200 OK\r\n\(lines)\r\n\r\n\(body)")
+            #expect(peer.steps.contains(.shutDown) == request.contains("1.0") && !peer.connection.hasSource)
+        }
+    }
+
+    @Test func `a request has five seconds, not counting the time that the server has made it wait`() {
+        peer.connection.postponeDeadline(by: .seconds(2))
+        for byte in "GET /ab".utf8 {
+            #expect(peer.output.isEmpty)
+            peer.feed([byte])
+            peer.wait(1)
+        }
+        #expect(peer.status == 408 && !peer.connection.isClosed)
+        peer.wait(2)
+        #expect(peer.connection.isClosed)
+    }
+
+    @Test func `a client is closed when it has taken nothing for thirty seconds`() {
+        peer.feed(head("GET /").utf8)
+        peer.respond(.stream(Letters()))
+        for hasProgressed in [false, true, true, false] {
+            #expect(!peer.connection.isClosed)
+            peer.connection.noteOutput(isBlocked: true, hasProgressed: hasProgressed, at: peer.now)
+            peer.wait(20)
+        }
+        #expect(peer.connection.isClosed)
+    }
+
+    @Test func `requests that wait for their turn stop the reading`() {
+        peer.feed(String(repeating: head("GET /"), count: 200).utf8)
+        #expect(peer.requests.count == 1 && !peer.connection.wantsInput)
+        for _ in 0..<200 { peer.respond(.bytes([])) }
+        #expect(peer.requests.count == 200 && peer.connection.wantsInput)
+    }
+
+    @Test(arguments: [
+        ("HTTP/1.1 302 Found\r\nLocation: /\r\n\r\n", "status 302"), ("SSH-2.0\r\n", "not valid HTTP"),
+        (
+            "HTTP/1.1 101 A\r\nUpgrade: websocket\r\nConnection: upgrade\r\nSec-WebSocket-Accept: a\r\n\r\n",
+            "invalid"
+        ),
+        ("HTTP/1.1 101", "not answered within 5 s"),
+    ])
+    func `a client says why it has no WebSocket`(response: String, words: String) throws {
+        let client = try Peer(isClient: true)
+        client.feed(response.utf8)
+        client.wait(5)
+        #expect(client.connection.problem?.contains(words) == true && !client.steps.contains(.opened))
+    }
+}

@@ -1,0 +1,152 @@
+import FreshetCore
+import FreshetNet
+import Testing
+
+@testable import FreshetTools
+
+@Suite struct StreamDiagnosisTests {
+    private static let sender = SocketAddress("10.2.0.1", port: 0)!
+
+    /// A host with two interfaces that has joined on `eth0` and got nothing.
+    private func observations(_ url: String = "rtp://239.1.1.1:5004") throws -> StreamObservations {
+        var seen = StreamObservations(url: try StreamURL(url))
+        seen.interfaces = [.init(name: "eth0"), .init(name: "eth1.7")]
+        seen.chosen = "eth0"
+        seen.duration = .seconds(4)
+        seen.hasCapture = true
+        return seen
+    }
+
+    private func flow(on interface: String, port: UInt16 = 5004, count: Int = 500, isDelivered: Bool = false)
+        -> StreamObservations.Flow
+    {
+        .init(
+            interface: interface, source: Self.sender, port: port, packetCount: count,
+            isDelivered: isDelivered)
+    }
+
+    /// 100 packets, 10 ms apart, whose numbers wrap.
+    private func stream(
+        port: UInt16 = 4000, ssrc: UInt32 = 8, from start: Int64 = 0, skipping skipped: Int64? = nil
+    ) -> SenderTally {
+        var tally = SenderTally(Self.sender.with(port: port), ssrc: ssrc)
+        for index in Int64(0)..<100 where index != skipped {
+            let arrival = Instant.zero + .milliseconds(start + 10 * index)
+            tally.note(byteCount: 1328, sequence: 65_500 &+ UInt16(index), at: arrival)
+        }
+        return tally
+    }
+
+    private func wrong(_ seen: StreamObservations) -> [Finding] {
+        StreamDiagnosis(seen).findings.filter { $0.severity != .ok }
+    }
+
+    private func causes(_ seen: StreamObservations) -> [Finding.Cause] { wrong(seen).compactMap(\.cause) }
+
+    @Test func `a stream that arrives whole has nothing wrong, whatever comes elsewhere`() throws {
+        var seen = try observations()
+        seen.senders = [stream()]
+        seen.flows = [flow(on: "eth0"), flow(on: "eth1.7")]
+        seen.bufferByteCount = 212_992
+        #expect(causes(seen) == [])
+    }
+
+    @Test func `a second sender is a problem, and a restart or a neighbour's retransmissions are not`() throws
+    {
+        var seen = try observations()
+        seen.senders = [stream(), stream(port: 4002, ssrc: 20)]
+        #expect(causes(seen) == [.twoSenders])
+        for other in [stream(port: 4002, ssrc: 20, from: 1000), stream(port: 4002, ssrc: 9)] {
+            seen.senders = [stream(), other]
+            #expect(causes(seen) == [])
+        }
+    }
+
+    @Test func `a small buffer, fragments, loss and a stop are warnings`() throws {
+        var seen = try observations()
+        seen.senders = [stream(skipping: 50)]
+        seen.bufferByteCount = 8192
+        seen.interfaces[0].mtu = 1280
+        seen.finalSilence = .seconds(3)
+        let found = wrong(seen)
+        #expect(
+            found.map(\.cause) == [.buffer, .mtu, .loss, .silence]
+                && found.allSatisfy { $0.severity == .warning })
+        #expect(
+            found.map(\.remedy).prefix(2) == [
+                "run: sysctl -w net.core.rmem_max=4194304", "send with --ts-packets 6, or raise the MTU",
+            ])
+    }
+
+    @Test func `a missing querier is named once a query was due, or when nothing comes`() throws {
+        var seen = try observations()
+        #expect(causes(seen) == [.silence, .ttl, .noQuerier])
+        seen.senders = [stream()]
+        seen.duration = .seconds(130)
+        #expect(causes(seen) == [.noQuerier])
+        seen.queriers["eth0"] = Self.sender
+        #expect(causes(seen) == [])
+    }
+
+    @Test func `several faults at once are all named, with a URL that corrects them`() throws {
+        var seen = try observations("rtp://232.1.1.1:5004?source=10.2.0.9")
+        seen.flows = [flow(on: "eth1.7")]
+        seen.interfaces[1].reversePathFilter = 1
+        seen.routes[Self.sender] = .init(interface: "eth0")
+        let found = wrong(seen)
+        try #require(found.map(\.cause) == [.wrongInterface, .wrongSource, .reversePathFilter])
+        #expect(found[0].remedy == "use 'rtp://232.1.1.1:5004?interface=eth1.7&source=10.2.0.1'")
+        #expect(found[2].remedy?.hasSuffix("net.ipv4.conf.eth1/7.rp_filter=0") == true)
+    }
+
+    @Test(arguments: [
+        (0, "eth1.7", false), (1, "eth0", false), (1, "eth1.7", true), (2, "eth1.7", false), (2, nil, true),
+    ])
+    func `the reverse-path filter is blamed only where it would drop`(mode: Int, back: String?, drops: Bool)
+        throws
+    {
+        var seen = try observations()
+        seen.flows = [flow(on: "eth0")]
+        seen.interfaces[0].reversePathFilter = mode
+        seen.routes[Self.sender] = back.map { .init(interface: $0) }
+        #expect(causes(seen) == [drops ? .reversePathFilter : .firewall])
+    }
+
+    @Test func `without a capture the kernel's counters decide`() throws {
+        var seen = try observations()
+        seen.hasCapture = false
+        #expect(causes(seen) == [.silence, .ttl, .unprivileged])
+        seen.filteredCount = 300
+        #expect(causes(seen) == [.firewall])
+        seen.interfaces[0].reversePathFilter = 1
+        seen.reversePathDropCount = 300
+        #expect(causes(seen) == [.reversePathFilter])
+    }
+
+    @Test func `no route, an interface that is down and a missing source are named`() throws {
+        var seen = try observations()
+        seen.interfaces[0].isUp = false
+        #expect(causes(seen).first == .interfaceDown)
+        seen.chosen = nil
+        seen.flows = [flow(on: "eth1.7", isDelivered: true)]
+        #expect(
+            causes(seen).first == .noRoute && wrong(seen).first?.remedy?.contains("interface=eth1.7") == true)
+        #expect(causes(try observations("rtp://232.1.1.1:5004")).first == .wrongSource)
+    }
+
+    @Test func `the TTL matters only if the source may be behind a router`() throws {
+        var seen = try observations("rtp://232.1.1.1:5004?source=10.2.0.1&ttl=1")
+        seen.routes[Self.sender] = .init(interface: "eth0")
+        #expect(!causes(seen).contains(.ttl))
+        seen.routes[Self.sender]?.gateway = SocketAddress("10.1.0.1", port: 0)
+        #expect(wrong(seen).first { $0.cause == .ttl }?.severity == .problem)
+    }
+
+    @Test func `media on the next port is a wrong port, and RTCP alone is media lost on the way`() throws {
+        var seen = try observations()
+        seen.flows = [flow(on: "eth0", port: 5005)]
+        #expect(causes(seen) == [.wrongPort])
+        seen.flows = [flow(on: "eth0", port: 5005, count: 8)]
+        #expect(causes(seen) == [.mtu])
+    }
+}
