@@ -39,6 +39,8 @@ step-system-build() { build_tests; }
 step-races-build() { Tests/System/Scripts/races --build; }
 step-example() { Tests/System/Scripts/example; }
 step-fuzz() { scripts/fuzz --seconds 5; }
+step-parsers() { Tests/System/Scripts/parsers; }
+
 step-api() { Tests/System/Scripts/api; }
 # The single seeds have rare combinations: two renditions on one uplink, isolated viewers, slow entries, and returns from TCP.
 step-sweep() {

@@ -20,6 +20,7 @@ public func fuzzWire(_ start: UnsafePointer<UInt8>, _ byteCount: Int) -> CInt {
     fuzzBrowserMessages(bytes, text: String(decoding: input, as: UTF8.self))
     fuzzCoding(bytes)
     fuzzRTMP(Array(input))
+    fuzzHTTP(Array(input))
     return 0
 }
 
