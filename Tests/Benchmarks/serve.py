@@ -2,6 +2,7 @@
 
   scripts/bench serve
   --channels N,... (default 10,100,1000)   --seconds S (measured, default 6)   --rate MBIT (default 8)   --systems NAME,...
+    --sources NAME,... (default plain; send is freshet send, which offers retransmission)
 
 Systems: serve (stream.ts), watch (one process a channel), serve-hls and mediamtx-hls. Above 10 channels only the first
 runs, unless --systems names them. MediaMTX has no MPEG-TS over HTTP, so it is compared on HLS. It is left out unless it
@@ -14,6 +15,7 @@ Descriptors are for each channel, without its client. Exit status 1 when serve n
 delivers less than 95 %, or needs over a quarter of the watch processes' CPU with less than three quarters of its own in
 the kernel.
 """
+import itertools
 import json
 import os
 import resource
@@ -135,6 +137,15 @@ def commands(freshet: str, mediamtx: str, system: str, count: int, folder: str) 
             [f"http://127.0.0.1:{HTTP_PORT}/c{index}/{name}" for index in range(count)])
 
 
+def source_commands(freshet: str, source: str, system: str, media: str, count: int, rate: float) -> list[Words]:
+    """The processes that send `media` to the groups."""
+    if source == "send":
+        urls = ["rtp://{}:{}".format(*group(index)) for index in range(count)]
+        return [[freshet, "send", media, "--to", ",".join(urls[first:first + 10])] for first in range(0, count, 10)]
+    return [[sys.executable, os.path.realpath(__file__), "feed", media, str(count), str(rate),
+             str(int(system != "mediamtx-hls"))]]
+
+
 def ticks(pids: list[int]) -> tuple[int, int]:
     """User and system time of the processes."""
     user = system = 0
@@ -145,7 +156,7 @@ def ticks(pids: list[int]) -> tuple[int, int]:
     return user, system
 
 
-def measure(tools: ModuleType, system: str, servers: list[Words], urls: Words, media: str, rate: float,
+def measure(tools: ModuleType, system: str, servers: list[Words], urls: Words, sources: list[Words], rate: float,
             seconds: float) -> dict[str, float]:
     host = tools.Host()
     host.run("ip", "link", "add", "v0", "type", "veth", "peer", "name", "v1")
@@ -155,7 +166,7 @@ def measure(tools: ModuleType, system: str, servers: list[Words], urls: Words, m
     own = tools.on_core(1) + [sys.executable, os.path.realpath(__file__)]
     server = tools.Process(host, [tools.on_core(0) + words for words in servers])
     tools.heard(host, group(len(urls) - 1)[1])
-    source = tools.Process(host, [own + ["feed", media, len(urls), rate, int(system != "mediamtx-hls")]])
+    source = tools.Process(host, [tools.on_core(1) + words for words in sources])
     try:
         if system == "watch":
             # It answers 503 until its stream has begun.
@@ -179,17 +190,17 @@ def measure(tools: ModuleType, system: str, servers: list[Words], urls: Words, m
 
 
 def main(tools: ModuleType, words: Words) -> int:
-    options = tools.options_of("serve", {"channels": "10,100,1000", "seconds": 6.0, "systems": "", "rate": 8.0}, words,
-                               __doc__)
+    defaults = {"channels": "10,100,1000", "seconds": 6.0, "systems": "", "sources": "plain", "rate": 8.0}
+    options = tools.options_of("serve", defaults, words, __doc__)
     if options is None:
         return 0
     tools.enter_namespace(["serve"] + words)
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     mediamtx = os.environ.get("MEDIAMTX") or shutil.which("mediamtx") or ""
     missed = False
-    print("| channels | Mbit/s each | system | CPU-s/Gbit | in the kernel | peak MB | descriptors | delivered |")
-    print("|---" * 8 + "|")
-    for count in map(int, options["channels"].split(",")):
+    print("| channels | Mbit/s each | source | system | CPU-s/Gbit | in the kernel | peak MB | descriptors | delivered |")
+    print("|---" * 9 + "|")
+    for count, source in itertools.product(map(int, options["channels"].split(",")), options["sources"].split(",")):
         rate, rows = min(options["rate"], max(0.5, 200 / count)), {}
         with tempfile.TemporaryDirectory() as folder:
             media, video = os.path.join(folder, "media.ts"), str(int(rate * 1e6 - max(rate * 1e5, 1e5)))
@@ -201,9 +212,10 @@ def main(tools: ModuleType, words: Words) -> int:
                 if system == "mediamtx-hls" and not mediamtx:
                     continue
                 servers, urls = commands(tools.FRESHET, mediamtx, system, count, folder)
-                row = rows[system] = measure(tools, system, servers, urls, media, rate, options["seconds"])
-                print(f"| {count} | {rate:g} | {system} | {row['cpu']:.2f} | {row['kernel']:.0%} | {row['memory']:.0f} | "
-                      f"{row['descriptors']:.1f} | {row['delivered']:.0%} |", flush=True)
+                sources = source_commands(tools.FRESHET, source, system, media, count, rate)
+                row = rows[system] = measure(tools, system, servers, urls, sources, rate, options["seconds"])
+                print(f"| {count} | {rate:g} | {source} | {system} | {row['cpu']:.2f} | {row['kernel']:.0%} | "
+                      f"{row['memory']:.0f} | {row['descriptors']:.1f} | {row['delivered']:.0%} |", flush=True)
         if own := rows.get("serve"):
             is_slow = "watch" in rows and own["cpu"] > rows["watch"]["cpu"] / 4 and own["kernel"] < 0.75
             missed |= is_slow or own["memory"] > 36 + 2 * count or own["delivered"] < 0.95
