@@ -292,8 +292,13 @@ final class NodeDriver: NodeRunner {
     /// Ends a long interval when a loss shows, here or at a neighbour.
     private func followLoss(context: borrowing StageContext) {
         let hadMargin = longerInterval?.allowsRepair == true
-        let count = node.direct.paths[0].group?.neighbourRequestCount ?? 0
-        longerInterval?.noteTurn(neighbourRequestCount: count, context: context)
+        let group = node.direct.paths[0].group.peek { path in
+            RepairMargin.Group(
+                lossCount: Int(truncatingIfNeeded: path.link.node.counts.missing)
+                    &+ path.neighbourRequestCount,
+                roundTrip: path.link.node.groupRoundTripEstimate)
+        }
+        longerInterval?.noteTurn(group: group ?? RepairMargin.Group(), context: context)
         if hadMargin, repairNeedsReads { readDeadline = context.now }
     }
 

@@ -33,10 +33,10 @@ struct ReadInterval {
     }
 
     /// Called after each turn, to update ``allowsRepair``.
-    mutating func noteTurn(neighbourRequestCount: Int, context: borrowing StageContext) {
+    mutating func noteTurn(group: RepairMargin.Group, context: borrowing StageContext) {
         allowsRepair =
             margin?.isAmple(
-                after: context.counters, neighbourRequestCount: neighbourRequestCount, now: context.now)
+                after: context.counters, group: group, now: context.now)
             == true
     }
 

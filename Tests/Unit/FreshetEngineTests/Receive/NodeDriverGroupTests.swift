@@ -120,7 +120,7 @@ import Testing
         for _ in 0..<3 { _ = try countReads() }
         #expect(try countReads() < 20)
         if isNeighbours {
-            try Hand(Self.group, port + 1).send(GroupVectors.request(number - 1, isMarked: true))
+            try Hand(Self.group, port + 1).send(GroupVectors.request(250, isMarked: true))
         } else {
             number += 1
         }

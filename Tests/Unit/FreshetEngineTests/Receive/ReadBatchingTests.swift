@@ -97,7 +97,7 @@ import Testing
     }
 
     @Test func `a channel with retransmission reads rarely until a loss shows, if repairs have the time`() {
-        func allowed(latency: Int64 = 200, roundTrip: Int = 1) -> [Bool?] {
+        func allowed(latency: Int64 = 200, roundTrip: Int = 1, groupRoundTrip: Int64 = 20) -> [Bool?] {
             var interval = ReadInterval(
                 longest: .milliseconds(100), latency: .milliseconds(latency), bufferByteCount: 1 << 20,
                 now: .zero)
@@ -106,11 +106,12 @@ import Testing
             return [0, 1, 0, 0].map { nackCount in
                 context.counters.add(.requestsOut, nackCount)
                 context.now = context.now + .seconds(6)
-                interval?.noteTurn(neighbourRequestCount: 0, context: context)
+                interval?.noteTurn(group: .init(roundTrip: .milliseconds(groupRoundTrip)), context: context)
                 return interval?.allowsRepair
             }
         }
         #expect(allowed() == [true, false, false, true])
+        #expect(!allowed(groupRoundTrip: 30).contains(true))
         #expect(!allowed(latency: 150).contains(true) && !allowed(roundTrip: 20).contains(true))
     }
 }
