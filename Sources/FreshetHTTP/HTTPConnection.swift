@@ -178,6 +178,10 @@ package final class HTTPConnection {
         case .request(let reader?) where stallDeadline == nil:
             exchange = Exchange(reader.message)
             refuse(HTTPRefusal(408, "the request did not arrive within \(seconds) s"))
+        case .request(nil) where hasServed:
+            // Only between requests is this an orderly end.
+            exchange.isPersistent = false
+            enter(.body)
         case .upgrade: close(because: "it has not answered within \(seconds) s")
         default: close()
         }

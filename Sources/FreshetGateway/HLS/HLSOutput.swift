@@ -132,6 +132,7 @@ final class HLSOutput: Sendable {
             return text.map { .content(type: "application/vnd.apple.mpegurl", body: Array($0.utf8)) }
         }
         if let error = state.segmenter?.error {
+            board.refusedCount.add(1, ordering: .relaxed)
             return .retryLater("cannot remux the stream to HLS: \(error.message)")
         }
         if playlists[.source].hasEnded { return .sentence(503, "the stream has ended") }

@@ -40,9 +40,8 @@ final class LiveHLS: RemuxJob, @unchecked Sendable {
         self.board = board
         self.shared = shared
         super.init(of: source)
-        // Renditions read their history while the source does.
-        _ = currentVariants()
-        board.start(self)
+        // Renditions read their history while the source does, but the source has the first claim to memory.
+        board.start(self) { _ = currentVariants() }
     }
 
     override var usesHistory: Bool { true }

@@ -46,9 +46,15 @@ package final class Audience: Sendable {
     package var report: AudienceReport {
         let (pages, totals) = state.withLock { ($0.pages, $0.totals) }
         let ids = Dictionary(uniqueKeysWithValues: pages.map { ($1.place, $0) })
-        let reported = pages.map { id, page in
+        // Each site is read at one moment, because the loops go on changing its tree.
+        let positions = Dictionary(grouping: pages, by: { ObjectIdentifier($0.value.place.site) }).values
+            .flatMap { members in
+                members[0].value.place.site.withNode { node in
+                    members.map { ($0, $1, node.position(of: $1.place.id)) }
+                }
+            }
+        let reported = positions.map { id, page, position in
             let site = page.place.site
-            let position = site.withNode { $0.position(of: page.place.id) }
             return AudienceReport.Page(
                 id: id, site: page.site, missesGateway: page.hasLocalGateway && position.state != .local,
                 lacksPermission: page.report?.lacksPermission == true, address: page.address.host,

@@ -172,6 +172,7 @@ package final class StreamRoutes: Sendable {
             return movie
         }
         if let error = movie.recentError {
+            board.refusedCount.add(1, ordering: .relaxed)
             return .retryLater("cannot remux the stream to MP4: \(error.message)")
         }
         return .stream(

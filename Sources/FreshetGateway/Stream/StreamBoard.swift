@@ -103,7 +103,7 @@ package final class StreamBoard: Sendable {
 
     /// Runs `job` on the thread that reads the stream's frames, which is started if need be. A job for which the
     /// process has no memory fails at once.
-    func start(_ job: RemuxJob) {
+    func start(_ job: RemuxJob, afterAdmission prepare: () -> Void = {}) {
         let byteCount = job.expectedByteCount(at: kilobits.load(ordering: .relaxed) * 125)
         do {
             job.hold(try server.admission?.admitRemuxer(byteCount: byteCount, at: MonotonicClock.now))
@@ -112,6 +112,7 @@ package final class StreamBoard: Sendable {
             job.fail(error)
             return job.finish()
         }
+        prepare()
         reader.withLock { reader in
             if let thread = reader.thread, thread.source === job.source, thread.add(job) { return }
             let thread = ReaderThread(for: job, frameByteLimit: outputByteLimit) { [notices] in

@@ -201,6 +201,7 @@ final class ConnectionLoop {
         if subscriptions.update(connection) || hasMore { resume(connection, at: now) }
         if connection.schedule.handshakeSince == nil { watch(connection, for: connection.interest) }
         // A WebSocket that raises its own signal for everything needs no timer, however many of them there are.
+        // The kernel ends one whose peer takes nothing.
         let needsChecks = connection.schedule.signal != nil || !connection.http.isWebSocket
         guard needsChecks != connection.schedule.isChecked else { return }
         connection.schedule.isChecked = needsChecks
@@ -214,7 +215,8 @@ final class ConnectionLoop {
         do {
             try poller.modify(number, tag: connection.id, reading: interest.reads, writing: interest.writes)
         } catch {
-            remove(connection)
+            connection.close(.other(error.message))
+            resume(connection)
         }
     }
 

@@ -25,7 +25,7 @@ final class SocketConnection {
 
     /// Writes of one connection before the others have their turn.
     private static let writeLimit = 4
-    /// The kernel takes no more of a WebSocket while so many bytes are unsent, so its session learns early of a slow peer.
+    /// The kernel takes no more for a page while so many bytes are unsent, so its session learns early that it is slow.
     private static let webSocketUnsentLimit = 16 << 10
     /// OpenSSL answers some input by itself. Reading pauses when more waits than one write can leave.
     private static let unsentByteLimit = 128 << 10
@@ -103,7 +103,8 @@ final class SocketConnection {
             isBlocked = !isFlushed
             http.noteOutput(isBlocked: isBlocked, hasProgressed: writer.sentByteCount != sentBefore, at: now)
         }
-        if !http.hasSource { subscriber = nil }
+        // A client counts until the kernel has its last byte.
+        if isFlushed, !http.hasSource { subscriber = nil }
         return hasMore && isFlushed
     }
 

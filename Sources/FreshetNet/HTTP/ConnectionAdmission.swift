@@ -2,13 +2,20 @@ import Synchronization
 
 /// Admits the connections of an ``HTTPServer``, and spreads them over its loops.
 final class ConnectionAdmission: Sendable {
-    /// How a connection was admitted. The trusted proxies may change while it lasts.
-    struct Ticket {
+    /// A connection's place. It is free again when neither the connection nor a request of it is left.
+    final class Ticket: Sendable {
         let peer: SocketAddress
         /// That of its loop.
         let inbox: LoopInbox
-        fileprivate let loopIndex: Int
-        fileprivate let isProxy: Bool
+        private let release: @Sendable () -> Void
+
+        fileprivate init(peer: SocketAddress, inbox: LoopInbox, release: @escaping @Sendable () -> Void) {
+            self.peer = peer
+            self.inbox = inbox
+            self.release = release
+        }
+
+        deinit { release() }
     }
 
     private struct State {
@@ -53,18 +60,18 @@ final class ConnectionAdmission: Sendable {
             if !isProxy { state.places.take(for: peer) }
             state.loops[index].connectionCount += 1
             return Ticket(
-                peer: peer, inbox: state.loops[index].thread.inbox, loopIndex: index, isProxy: isProxy)
+                peer: peer, inbox: state.loops[index].thread.inbox
+            ) {
+                // The trusted proxies may have changed meanwhile.
+                self.release(peer, isProxy: isProxy, loopIndex: index)
+            }
         }
     }
 
-    func release(_ ticket: Ticket) {
+    private func release(_ peer: SocketAddress, isProxy: Bool, loopIndex: Int) {
         state.withLock { state in
-            state.loops[ticket.loopIndex].connectionCount -= 1
-            if ticket.isProxy {
-                state.places.giveBackFromProxy()
-            } else {
-                state.places.giveBack(from: ticket.peer)
-            }
+            state.loops[loopIndex].connectionCount -= 1
+            if isProxy { state.places.giveBackFromProxy() } else { state.places.giveBack(from: peer) }
         }
     }
 }

@@ -53,7 +53,7 @@ package final class HTTPServer: Sendable {
         self.port = listener.port
         admission = ConnectionAdmission(policy)
         router = try HTTPRouter(handler)
-        let budget = ByteBudget(ProcessUsage.current.memory.limit / 16)
+        let budget = ByteBudget(ProcessUsage.withoutDescriptors.memory.limit / 16)
         let acceptor = Acceptor(listener, noteShed: admission.noteShed) { [admission, router] socket, _ in
             guard let ticket = admission.admit(socket.peer) else { return }
             ticket.inbox.perform { loop in
@@ -114,10 +114,10 @@ private final class ServedClient: ConnectionOwner {
             let request = HTTPRequest(
                 message, from: ticket.peer, isSecure: isSecure, proxies: admission.policy.proxies)
         else { return connection.respond(with: .sentence(400, "the path contains a zero byte")) }
-        let job = RouteJob(request) { [inbox = ticket.inbox, id = connection.id] answer in
+        let job = RouteJob(request) { [ticket, id = connection.id] answer in
             // Safe to send: the handler does not use a stream or a session that it has returned.
             nonisolated(unsafe) let answer = answer
-            inbox.perform { loop in
+            ticket.inbox.perform { loop in
                 guard let connection = loop.connections[id] else { return }
                 connection.respond(with: answer)
                 loop.resume(connection)
@@ -127,8 +127,5 @@ private final class ServedClient: ConnectionOwner {
         router.submit(job)
     }
 
-    func closed(_ connection: SocketConnection) {
-        job?.cancel()
-        admission.release(ticket)
-    }
+    func closed(_ connection: SocketConnection) { job?.cancel() }
 }

@@ -19,6 +19,13 @@ package struct ProcessUsage: Sendable {
 
     /// This process now. What /proc does not tell counts as 0.
     package static var current: ProcessUsage {
+        var usage = withoutDescriptors
+        usage.descriptors.used = descriptorCount
+        return usage
+    }
+
+    /// The same with no descriptors in use. Counting thousands of those takes an older kernel milliseconds.
+    package static var withoutDescriptors: ProcessUsage {
         let pageSize = Int(getpagesize())
         let sizes = KernelFile.text(of: "/proc/self/statm").split(separator: " ").map {
             (Int($0) ?? 0) * pageSize
@@ -26,7 +33,7 @@ package struct ProcessUsage: Sendable {
         let (mapped, anonymous) = sizes.count > 2 ? (sizes[0], sizes[1] - sizes[2]) : (0, 0)
         let machine = sysconf(Int32(_SC_PHYS_PAGES)) * pageSize
         return ProcessUsage(
-            descriptors: (descriptorCount, limit(RLIMIT_NOFILE)),
+            descriptors: (0, limit(RLIMIT_NOFILE)),
             memory: (anonymous, min(machine, groupLimit(read: KernelFile.text))),
             addressSpace: (mapped, limit(RLIMIT_AS)))
     }

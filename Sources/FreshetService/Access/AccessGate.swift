@@ -1,5 +1,4 @@
 import FreshetGateway
-import FreshetEngine
 import FreshetNet
 import FreshetWeb
 

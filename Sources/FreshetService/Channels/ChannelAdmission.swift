@@ -68,7 +68,7 @@ final class ChannelAdmission: RemuxerAdmission, @unchecked Sendable {
     /// The address space that remuxers leave free, for FFmpeg's libraries and for buffers that grow.
     private static let remuxerReserve = 384 << 20
 
-    private let readUsage: () -> ProcessUsage
+    private let readUsage: (_ countsDescriptors: Bool) -> ProcessUsage
     private var sample: (usage: ProcessUsage, deadline: Instant)?
     private let claimedByteCount = Atomic(0)
     private let remuxerStarts = Mutex<[Instant]>([])
@@ -77,12 +77,16 @@ final class ChannelAdmission: RemuxerAdmission, @unchecked Sendable {
     private var unsampledCount = 0
 
     /// One for the process that `readUsage` describes.
-    init(readUsage: @escaping () -> ProcessUsage = { .current }) { self.readUsage = readUsage }
+    init(readUsage: @escaping (Bool) -> ProcessUsage = { $0 ? .current : .withoutDescriptors }) {
+        self.readUsage = readUsage
+    }
 
     /// Decides on a channel with an HTTP buffer of `bufferByteCount`. One that `hasRun` may use the clients' reserve.
     func decide(bufferByteCount: Int, hasRun: Bool, at now: Instant) -> Decision {
         if sample == nil || now >= sample?.deadline ?? now {
-            (sample, unsampledCount) = ((readUsage(), now + ChannelAdmission.sampleInterval), startingCount)
+            (sample, unsampledCount) = (
+                (readUsage(true), now + ChannelAdmission.sampleInterval), startingCount
+            )
         }
         guard let (usage, deadline) = sample else { return .postponed(until: now) }
         let byteCount = ChannelAdmission.baseByteCount.channel + bufferByteCount
@@ -99,7 +103,7 @@ final class ChannelAdmission: RemuxerAdmission, @unchecked Sendable {
     }
 
     func admitRemuxer(byteCount: Int, at now: Instant) throws(StageError) -> any Sendable {
-        let usage = readUsage()
+        let usage = readUsage(false)
         return try remuxerStarts.withLock { starts throws(StageError) in
             starts.removeAll { now - $0 > Self.remuxerNeed.time }
             let space = Self.remuxerReserve + byteCount + (starts.count + 1) * Self.remuxerNeed.addressSpace

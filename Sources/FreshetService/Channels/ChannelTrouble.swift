@@ -1,6 +1,6 @@
+import FreshetEngine
 import FreshetGateway
 import FreshetCore
-import FreshetEngine
 
 /// Why a channel needs an operator's attention, from the least to the worst.
 enum ChannelTrouble: Comparable {

@@ -1,6 +1,6 @@
+import FreshetEngine
 import FreshetGateway
 import FreshetCore
-import FreshetEngine
 import FreshetNet
 import FreshetWire
 import Synchronization

@@ -1,6 +1,5 @@
 import FreshetGateway
 import FreshetCore
-import FreshetEngine
 import FreshetNet
 import FreshetWire
 import Synchronization

@@ -1,5 +1,5 @@
-import FreshetGateway
 import FreshetEngine
+import FreshetGateway
 import FreshetWire
 
 /// A channel's renditions and who takes them, for the API and the metrics.

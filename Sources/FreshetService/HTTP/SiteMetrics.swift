@@ -1,6 +1,5 @@
 import FreshetGateway
 import FreshetCoordinator
-import FreshetEngine
 
 /// The metrics of the pages in each site.
 enum SiteMetrics {

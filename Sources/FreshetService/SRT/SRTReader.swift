@@ -1,6 +1,5 @@
 import FreshetGateway
 import FreshetCore
-import FreshetEngine
 import FreshetMedia
 import FreshetNet
 

@@ -61,7 +61,7 @@ import Testing
         #expect(
             answers.map(\.status) == [200, 503, 503]
                 && answers.map { $0.headers["retry-after"] } == [nil, "5", "5"])
-        #expect(board.takeNotice() == "a viewer was refused: no room")
+        #expect(board.takeNotice() == "a viewer was refused: no room" && board.counts.refused == 2)
         #expect(throws: StageError.self) {
             try BrowserFeed(board, transcodes: TranscodeLimit(0)).job(.off, of: ring)
         }

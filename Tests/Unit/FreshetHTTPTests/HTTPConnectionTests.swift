@@ -81,4 +81,12 @@ import Testing
         client.wait(5)
         #expect(client.connection.problem?.contains(words) == true && !client.steps.contains(.opened))
     }
+
+    @Test func `an idle connection is shut down in order`() {
+        peer.feed(head("GET /").utf8)
+        peer.respond(.bytes([]))
+        #expect(!peer.steps.contains(.shutDown))
+        peer.wait(5)
+        #expect(peer.steps.contains(.shutDown))
+    }
 }

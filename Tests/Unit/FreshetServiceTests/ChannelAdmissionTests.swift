@@ -10,7 +10,7 @@ import Testing
         var usage = ProcessUsage(descriptors: (10, .max), memory: (0, .max), addressSpace: (0, .max))
         var claims: [ChannelAdmission.Claim] = []
         var (now, readCount) = (Instant.zero, 0)
-        lazy var admission = ChannelAdmission { [unowned self] in
+        lazy var admission = ChannelAdmission { [unowned self] _ in
             readCount += 1
             return usage
         }
