@@ -20,6 +20,7 @@ final class MessageReader {
     private var name: [UInt8] = []
     private var value: [UInt8]?
     private var byteCount = 0
+    private var normalizer = HeadNormalizer()
     private var hasHead = false
     private var isComplete = false
     private var refusal: HTTPRefusal?
@@ -39,7 +40,9 @@ final class MessageReader {
 
     /// Consumes `input` up to the end of the message. Returns `nil` while that is incomplete.
     func read(from input: inout ByteQueue) throws(HTTPRefusal) -> HTTPMessage? {
-        while !input.isEmpty, refusal == nil, !isComplete { input.consume(by: parse) }
+        while !input.isEmpty, refusal == nil, !isComplete {
+            input.consume { hasHead ? parse($0) : normalizer.pass($0, to: parse) }
+        }
         if let refusal { throw refusal }
         return isComplete ? message : nil
     }
@@ -125,7 +128,7 @@ final class MessageReader {
         message.status = Int(head.status)
         message.isHTTP11 = head.major_version == 1 && head.minor_version >= 1
         message.isUpgrade = head.is_upgrade
-        // The parsers are lenient about the line ends of chunks. A proxy might disagree with them about where such a
+        // http-parser is lenient about the line ends of chunks. A proxy might disagree with it about where such a
         // body ends, so no request may follow one (RFC 9112 §11.2).
         message.isPersistent = head.keeps_alive && !head.is_chunked
         if !isResponse { try checkRequest(head) }

@@ -47,7 +47,8 @@ def prepare(tools: ModuleType, folder: Path, options: Options) -> dict[str, list
 
 
 def thread_seconds(pid: int) -> dict[str, float]:
-    return {task.name: int((task / "schedstat").read_text().split()[0]) / 1e9 for task in Path(f"/proc/{pid}/task").iterdir()}
+    return {task.name: int((task / "schedstat").read_text().split()[0]) / 1e9
+            for task in Path(f"/proc/{pid}/task").iterdir()}
 
 
 def anonymous_kilobytes(pid: int) -> float:

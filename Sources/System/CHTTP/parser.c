@@ -90,11 +90,8 @@ struct chttp_parser *chttp_parser_open(bool is_response, chttp_visitor visit, vo
     if (parser == NULL) return NULL;
 #if HAS_LLHTTP
     lib.init(&parser->state, is_response ? HTTP_RESPONSE : HTTP_REQUEST, &settings);
-    // As with http-parser, the caller judges the version, and a line may end with LF alone (RFC 9112 section 2.2).
+    // As with http-parser, the caller judges the version.
     parser->state.lenient_flags = LENIENT_VERSION;
-#if LLHTTP_VERSION_MAJOR * 100 + LLHTTP_VERSION_MINOR >= 901
-    parser->state.lenient_flags |= LENIENT_OPTIONAL_CR_BEFORE_LF;
-#endif
 #else
     lib.init(&parser->state, is_response ? HTTP_RESPONSE : HTTP_REQUEST);
 #endif

@@ -26,6 +26,15 @@ import Testing
         #expect(peer.requests.map(\.target) == ["/"], "\(peer.text)")
     }
 
+    @Test(arguments: [1, Int.max]) func `a URL may have UTF-8, and headers and body stay as they are`(
+        pieceSize: Int
+    ) throws {
+        let peer = try Peer()
+        peer.feed("PUT /a$é?é HTTP/1.1\nHost: é\r\nContent-Length: 3\n\n\né".utf8, pieceSize: pieceSize)
+        #expect(peer.requests.map { [$0.target, $0[.host]] } == [["/a$%C3%A9?%C3%A9", "é"]])
+        #expect(peer.requests.first?.body == Array("\né".utf8))
+    }
+
     @Test(arguments: [3, Int.max]) func `each mistake has its status, and ends the connection`(pieceSize: Int)
         throws
     {
