@@ -293,8 +293,11 @@ final class NodeDriver: NodeRunner {
     private func followLoss(context: borrowing StageContext) {
         let hadMargin = longerInterval?.allowsRepair == true
         let group = node.direct.paths[0].group.peek { path in
-            RepairMargin.Group(
-                lossCount: Int(truncatingIfNeeded: path.link.node.counts.missing)
+            // A gap alone is no loss: a heartbeat makes one of the packets that wait in the socket.
+            let counts = path.link.node.counts
+            let lostCount = counts.recoveredByNeighbour &+ counts.recoveredBySource &+ counts.lost
+            return RepairMargin.Group(
+                lossCount: Int(truncatingIfNeeded: lostCount)
                     &+ path.neighbourRequestCount,
                 roundTrip: path.link.node.groupRoundTripEstimate)
         }

@@ -4,7 +4,7 @@ internal import FreshetCore
 struct RepairMargin {
     /// What a member of a group knows beside its counters.
     struct Group {
-        /// Its gaps, also those for which another member has sent the NACK, and its neighbours' requests.
+        /// Its losses, also those for which another member has sent the NACK, and its neighbours' requests.
         var lossCount = 0
         /// That of the group's farthest member.
         var roundTrip = Nanoseconds.zero

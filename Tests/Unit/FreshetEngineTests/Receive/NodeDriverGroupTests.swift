@@ -109,9 +109,11 @@ import Testing
                 let before = bench.seen.count
                 source.send(rtp(number))
                 number += 1
-                if number == 10 {
+                if number % 47 == 10 {
                     source.tell(
-                        ControlDatagram(ssrc: Self.ssrc, highest: 9, count: 10, answersRequests: true))
+                        ControlDatagram(
+                            ssrc: Self.ssrc, highest: .init(number - 1), count: .init(number),
+                            answersRequests: true))
                 }
                 try bench.run(for: .milliseconds(10))
                 return bench.seen.count > before
@@ -124,6 +126,7 @@ import Testing
         } else {
             number += 1
         }
+        _ = try countReads()
         #expect(try countReads() > 40)
     }
 
