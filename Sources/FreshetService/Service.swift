@@ -1,7 +1,7 @@
-import FreshetGateway
 import CLinux
 import FreshetCore
 package import FreshetEngine
+import FreshetGateway
 import FreshetMedia
 import FreshetNet
 import Glibc

@@ -1,7 +1,7 @@
-internal import FreshetGateway
-internal import FreshetCore
-internal import FreshetNet
 internal import FreshetCoordinator
+internal import FreshetCore
+internal import FreshetGateway
+internal import FreshetNet
 internal import FreshetOverlay
 internal import FreshetTrust
 internal import FreshetWire

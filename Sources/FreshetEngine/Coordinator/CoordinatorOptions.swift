@@ -1,5 +1,5 @@
-internal import FreshetGateway
 internal import FreshetCore
+internal import FreshetGateway
 public import FreshetNet
 public import FreshetOverlay
 

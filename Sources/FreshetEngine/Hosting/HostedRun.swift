@@ -1,5 +1,5 @@
-internal import FreshetGateway
 package import FreshetCore
+internal import FreshetGateway
 internal import FreshetMedia
 package import FreshetNet
 internal import Synchronization
@@ -90,8 +90,7 @@ package final class HostedRun {
     /// Throws the first wrong usage that making the stages of `pipeline` finds. Failures are left to the run: a file may
     /// be held by the run that this one will replace. So are host names, which are not looked up.
     package static func check(_ pipeline: Pipeline) throws(PipelineError) {
-        let host = RunHost(
-            board: StreamBoard(ringByteCount: 188), fileRule: .unrestricted)
+        let host = RunHost(board: StreamBoard(ringByteCount: 188), fileRule: .unrestricted)
         let pool = PacketPool(slotCount: 1)
         func check(_ stages: [PlannedStage]) throws(PipelineError) {
             for stage in stages {

@@ -1,5 +1,5 @@
-internal import FreshetGateway
 public import FreshetCore
+internal import FreshetGateway
 internal import FreshetNet
 
 /// `http-serve`: lets browsers and players watch the line by a URL.
@@ -82,8 +82,8 @@ public struct HTTPServeStage: Stage, ~Copyable {
     /// Serves from now on.
     public mutating func start(context: inout StageContext) throws(StageError) {
         let policy = HTTPServer.Policy(
-            connectionLimit: clientLimit + HTTPServeStage.spareConnectionCount, identity: try tlsFiles?.read()
-        )
+            connectionLimit: clientLimit + HTTPServeStage.spareConnectionCount,
+identity: try tlsFiles?.read())
         let opened = try HTTPService(
             at: place, policy: policy, handle: board.server,
             loopCount: min(HTTPService.defaultLoopCount, 1 + clientLimit / HTTPServeStage.clientsPerLoop),

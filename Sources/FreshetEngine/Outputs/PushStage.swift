@@ -1,5 +1,5 @@
-internal import FreshetGateway
 internal import FreshetCore
+internal import FreshetGateway
 internal import FreshetMedia
 internal import FreshetNet
 internal import FreshetStages

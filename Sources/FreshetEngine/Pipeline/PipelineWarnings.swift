@@ -1,5 +1,5 @@
-package import FreshetGateway
 internal import FreshetCore
+package import FreshetGateway
 internal import FreshetMedia
 internal import FreshetNet
 internal import Glibc

@@ -297,8 +297,7 @@ final class NodeDriver: NodeRunner {
             let counts = path.link.node.counts
             let lostCount = counts.recoveredByNeighbour &+ counts.recoveredBySource &+ counts.lost
             return RepairMargin.Group(
-                lossCount: Int(truncatingIfNeeded: lostCount)
-                    &+ path.neighbourRequestCount,
+                lossCount: Int(truncatingIfNeeded: lostCount) &+ path.neighbourRequestCount,
                 roundTrip: path.link.node.groupRoundTripEstimate)
         }
         longerInterval?.noteTurn(group: group ?? RepairMargin.Group(), context: context)

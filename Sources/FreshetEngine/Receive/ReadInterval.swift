@@ -34,10 +34,7 @@ struct ReadInterval {
 
     /// Called after each turn, to update ``allowsRepair``.
     mutating func noteTurn(group: RepairMargin.Group, context: borrowing StageContext) {
-        allowsRepair =
-            margin?.isAmple(
-                after: context.counters, group: group, now: context.now)
-            == true
+        allowsRepair = margin?.isAmple(after: context.counters, group: group, now: context.now) == true
     }
 
     /// Called before each read. Returns how long the next may wait; zero for no longer than usual.

@@ -1,5 +1,5 @@
-package import FreshetNet
 package import FreshetCore
+package import FreshetNet
 internal import FreshetOverlay
 
 /// The parameters that both receiving stages have beside their address, read.

@@ -23,9 +23,7 @@ struct RepairMargin {
     init(repairTime: Nanoseconds) { self.repairTime = repairTime }
 
     /// Takes the receiver's `counters`. Returns true when nothing was missing lately, and the round trip is short.
-    mutating func isAmple(after counters: borrowing Counters, group: Group = Group(), now: Instant)
-        -> Bool
-    {
+    mutating func isAmple(after counters: borrowing Counters, group: Group = Group(), now: Instant) -> Bool {
         let missing =
             counters[.requestsOut] &+ counters[.recovered] &+ counters[.kernelDrops] &+ group.lossCount
         if exchange(&missingCount, with: missing) != missing { heldOffUntil = now + Self.holdOff }

@@ -1,8 +1,8 @@
-package import FreshetWire
-internal import FreshetCore
-internal import Synchronization
 package import FreshetCoordinator
+internal import FreshetCore
 package import FreshetNet
+package import FreshetWire
+internal import Synchronization
 
 /// The sites that an operator has named, and the site of any address.
 package final class SiteTable: Sendable {

@@ -1,5 +1,5 @@
-package import FreshetNet
 internal import FreshetCore
+package import FreshetNet
 internal import FreshetWeb
 internal import FreshetWire
 internal import Synchronization

@@ -1,5 +1,5 @@
-internal import FreshetNet
 package import FreshetCore
+internal import FreshetNet
 internal import Synchronization
 
 /// Puts the packets of one run of a pipeline on a ``StreamBoard``, and measures them. It never waits for a client.

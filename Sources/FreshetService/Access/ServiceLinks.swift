@@ -1,6 +1,6 @@
-import FreshetGateway
 import FreshetCore
 package import FreshetEngine
+import FreshetGateway
 import FreshetMedia
 
 /// What `freshet token` needs of a service file: its channels' names, which of them are closed, and their links.

@@ -1,7 +1,7 @@
-import FreshetGateway
-import Synchronization
 import FreshetCore
+import FreshetGateway
 import FreshetNet
+import Synchronization
 
 /// Lets a channel or a remuxer start only while the process has descriptors and memory for it, so that those which run
 /// keep theirs.

@@ -1,5 +1,5 @@
-import FreshetGateway
 import FreshetCore
+import FreshetGateway
 import FreshetNet
 import Synchronization
 

@@ -1,6 +1,6 @@
-import FreshetGateway
 import FreshetCore
 import FreshetEngine
+import FreshetGateway
 import Synchronization
 
 /// Who may watch a channel over HTTP, and what they may cost. A change restarts nothing.

@@ -1,6 +1,6 @@
-import FreshetGateway
 import FreshetCore
 import FreshetEngine
+import FreshetGateway
 import FreshetNet
 import FreshetTrust
 import Synchronization

@@ -1,6 +1,6 @@
+import FreshetCore
 import FreshetEngine
 import FreshetGateway
-import FreshetCore
 
 /// Why a channel needs an operator's attention, from the least to the worst.
 enum ChannelTrouble: Comparable {

@@ -1,6 +1,6 @@
-import FreshetGateway
 import FreshetCore
 import FreshetEngine
+import FreshetGateway
 import FreshetNet
 
 /// The settings of the HTTP server that a reload may change: `tls` and `trusted-proxies`.

@@ -1,6 +1,6 @@
-import FreshetGateway
 import FreshetCore
 package import FreshetEngine
+import FreshetGateway
 import FreshetMedia
 import FreshetNet
 import FreshetTrust

@@ -1,6 +1,6 @@
+import FreshetCore
 import FreshetEngine
 import FreshetGateway
-import FreshetCore
 import FreshetNet
 import FreshetWire
 import Synchronization

@@ -1,6 +1,6 @@
-import FreshetGateway
 import FreshetCore
 import FreshetEngine
+import FreshetGateway
 import FreshetMedia
 
 /// The metrics of channels. Every counter of the statistics is among them, also one that is added later.

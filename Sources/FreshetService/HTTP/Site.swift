@@ -1,6 +1,6 @@
-import FreshetGateway
 import FreshetCore
 import FreshetEngine
+import FreshetGateway
 package import FreshetNet
 package import FreshetWeb
 package import FreshetWire

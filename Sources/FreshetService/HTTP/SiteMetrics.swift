@@ -1,5 +1,5 @@
-import FreshetGateway
 import FreshetCoordinator
+import FreshetGateway
 
 /// The metrics of the pages in each site.
 enum SiteMetrics {

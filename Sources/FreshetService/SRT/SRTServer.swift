@@ -1,6 +1,6 @@
-import FreshetGateway
 import FreshetCore
 import FreshetEngine
+import FreshetGateway
 import FreshetMedia
 import FreshetNet
 import Glibc

@@ -1,5 +1,5 @@
-internal import FreshetEngine
 package import FreshetCore
+internal import FreshetEngine
 package import FreshetNet
 
 /// Finds why a stream does not arrive. A probe collects observations from the network; a diagnosis, which is a pure

@@ -1,5 +1,5 @@
-internal import FreshetEngine
 internal import FreshetCore
+internal import FreshetEngine
 internal import FreshetNet
 
 /// From what was seen of a group or a local port to causes and remedies.

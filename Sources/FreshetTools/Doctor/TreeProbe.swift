@@ -1,5 +1,5 @@
-internal import FreshetEngine
 internal import FreshetCore
+internal import FreshetEngine
 internal import FreshetNet
 internal import FreshetWire
 

@@ -1,9 +1,9 @@
-import FreshetTools
-import FreshetGossip
 import FreshetCore
 import FreshetEngine
+import FreshetGossip
 import FreshetNet
 import FreshetOverlay
+import FreshetTools
 import FreshetWire
 import Glibc
 

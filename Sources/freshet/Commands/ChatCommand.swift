@@ -1,8 +1,8 @@
-import FreshetTools
 import FreshetCore
 import FreshetEngine
-import FreshetNet
 import FreshetGossip
+import FreshetNet
+import FreshetTools
 import FreshetWire
 import Glibc
 

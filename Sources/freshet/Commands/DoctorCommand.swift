@@ -1,7 +1,7 @@
-import FreshetTools
 import FreshetCore
 import FreshetEngine
 import FreshetNet
+import FreshetTools
 
 /// `freshet doctor URL`: why a stream does not arrive, and what to do.
 enum DoctorCommand {

@@ -1,5 +1,5 @@
-import FreshetMedia
 import FreshetCore
+import FreshetMedia
 import FreshetNet
 import Synchronization
 import Testing

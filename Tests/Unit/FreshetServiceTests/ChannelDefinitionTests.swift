@@ -1,6 +1,6 @@
-import FreshetNet
-import FreshetGateway
 import FreshetEngine
+import FreshetGateway
+import FreshetNet
 import Testing
 
 @testable import FreshetService

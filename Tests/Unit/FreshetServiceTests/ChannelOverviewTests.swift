@@ -1,6 +1,6 @@
-import FreshetGateway
 import Foundation
 import FreshetEngine
+import FreshetGateway
 import FreshetNet
 import TestSupport
 import Testing

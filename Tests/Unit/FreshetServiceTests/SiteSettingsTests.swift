@@ -1,5 +1,5 @@
-import FreshetGateway
 import FreshetEngine
+import FreshetGateway
 import FreshetNet
 import FreshetWeb
 import Testing

@@ -1,6 +1,6 @@
-@testable import FreshetGateway
 import Foundation
 import FreshetCore
+@testable import FreshetGateway
 import FreshetMedia
 import Synchronization
 import TestSupport
