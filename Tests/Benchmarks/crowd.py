@@ -30,7 +30,7 @@ import time
 from lanes import IN_PORT, Lane, last_figures
 
 GROUP, PORT = "239.77.9.9", 5004
-# The subtype of the message that marks a request to the own segment; see docs/wire-protocol.md.
+# The subtype of the message that marks a request to the own segment; see docs/internals/wire-protocol.md.
 SEGMENT_MARK = 13
 
 

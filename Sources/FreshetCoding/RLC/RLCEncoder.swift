@@ -59,7 +59,7 @@ public struct RLCEncoder: ~Copyable {
         return count
     }
 
-    /// Writes one repair, header and symbol (see docs/wire-protocol.md), of the `count` packets from `first` on.
+    /// Writes one repair, header and symbol (see docs/internals/wire-protocol.md), of the `count` packets from `first` on.
     ///
     /// `key` should differ between the repairs of a window. `density` is the threshold of RFC 8681 §3.6: 15
     /// takes every packet. Gives the bytes written: at most the longest packet and 18. 0 when a packet of the

@@ -1,6 +1,6 @@
 package import FreshetWire
 
-/// What a ``SiteNode`` tells a page. `docs/wire-protocol.md` describes the messages.
+/// What a ``SiteNode`` tells a page. `docs/internals/wire-protocol.md` describes the messages.
 package enum PeerMessage: Equatable, Sendable {
     case instruction(BrowserDirector.Instruction)
     /// What the other end of `link` has sent.

@@ -1,6 +1,6 @@
 package import FreshetWire
 
-/// A page's message about sites and peers. `docs/wire-protocol.md` describes them.
+/// A page's message about sites and peers. `docs/internals/wire-protocol.md` describes them.
 package enum PeerRequest: Equatable, Sendable {
     /// What a page does for others, or why it does nothing.
     package enum Mode: String, Sendable {

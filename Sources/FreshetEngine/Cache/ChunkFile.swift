@@ -6,7 +6,7 @@ internal import Glibc
 /// One file of a cache: an index of 1024 entries, then 1024 slots. A packet's sequence number decides its file and slot.
 ///
 /// A packet is written before its entry, and the entry has the packet's checksum, so a crash at any moment leaves no bad
-/// packet behind. The layout is in docs/cache.md.
+/// packet behind. The layout is in docs/internals/cache.md.
 final class ChunkFile {
     static let slotCount: Int64 = 1024
     static let slotByteCount = 1536

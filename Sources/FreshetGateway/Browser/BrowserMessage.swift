@@ -5,7 +5,7 @@ internal import FreshetNet
 internal import FreshetTrust
 internal import FreshetWire
 
-/// The messages of the gateway on `/NAME/live`. `docs/wire-protocol.md` describes them.
+/// The messages of the gateway on `/NAME/live`. `docs/internals/wire-protocol.md` describes them.
 enum BrowserMessage {
     private enum Kind: UInt8 { case chunk = 1, initialization, padding }
 

@@ -38,7 +38,8 @@ public struct RepairSender: ~Copyable {
         public var packet: Packet
         /// Who asked.
         public var peer: Peer
-        /// True for parity (the sliding-window code in docs/wire-protocol.md), which goes to the peer's port of parity.
+        /// True for parity (the sliding-window code in docs/internals/wire-protocol.md), which goes to the peer's port
+        /// of parity.
         public var isParity: Bool
 
         @inline(__always)

@@ -2,7 +2,7 @@ package import FreshetCore
 package import FreshetWire
 
 /// What a sender tells beside a stream: RTCP sender reports with a name and a heartbeat, and a goodbye at the
-/// end (RFC 3550 §6.4.1, §6.5, §6.6; the heartbeat is in docs/wire-protocol.md).
+/// end (RFC 3550 §6.4.1, §6.5, §6.6; the heartbeat is in docs/internals/wire-protocol.md).
 ///
 /// Knows no socket: it is told of packets and asked for datagrams when they are due.
 package struct SenderReports {

@@ -1,4 +1,4 @@
-/// One line of a chat, signed by its author. Its layout is in docs/wire-protocol.md.
+/// One line of a chat, signed by its author. Its layout is in docs/internals/wire-protocol.md.
 package struct ChatLine: Equatable, Sendable {
     /// The author's Ed25519 public key, 32 bytes.
     package let key: [UInt8]

@@ -1,4 +1,4 @@
-/// Which lines a member has, and some of its peers. Its layout is in docs/wire-protocol.md.
+/// Which lines a member has, and some of its peers. Its layout is in docs/internals/wire-protocol.md.
 package struct GossipDigest: Equatable, Sendable {
     /// What a member has of one author.
     package struct Entry: Equatable, Sendable {

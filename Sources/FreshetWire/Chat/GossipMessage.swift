@@ -1,4 +1,5 @@
-/// One datagram of a chat: an RTCP APP packet named "FRS2", subtypes 20 to 22. Its layout is in docs/wire-protocol.md.
+/// One datagram of a chat: an RTCP APP packet named "FRS2", subtypes 20 to 22. Its layout is in
+/// docs/internals/wire-protocol.md.
 package struct GossipMessage: Equatable, Sendable {
     /// What a message carries.
     package enum Body: Equatable, Sendable {

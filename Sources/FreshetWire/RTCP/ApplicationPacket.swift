@@ -21,7 +21,7 @@ extension RTCPPacket {
 /// Freshet's heartbeat: an RTCP APP packet named "FRSH", subtype 15, 32 bytes in all, sent with every sender report.
 ///
 /// It tells receivers the 64-bit sequence numbers they see only 16 bits of, and how far the stream has come, so that
-/// losses at the very end are noticed and the end is known. Its layout is in docs/wire-protocol.md.
+/// losses at the very end are noticed and the end is known. Its layout is in docs/internals/wire-protocol.md.
 public struct Heartbeat: Equatable, Sendable {
     /// Marks of a heartbeat; bits not named here are sent as zero and ignored.
     public struct Flags: OptionSet, Sendable {

@@ -33,7 +33,7 @@ public struct RepairEntry: Equatable, Sendable {
 }
 
 /// Freshet's own request for repair: an RTCP APP packet named "FRSH", subtype 1. Its layout is in
-/// docs/wire-protocol.md.
+/// docs/internals/wire-protocol.md.
 ///
 /// Beyond RIST's requests it tells the round, so that a request may be sent several times and is answered
 /// once; how many copies are wanted, and how far apart; and how long a copy is of use. Sent only to sources

@@ -1,4 +1,4 @@
-/// The RTP header extension (RFC 3550 §5.3.1) of a signed packet. docs/wire-protocol.md has its layout.
+/// The RTP header extension (RFC 3550 §5.3.1) of a signed packet. docs/internals/wire-protocol.md has its layout.
 ///
 /// Parsing checks the form only. Nothing here can be believed before the signature or a hash link has been checked.
 package struct SignatureExtension: Equatable, Sendable {

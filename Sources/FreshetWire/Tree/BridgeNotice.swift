@@ -1,5 +1,5 @@
 /// BRIDGE: "I multicast the stream on this LAN". An RTCP APP packet named "FRS2", subtype 18, on the island's RTCP port.
-/// Its layout is in docs/wire-protocol.md.
+/// Its layout is in docs/internals/wire-protocol.md.
 package struct BridgeNotice: Equatable, Sendable {
     /// What the sender does.
     package enum State: UInt8, Sendable {

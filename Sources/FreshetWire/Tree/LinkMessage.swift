@@ -1,5 +1,5 @@
 /// What two neighbours of a tree say to each other on their link: RTCP APP packets named "FRSH", subtypes 16 to 31, beside
-/// RTP and RTCP on one UDP flow. Layouts are in docs/wire-protocol.md.
+/// RTP and RTCP on one UDP flow. Layouts are in docs/internals/wire-protocol.md.
 ///
 /// ``hello(nonce:)`` and ``cookie(nonce:cookie:)`` prove that an address hears what is sent to it; everything behind them
 /// carries the link's `token`, the cookie's low half, which nobody off the path knows. A child that a ticket vouches for

@@ -1,4 +1,4 @@
-"""A client of the browser feed, by docs/wire-protocol.md."""
+"""A client of the browser feed, by docs/internals/wire-protocol.md."""
 
 import json
 import queue

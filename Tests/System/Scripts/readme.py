@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs every command in the README and in docs/getting-started.md; the step "readme" of scripts/test.
+"""Runs every command in the README and in docs/guides/getting-started.md; the step "readme" of scripts/test.
 
   Tests/System/Scripts/readme.py PROGRAM [PAGE]
 
@@ -28,7 +28,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
-PAGES = [ROOT / "README.md", ROOT / "docs/getting-started.md"]
+PAGES = [ROOT / "README.md", ROOT / "docs/guides/getting-started.md"]
 
 # The first would start this test again. The second would change the machine; the step "package" runs it.
 RUN_ELSEWHERE = ("scripts/test", "scripts/install")

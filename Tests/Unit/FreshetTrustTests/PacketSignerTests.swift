@@ -4,7 +4,7 @@ import FreshetWire
 import Testing
 
 struct PacketSignerTests {
-    /// The vectors of docs/wire-protocol.md, which were made with Python's BLAKE2b and OpenSSL's Ed25519.
+    /// The vectors of docs/internals/wire-protocol.md, which were made with Python's BLAKE2b and OpenSSL's Ed25519.
     private static let vectors = [
         """
         9021ffff0102030410203040 46520017400100000000000170000000 38126f965d3ccb7c5153de5acc6020ec

@@ -59,7 +59,7 @@ struct HouseTests {
 
     @Test("Every stage has a summary, an example and an entry in the manual")
     func stages() throws {
-        let page = try Repository.text("docs/pipelines.md")
+        let page = try Repository.text("docs/reference/pipelines.md")
         expectNone(
             try HouseTests.sources.flatMap {
                 StageRules.findings(path: $0, text: try Repository.text($0), documentation: page)
@@ -91,7 +91,7 @@ struct HouseTests {
     func manual() throws {
         let readme = try Repository.text("README.md")
         let pages = Repository.files(below: "docs", named: ".md").filter { !$0.hasPrefix("docs/examples/") }
-        #expect(pages.contains("docs/getting-started.md"))
+        #expect(pages.contains("docs/guides/getting-started.md"))
         for page in pages { #expect(readme.contains("](\(page))"), "\(page) is not linked from the README") }
         #expect(Repository.files(below: "Sources", named: ".md") == [])
     }

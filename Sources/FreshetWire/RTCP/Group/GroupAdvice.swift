@@ -1,5 +1,5 @@
 /// What the source of a group tells all members about the group: an RTCP APP packet named "FRSH", subtype 8,
-/// sent with its heartbeats. Its layout is in docs/wire-protocol.md.
+/// sent with its heartbeats. Its layout is in docs/internals/wire-protocol.md.
 ///
 /// Members cannot know how far apart they are or how many, and both decide how long to wait before asking
 /// (RFC 5401 §3.2.2 has the sender advertise them too).

@@ -1,5 +1,5 @@
 /// "This datagram is for the segment": an RTCP APP packet named "FRSH", subtype 13, in front of a request
-/// that members of the own segment are to answer. Its layout is in docs/wire-protocol.md.
+/// that members of the own segment are to answer. Its layout is in docs/internals/wire-protocol.md.
 ///
 /// A hop limit keeps such a datagram near where it can; the mark says so where it cannot, and tells the
 /// source, when it is near itself, that it is not the one asked.
