@@ -48,7 +48,7 @@ final class MessageReader {
     }
 
     /// How many more bytes the message may have.
-    private var room: Int {
+    private var remainingByteCount: Int {
         Self.headByteLimit + target.count + (hasHead ? Self.framedBodyByteLimit : 0) - byteCount
     }
 
@@ -57,7 +57,7 @@ final class MessageReader {
             refusal = HTTPRefusal(503, "the server is out of memory")
             return 0
         }
-        let progress = chttp_parser_feed(parser, start, min(bytes.count, room))
+        let progress = chttp_parser_feed(parser, start, min(bytes.count, remainingByteCount))
         byteCount += progress.byte_count
         guard refusal == nil, !isComplete else { return progress.byte_count }
         let next = Unicode.Scalar(bytes.dropFirst(progress.byte_count).first ?? 0)
@@ -65,9 +65,9 @@ final class MessageReader {
             refusal = HTTPRefusal(501, "the request's method is not known")
         } else if let error = progress.error {
             refusal = HTTPRefusal(400, String(cString: error))
-        } else if room == 0, hasHead {
+        } else if remainingByteCount == 0, hasHead {
             endWithoutBody()
-        } else if room == 0 {
+        } else if remainingByteCount == 0 {
             refusal = HTTPRefusal(431, "the request's headers are larger than 32 KB")
         }
         return progress.byte_count

@@ -1,4 +1,5 @@
 internal import CHTTP
+internal import FreshetCore
 
 /// A client's opening handshake (RFC 6455 §4.1), and a server's check of one.
 package struct WebSocketHandshake {

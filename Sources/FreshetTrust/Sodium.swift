@@ -41,7 +41,7 @@ package struct Sodium: Sendable {
     package func encode(_ bytes: [UInt8]) -> String {
         var text = [CChar](repeating: 0, count: bytes.count * 4 / 3 + 4)
         csodium_encode(&text, text.count, bytes, bytes.count)
-        return String(decoding: text.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+        return String(terminated: text)
     }
 
     /// The reverse of ``encode(_:)``; `nil` unless `text` holds exactly `byteCount` bytes.

@@ -24,8 +24,6 @@ package struct Programme: Sendable {
 /// One browser on `/NAME/live`. It stays connected while the stream comes and goes.
 final class BrowserSession: WebSocketSession {
     private static let statusInterval = Nanoseconds.milliseconds(250)
-    /// Status codes of RFC 6455 §7.4.1.
-    private static let (goingAway, policyViolation): (UInt16, UInt16) = (1001, 1008)
 
     private let feed: BrowserFeed
     private let slot: ClientSlot
@@ -45,7 +43,7 @@ final class BrowserSession: WebSocketSession {
     private var statusMessage: WebSocketMessage?
     private var statusDeadline = Instant.zero
     private var isClosing = false
-    private var closeCode: UInt16?
+    private var closeCode: CloseCode?
 
     /// A client of `feed` at `address`. It is disconnected when `programme` gives `nil`.
     init(
@@ -66,7 +64,7 @@ final class BrowserSession: WebSocketSession {
     func receive(_ message: UnsafeRawBufferPointer, isText: Bool) {
         let request: BrowserRequest?
         do { request = try BrowserRequest(parsing: message.bytes) } catch {
-            closeCode = BrowserSession.policyViolation
+            closeCode = .policyViolation
             return
         }
         switch request {
@@ -93,27 +91,27 @@ final class BrowserSession: WebSocketSession {
             member.feedRequest = number == nil ? .start : .continuation
         case .peer(let request):
             if case .share = request { statusDeadline = .zero }
-            if !member.handle(request, at: MonotonicClock.now) { closeCode = BrowserSession.policyViolation }
+            if !member.handle(request, at: MonotonicClock.now) { closeCode = .policyViolation }
         case .time(let id): timeRequest = id
         case nil: break
         }
     }
 
     func next() -> WebSocketOutput {
-        if let closeCode { return .close(code: closeCode) }
+        if let closeCode { return .close(code: closeCode.rawValue) }
         let (board, now) = (feed.board, MonotonicClock.now)
         if let id = timeRequest.take() { return .message(BrowserMessage.time(id: id, now: now)) }
         let hasReturned = (status?.state == .waiting || status?.state == .away) && board.isLive(at: now)
         if now >= statusDeadline || hasReturned {
             let programme = programme()
             feed.audience.isClosing.store(programme?.isClosing ?? true, ordering: .relaxed)
-            guard let programme else { return .close(code: BrowserSession.goingAway) }
+            guard let programme else { return .close(code: CloseCode.goingAway.rawValue) }
             update(programme, now: now)
         }
         // A page asks for chunks at its first status, and must know its site by then.
         if let message = member.nextMessage(at: now) ?? statusMessage.take() { return .message(message) }
         guard let message = nextOfRun(now: now) ?? nextPadding(now: now) else {
-            return isClosing && !reader.isReading ? .close(code: BrowserSession.goingAway) : .later
+            return isClosing && !reader.isReading ? .close(code: CloseCode.goingAway.rawValue) : .later
         }
         board.sentByteCount.add(message.bytes.count, ordering: .relaxed)
         slot.viewer.addSent(message.bytes.count)

@@ -27,7 +27,7 @@ package struct ServerWarnings {
         if let count = shed.news(of: server.shedCount, at: now) {
             return
                 "\(count) HTTP \(count == 1 ? "connection was" : "connections were") closed at the limit of "
-                + "\(ProcessUsage.current.descriptors.limit) open files; raise it with LimitNOFILE or ulimit -n"
+                + "\(ProcessUsage.withoutDescriptors.descriptors.limit) open files; raise it with LimitNOFILE or ulimit -n"
         }
         return refused.news(of: server.overloadRefusalCount, at: now).map { count in
             "the HTTP server is overloaded, and has refused \(count) new \(count == 1 ? "viewer" : "viewers") "

@@ -6,7 +6,6 @@ internal import Synchronization
 package struct StreamWriter: ~Copyable {
     private let board: StreamBoard
     private var feed: StreamFeed?
-    private var byteCount = 0
     /// The second that is being measured, and the mean rate in kilobits a second.
     private var second: (start: Instant, byteCount: Int)?
     private var kilobits = 0
@@ -24,16 +23,16 @@ package struct StreamWriter: ~Copyable {
         while let packet = input.popFirst() {
             if feed == nil { feed = board.feed(first: packet) }
             feed?.take(packet)
-            byteCount += packet.byteCount
             context.counters.add(.packetsIn)
             context.counters.add(.bytesIn, packet.byteCount)
         }
         context.counters[.continuityErrors] = feed?.missingCount ?? 0
         board.missingCount.store(context.counters[.continuityErrors], ordering: .relaxed)
-        board.byteCount.store(byteCount, ordering: .relaxed)
+        board.byteCount.store(context.counters[.bytesIn], ordering: .relaxed)
         board.peakVideoRate.max(feed?.peakRate.bitsPerSecond ?? 0, ordering: .relaxed)
         board.notePackets(at: context.now)
-        measure(isOnBackup: context.shared.isOnBackup, now: context.now)
+        measure(
+            byteCount: context.counters[.bytesIn], isOnBackup: context.shared.isOnBackup, now: context.now)
     }
 
     /// Ends the stream for good. Its clients get the rest.
@@ -44,7 +43,7 @@ package struct StreamWriter: ~Copyable {
         board.statusSignal.raise()
     }
 
-    private mutating func measure(isOnBackup: Bool, now: Instant) {
+    private mutating func measure(byteCount: Int, isOnBackup: Bool, now: Instant) {
         guard let (start, former) = second else { return second = (now, byteCount) }
         guard now - start >= .seconds(1) else { return }
         if let gops = feed?.gops {

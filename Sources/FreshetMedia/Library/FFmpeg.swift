@@ -13,7 +13,7 @@ struct FFmpeg: @unchecked Sendable {
     static func load() throws(StageError) -> FFmpeg {
         var message = [CChar](repeating: 0, count: 512)
         guard let table = cffmpeg_load(&message, message.count) else {
-            throw .failure(text(message))
+            throw .failure(String(terminated: message))
         }
         _ = srtLogInstallation
         return FFmpeg(table: table)
@@ -30,10 +30,10 @@ struct FFmpeg: @unchecked Sendable {
     func explain(_ code: Int32) -> String {
         var buffer = [CChar](repeating: 0, count: 256)
         cffmpeg_take_log(&buffer, buffer.count)
-        let logged = FFmpeg.withoutAdvice(FFmpeg.text(buffer))
+        let logged = FFmpeg.withoutAdvice(String(terminated: buffer))
         _ = calls.av_strerror(code, &buffer, buffer.count)
         let words =
-            code == Int32(CFFMPEG_PATCH_WELCOME) ? "FFmpeg does not support this" : FFmpeg.text(buffer)
+            code == Int32(CFFMPEG_PATCH_WELCOME) ? "FFmpeg does not support this" : String(terminated: buffer)
         return logged.isEmpty || logged == words ? words : "\(words): \(logged)"
     }
 
@@ -64,7 +64,7 @@ struct FFmpeg: @unchecked Sendable {
     func hasLogged(_ words: String) -> Bool {
         var buffer = [CChar](repeating: 0, count: 512)
         cffmpeg_take_log(&buffer, buffer.count)
-        return FFmpeg.text(buffer).contains(words)
+        return String(terminated: buffer).contains(words)
     }
 
     /// The codec's short name.
@@ -115,10 +115,6 @@ struct FFmpeg: @unchecked Sendable {
         parameters.pointee.extradata_size = Int32(bytes.count)
     }
 
-    /// A C string in a buffer as text.
-    static func text(_ buffer: [CChar]) -> String {
-        String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-    }
 }
 
 /// Options or metadata, in order.

@@ -49,7 +49,7 @@ package final class SRTListener: @unchecked Sendable {
         _ = try FFmpeg.load()
         var message = [CChar](repeating: 0, count: 512)
         guard csrt_load(&message, message.count) == 0 else {
-            throw .failure("cannot listen for SRT: \(FFmpeg.text(message))")
+            throw .failure("cannot listen for SRT: \(String(terminated: message))")
         }
         let owner = Owner(access)
         let log = SRTLog(listenerPort: address.port, onRefusal: access.handshakeFailed)

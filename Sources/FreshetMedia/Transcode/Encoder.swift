@@ -171,7 +171,7 @@ final class Encoder {
         func name(_ layout: AVChannelLayout) -> String {
             var (layout, text) = (layout, [CChar](repeating: 0, count: 512))
             _ = ffmpeg.calls.av_channel_layout_describe(&layout, &text, text.count)
-            return "'\(FFmpeg.text(text))'"
+            return "'\(String(terminated: text))'"
         }
         let size = context.pointee.frame_size
         let hasLayout = frame.ch_layout.order != AV_CHANNEL_ORDER_UNSPEC

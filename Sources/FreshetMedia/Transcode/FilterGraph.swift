@@ -38,7 +38,7 @@ final class FilterGraph {
     static func load() throws(StageError) -> UnsafePointer<cffmpeg_filter_functions> {
         var message = [CChar](repeating: 0, count: 512)
         guard let calls = cffmpeg_load_filters(&message, message.count) else {
-            throw .failure(FFmpeg.text(message))
+            throw .failure(String(terminated: message))
         }
         return calls
     }

@@ -1,4 +1,5 @@
 import CLinux
+import FreshetCore
 import Glibc
 
 /// An IPv4 or IPv6 address with a port.
@@ -170,7 +171,7 @@ public struct SocketAddress: Equatable, Hashable, Sendable, CustomStringConverti
     public var host: String {
         var text = [CChar](repeating: 0, count: 64)
         _ = withUnsafePointer(to: raw) { clinux_ip_print(family.code, clinux_address_ip($0), &text) }
-        return String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        return String(terminated: text)
     }
 
     /// `239.77.1.1:5004` or `[ff15::7]:5004`.

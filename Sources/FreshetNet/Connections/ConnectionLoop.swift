@@ -63,11 +63,10 @@ final class ConnectionLoop {
     }
 
     /// Takes over a connection. Its `owner` is not called before this returns.
-    @discardableResult
     func add(
         _ transport: Transport, _ http: HTTPConnection, owner: any ConnectionOwner,
         subscriber: (any HTTPSubscriber)? = nil
-    ) -> SocketConnection {
+    ) {
         lastID += 1
         let connection = SocketConnection(id: lastID, transport, http, owner: owner, subscriber: subscriber)
         let interest = connection.interest
@@ -79,7 +78,6 @@ final class ConnectionLoop {
             )
         } catch { connection.close(.other(error.message)) }
         resume(connection)
-        return connection
     }
 
     /// Has `connection` visited in its turn.

@@ -25,8 +25,6 @@ final class SocketConnection {
 
     /// Writes of one connection before the others have their turn.
     private static let writeLimit = 4
-    /// The kernel takes no more for a page while so many bytes are unsent, so its session learns early that it is slow.
-    private static let webSocketUnsentLimit = 16 << 10
     /// OpenSSL answers some input by itself. Reading pauses when more waits than one write can leave.
     private static let unsentByteLimit = 128 << 10
 
@@ -58,7 +56,7 @@ final class SocketConnection {
     var interest: Interest {
         Interest(
             reads: http.wantsInput && !(isBlocked && transport.writer.unsentByteCount > Self.unsentByteLimit),
-            writes: isBlocked || transport.isHandshaking && transport.isConnecting)
+            writes: isBlocked || transport.isConnecting)
     }
 
     /// Answers the last request. The caller must have the loop visit the connection.
@@ -72,7 +70,6 @@ final class SocketConnection {
         case .webSocket(let session):
             body = .webSocket(session)
             subscriber = session
-            if session.signal != nil { transport.socket.set(.unsentLimit(Self.webSocketUnsentLimit)) }
         case .later: preconditionFailure("only an answer that is ready is sent")
         }
         http.respond(with: HTTPResponse(status: answer.status, headers: answer.headers, body: body))

@@ -1,4 +1,5 @@
 import CTLS
+import FreshetCore
 
 /// How a client knows its servers. Its sessions share it.
 final class TLSClientContext {

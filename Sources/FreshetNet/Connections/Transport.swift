@@ -15,8 +15,6 @@ final class Transport {
     let writer: SocketWriter
     /// The client has sent plain text where TLS is expected.
     private(set) var lacksTLS = false
-    /// True until application data can be sent.
-    private(set) var isHandshaking = true
     private let buffers: LoopBuffers
     /// `nil` after the first step of the handshake.
     private var opening: Opening?
@@ -26,8 +24,12 @@ final class Transport {
         self.socket = socket
         self.buffers = buffers
         writer = SocketWriter(socket, buffers: buffers, budget: budget)
-        if case .server(nil) = opening { isHandshaking = false } else { self.opening = opening }
+        if case .server(nil) = opening { return }
+        self.opening = opening
     }
+
+    /// True until application data can be sent.
+    var isHandshaking: Bool { opening != nil || tls?.isEstablished == false }
 
     /// True from the first step of a TLS handshake on.
     var isSecure: Bool { tls != nil }
@@ -40,7 +42,7 @@ final class Transport {
         if isConnecting, let error = socket.error { throw .other(error.description) }
         guard let count = socket.receive(into: buffers.received) else { return try end() }
         let input = UnsafeRawBufferPointer(rebasing: buffers.received[..<count])
-        if isHandshaking, count > 0 || isConnecting, let opening = opening.take() {
+        if count > 0 || isConnecting, let opening = opening.take() {
             try begin(opening, with: input)
         }
         guard let tls else {
@@ -48,7 +50,6 @@ final class Transport {
             return true
         }
         let isOpen = try tls.receive(input, using: buffers.plain, deliver: deliver)
-        isHandshaking = !tls.isEstablished
         return isOpen ? true : try end()
     }
 
@@ -67,7 +68,6 @@ final class Transport {
             }
         case .server:
             lacksTLS = true
-            isHandshaking = false
             return
         }
         if tls == nil { throw .other("OpenSSL cannot start a session") }

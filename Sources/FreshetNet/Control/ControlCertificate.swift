@@ -1,4 +1,5 @@
 import CTLS
+import FreshetCore
 import Glibc
 
 /// The key and the certificate that a ``ControlServer`` shows, in PEM files, and the pin that join URLs carry.

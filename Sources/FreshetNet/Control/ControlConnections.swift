@@ -7,13 +7,13 @@ final class ControlConnections: ConnectionOwner, @unchecked Sendable {
     private struct State {
         /// The open WebSockets, and how many of their messages are among the events.
         var sessions: [UInt32: (session: ControlSession, waitingCount: Int)] = [:]
-        var events = FIFO<ControlServerEvent>()
+        var events: EventQueue<ControlServerEvent>
     }
 
     let wakeup: Wakeup
     private let limits: ControlServerLimits
     private let identity: TLSIdentity
-    private let state = Mutex(State())
+    private let state: Mutex<State>
     /// The connections that the owner has been told of.
     private var known: [UInt32: SocketConnection] = [:]
     private var numbers: [UInt64: UInt32] = [:]
@@ -24,6 +24,7 @@ final class ControlConnections: ConnectionOwner, @unchecked Sendable {
         self.limits = limits
         self.identity = identity
         wakeup = try Wakeup()
+        state = Mutex(State(events: EventQueue(wakeup)))
     }
 
     // MARK: Any thread
@@ -35,7 +36,6 @@ final class ControlConnections: ConnectionOwner, @unchecked Sendable {
     func popEvent() -> ControlServerEvent? {
         state.withLock { state in
             let event = state.events.popFirst()
-            if event == nil { wakeup.drain() }
             if case .message(let number, _) = event, let (session, count) = state.sessions[number] {
                 state.sessions[number]?.waitingCount = count - 1
                 if count - 1 <= limits.waitingMessageCount / 2 { session.setPaused(false) }
@@ -88,7 +88,7 @@ final class ControlConnections: ConnectionOwner, @unchecked Sendable {
             return refuse(400, "the path contains a zero byte")
         }
         let number = number(for: connection)
-        state.withLock { append(.httpGet(number, path: target.path, query: target.rawQuery), to: &$0) }
+        state.withLock { $0.events.append(.httpGet(number, path: target.path, query: target.rawQuery)) }
     }
 
     func closed(_ connection: SocketConnection) {
@@ -98,7 +98,7 @@ final class ControlConnections: ConnectionOwner, @unchecked Sendable {
         known[number] = nil
         state.withLock { state in
             state.sessions[number] = nil
-            append(.closed(number), to: &state)
+            state.events.append(.closed(number))
         }
     }
 
@@ -114,7 +114,7 @@ final class ControlConnections: ConnectionOwner, @unchecked Sendable {
         let session = ControlSession(sendByteLimit: limits.sendByteCount) { self.append($0, of: number) }
         state.withLock { state in
             state.sessions[number] = (session, 0)
-            append(.opened(number, from: peer), to: &state)
+            state.events.append(.opened(number, from: peer))
         }
         return .webSocket(session).with(header: "sec-websocket-protocol", name)
     }
@@ -132,12 +132,8 @@ final class ControlConnections: ConnectionOwner, @unchecked Sendable {
             guard let (session, count) = state.sessions[number] else { return }
             state.sessions[number]?.waitingCount = count + 1
             if count + 1 >= limits.waitingMessageCount { session.setPaused(true) }
-            append(.message(number, message), to: &state)
+            state.events.append(.message(number, message))
         }
     }
 
-    private func append(_ event: ControlServerEvent, to state: inout State) {
-        if state.events.isEmpty { wakeup.signal() }
-        state.events.append(event)
-    }
 }

@@ -141,7 +141,7 @@ final class ControlDialer: ConnectionOwner, @unchecked Sendable {
         if let close = connection.http.peerClose {
             let reason =
                 close.reason.isEmpty ? "the other side closed the connection" : SafeText.line(close.reason)
-            let isRefusal = CloseCode(rawValue: close.code) ?? .normal != .normal
+            let isRefusal = CloseCode(rawValue: close.code)?.isRefusal == true
             return isRefusal ? .refused(reason: reason) : .disconnected(reason: reason)
         }
         switch connection.failure {

@@ -3,7 +3,7 @@ import Synchronization
 /// What a ``ControlClient``'s owner and its thread pass each other. Any thread may use it.
 final class ControlMailbox: Sendable {
     private struct State {
-        var events = FIFO<ControlEvent>()
+        var events: EventQueue<ControlEvent>
         var waitingByteCount = 0
         /// That of the open connection.
         var session: ControlSession?
@@ -19,9 +19,12 @@ final class ControlMailbox: Sendable {
     private static let messageOverhead = 64
 
     let wakeup: Wakeup
-    private let state = Mutex(State())
+    private let state: Mutex<State>
 
-    init(_ wakeup: Wakeup) { self.wakeup = wakeup }
+    init(_ wakeup: Wakeup) {
+        self.wakeup = wakeup
+        state = Mutex(State(events: EventQueue(wakeup)))
+    }
 
     var isClosed: Bool { state.withLock { $0.isClosed } }
 
@@ -48,12 +51,11 @@ final class ControlMailbox: Sendable {
         state.withLock { state in
             let event = state.events.popFirst()
             switch event {
-            case nil: wakeup.drain()
             case .connected: state.toldCount += 1
             case .message(let text):
                 state.waitingByteCount -= text.count + Self.messageOverhead
                 if state.waitingByteCount < ControlClient.receiveLimit / 2 { state.session?.setPaused(false) }
-            case .disconnected, .refused: break
+            case .disconnected, .refused, nil: break
             }
             return event
         }
@@ -87,7 +89,6 @@ final class ControlMailbox: Sendable {
 
     private func append(_ event: ControlEvent, to state: inout State) {
         if state.isClosed { return }
-        if state.events.isEmpty { wakeup.signal() }
         state.events.append(event)
     }
 }

@@ -26,11 +26,3 @@ enum ControlProtocol: String {
         return settings
     }
 }
-
-/// The status codes of RFC 6455 §7.4.1 that the control channel uses.
-enum CloseCode: UInt16 {
-    case normal = 1000
-    case unsupportedData = 1003
-    case policyViolation = 1008
-    case messageTooBig = 1009
-}

@@ -1,3 +1,4 @@
+import FreshetCore
 // A handler's streams and sessions are declared there, so whoever imports this module gets that one too.
 @_exported import FreshetHTTP
 import Glibc

@@ -97,6 +97,9 @@ package final class HTTPServer: Sendable {
 
 /// Passes the requests of one connection to the router, and the answers back.
 private final class ServedClient: ConnectionOwner {
+    /// The kernel takes no more for a page while so many bytes are unsent, so its session learns early that it is slow.
+    private static let webSocketUnsentLimit = 16 << 10
+
     private let ticket: ConnectionAdmission.Ticket
     private let admission: ConnectionAdmission
     private let router: HTTPRouter
@@ -119,6 +122,9 @@ private final class ServedClient: ConnectionOwner {
             nonisolated(unsafe) let answer = answer
             ticket.inbox.perform { loop in
                 guard let connection = loop.connections[id] else { return }
+                if case .webSocket = answer.body {
+                    connection.transport.socket.set(.unsentLimit(Self.webSocketUnsentLimit))
+                }
                 connection.respond(with: answer)
                 loop.resume(connection)
             }

@@ -103,9 +103,6 @@ private final class GuardedStream: HTTPStream {
 
 /// A WebSocket that is closed when its permit ends.
 private final class GuardedSession: WebSocketSession {
-    /// RFC 6455 §7.4.1.
-    private static let policyViolation: UInt16 = 1008
-
     private let session: any WebSocketSession
     private let permit: AccessPermit
 
@@ -122,6 +119,6 @@ private final class GuardedSession: WebSocketSession {
     }
 
     func next() -> WebSocketOutput {
-        permit.check() == nil ? session.next() : .close(code: GuardedSession.policyViolation)
+        permit.check() == nil ? session.next() : .close(code: CloseCode.policyViolation.rawValue)
     }
 }
