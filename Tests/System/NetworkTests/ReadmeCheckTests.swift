@@ -18,6 +18,12 @@ struct ReadmeCheckTests {
             ("```sh\nfreshet record\n", "is not closed"),
             ("```sh\nfreshet top 'freshet://a/b?pin=…'\n```", "prints a pin"),
             ("```sh\nfreshet serve\n```\nOpen `http://127.0.0.1:8080/`.", "nothing is served at"),
+            ("```sh\necho text > show.ts\n```", "left nothing in show.ts"),
+            ("```sh\necho 200  # prints 401\n```", "does not print 401"),
+            ("```sh\n# On 192.0.2.99\nfreshet watch\n```", "has no machine 192.0.2.99"),
+            ("```sh\nsudo true\n```", "would change this machine"),
+            ("```python\n# a.py\nexit(7)\n```\n```sh\npython3 a.py\n```", "ended with status 7"),
+            ("<!-- not run: why -->\n```sh\nexit 3\n```\n```sh\nexit 4\n```", "error: page.md:5: `exit 4`"),
         ])
     func readme(page: String, complaint: String) async throws {
         let scratch = try Scratch()
