@@ -18,6 +18,14 @@ import statistics
 import subprocess
 import time
 
+from harness.build import c_program
+from harness.options import parse_options
+from harness.processes import Process, cpu_seconds, on_core
+from harness.report import conditions, print_conditions
+from harness.startup import prepare_as_root
+from harness.systems import record_commands, relay_commands, send_commands
+from harness.testbed import GROUP, PORT, Testbed
+
 DEFAULTS = {"role": "send", "systems": "", "other": "", "rate": 8.0, "children": 16, "rounds": 40, "seconds": 2.5, "json": ""}
 SYSTEMS = {"send": "floor-sendto,freshet,multicat", "record": "floor-recv,freshet,multicat",
            "relay": "floor-sendmmsg,freshet,gstreamer"}
@@ -26,14 +34,14 @@ SYSTEMS = {"send": "floor-sendto,freshet,multicat", "record": "floor-recv,freshe
 class Senders:
     """All send a file at its pace to a group."""
 
-    def __init__(self, tools, bench, chosen):
+    def __init__(self, bench, chosen):
         self.path, self.rate = bench.stream(f"bench-{chosen['rate']:g}.ts"), chosen["rate"]
-        self.tools, self.host = tools, bench.source
+        self.host = bench.source
         bench.relay.receive_on("v1", 1)
-        self.ends = [bench.receive(bench.relay, "sink", "-g", tools.GROUP, "-i", "10.77.0.2", "-p", tools.PORT)]
+        self.ends = [bench.receive(bench.relay, "sink", "-g", GROUP, "-i", "10.77.0.2", "-p", PORT)]
 
     def commands(self, _):
-        return {name: [words] for name, words in self.tools.send_commands(self.path, True, self.rate).items()}
+        return {name: [words] for name, words in send_commands(self.path, self.rate).items()}
 
     def close(self):
         for end in self.ends:
@@ -43,44 +51,44 @@ class Senders:
 class Listeners(Senders):
     """All hear one group, which a plain loop on the other core feeds, and write what comes or pass it on."""
 
-    def __init__(self, tools, bench, chosen):
-        self.tools, self.bench, self.host = tools, bench, bench.relay
+    def __init__(self, bench, chosen):
+        self.bench, self.host = bench, bench.relay
         self.children = chosen["children"] if chosen["role"] == "relay" else 0
         media = bench.stream("bench-8.ts" if chosen["rate"] < 50 else "bench-50.ts")
-        words = ["-m", "sendto", "-f", media, "-d", tools.GROUP, "-p", tools.PORT, "-b", chosen["rate"], "-n", 1 << 30]
-        self.ends = [tools.Process(bench.source, [tools.on_core(1) + [tools.program("send"), *words]])]
+        words = ["-m", "sendto", "-f", media, "-d", GROUP, "-p", PORT, "-b", chosen["rate"], "-n", 1 << 30]
+        self.ends = [Process(bench.source, [on_core(1) + [c_program("send"), *words]])]
         if self.children:
             self.ends.append(bench.receive(bench.sink, "children", "-p", 6000, "-n", self.children, "-s", 2))
 
     def commands(self, name):
         if self.children:
-            return self.tools.relay_commands(self.children)
-        return {name: [words] for name, words in self.tools.record_commands(self.bench.file("recorded-" + name)).items()}
+            return relay_commands(self.children)
+        return {name: [words] for name, words in record_commands(self.bench.file("recorded-" + name)).items()}
 
 
-def begin(tools, role, system, chosen):
+def begin(role, system, chosen):
     """A system's programs on the first core."""
     likeness = next((name for name in chosen["systems"].split(",") if name.startswith("freshet")), "freshet")
     commands = role.commands(system)[likeness if system == "other" else system]
     if system == "other":
         commands = [[chosen["other"], *words[1:]] for words in commands]
-    return [subprocess.Popen(role.host.enter + tools.on_core(0) + [str(word) for word in words], stdin=subprocess.DEVNULL,
+    return [subprocess.Popen(role.host.enter + on_core(0) + [str(word) for word in words], stdin=subprocess.DEVNULL,
                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for words in commands]
 
 
-def run(tools, role, systems, chosen):
+def run(role, systems, chosen):
     """One round: microseconds a packet of each system."""
     running = {}
     try:
         for system in random.sample(systems, len(systems)):
-            running[system] = begin(tools, role, system, chosen)
+            running[system] = begin(role, system, chosen)
             time.sleep(0.0137)
         time.sleep(1)
         began = time.monotonic()
-        before = {system: sum(tools.spent(one.pid) for one in parts) for system, parts in running.items()}
+        before = {system: sum(cpu_seconds(one.pid) for one in parts) for system, parts in running.items()}
         time.sleep(chosen["seconds"])
         packets = (time.monotonic() - began) * chosen["rate"] * 125000 / 1316
-        return {system: (sum(tools.spent(one.pid) for one in parts) - before[system]) * 1e6 / packets
+        return {system: (sum(cpu_seconds(one.pid) for one in parts) - before[system]) * 1e6 / packets
                 for system, parts in running.items()}
     finally:
         for one in [one for parts in running.values() for one in parts]:
@@ -96,23 +104,21 @@ def spread(values):
     return 1.253 * (high - low) / 1.349
 
 
-def main(tools, words):
-    chosen = tools.options_of("abreast", DEFAULTS, words, __doc__.strip())
-    if chosen is None:
-        return 0
+def main(words):
+    chosen = parse_options("abreast", DEFAULTS, words, __doc__.strip())
     if chosen["role"] not in SYSTEMS:
         raise SystemExit(f"bench abreast: there is no role {chosen['role']}; see scripts/bench abreast --help")
-    tools.enter_namespace(["abreast"] + words)
+    prepare_as_root()
     systems = (chosen["systems"] or SYSTEMS[chosen["role"]]).split(",") + (["other"] if chosen["other"] else [])
-    bench = tools.Bench()
+    bench = Testbed()
     try:
-        role = (Senders if chosen["role"] == "send" else Listeners)(tools, bench, chosen)
-        about = tools.conditions(chosen["rounds"])
-        rounds = [run(tools, role, systems, chosen) for _ in range(chosen["rounds"])]
+        role = (Senders if chosen["role"] == "send" else Listeners)(bench, chosen)
+        about = conditions(chosen["rounds"])
+        rounds = [run(role, systems, chosen) for _ in range(chosen["rounds"])]
         role.close()
     finally:
         bench.close()
-    tools.show_conditions(about)
+    print_conditions(about)
     print("\n| system | µs a packet, median | ratio | ± |\n|---|---|---|---|")
     ratios = {}
     for system in systems:

@@ -11,11 +11,15 @@ import os
 import socket
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
-from types import ModuleType
 from typing import Any
+
+from harness.build import freshet_program
+from harness.media import FFMPEG
+from harness.network import Host
+from harness.options import parse_options
+from harness.startup import prepare_isolated
 
 MOST = 10.0
 QUARTER_SECOND = 1_000_000 // 8 // 4
@@ -41,22 +45,22 @@ def drain(inlet: socket.socket) -> int:
         return total
 
 
-def measure(tools: ModuleType, source: Any, folder: str, viewers: int, repeats: int) -> list[float]:
+def measure(source: Host, folder: str, viewers: int, repeats: int) -> list[float]:
     """The figure for each change of address."""
     clip = os.path.join(folder, "in.ts")
-    subprocess.run(tools.FFMPEG + ["-f", "lavfi", "-i", "testsrc2=s=160x90:r=25:d=10", "-c:v", "mpeg2video", "-g", "25",
-                                   "-b:v", "300k", "-muxrate", "1000k", clip], check=True)
-    coordinator = subprocess.Popen([tools.FRESHET, "coordinate", "--listen", "10.77.0.1:7400", "--stream", "show"],
+    subprocess.run(FFMPEG + ["-f", "lavfi", "-i", "testsrc2=s=160x90:r=25:d=10", "-c:v", "mpeg2video", "-g", "25",
+                             "-b:v", "300k", "-muxrate", "1000k", clip], check=True)
+    coordinator = subprocess.Popen([freshet_program(), "coordinate", "--listen", "10.77.0.1:7400", "--stream", "show"],
                                    stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     processes: list[subprocess.Popen[Any]] = [coordinator]
     try:
         assert coordinator.stdout
         watch_url, source_url = (coordinator.stdout.readline().split()[-1] for _ in range(2))
-        commands = [source.enter + [tools.FRESHET, "send", clip, "--loop", "--children", "3", "--to", source_url]]
+        commands = [source.enter + [freshet_program(), "send", clip, "--loop", "--children", "3", "--to", source_url]]
         inlets = [socket.socket(type=socket.SOCK_DGRAM) for _ in range(viewers)]
         for index, inlet in enumerate(inlets):
             inlet.bind(("127.0.0.1", 6000 + index))
-            commands.append([tools.FRESHET, "relay", watch_url, "--to", f"udp://127.0.0.1:{6000 + index}?control=off"])
+            commands.append([freshet_program(), "relay", watch_url, "--to", f"udp://127.0.0.1:{6000 + index}?control=off"])
         processes += [subprocess.Popen(words, stderr=subprocess.DEVNULL) for words in commands]
         if wait_for_stream(inlets, 30) >= 30:
             raise SystemExit("bench address: the tree did not start")
@@ -77,16 +81,10 @@ def measure(tools: ModuleType, source: Any, folder: str, viewers: int, repeats: 
             process.wait()
 
 
-def main(tools: ModuleType, words: list[str]) -> int:
-    options = tools.options_of("address", {"viewers": 12, "repeats": 5}, words, __doc__)
-    if options is None:
-        return 0
-    if "FRESHET_BENCH_INSIDE" not in os.environ:
-        tools.build()
-        variables = dict(os.environ, FRESHET_PROGRAM=tools.FRESHET, FRESHET_BENCH_INSIDE="1")
-        os.execvpe("unshare", ["unshare", "-Urn", sys.executable, sys.argv[0], "address"] + words, variables)
-    tools.build()
-    source = tools.Host()
+def main(words: list[str]) -> int:
+    options = parse_options("address", {"viewers": 12, "repeats": 5}, words, __doc__)
+    prepare_isolated()
+    source = Host()
     try:
         for command in ["link set lo up", f"link add e0 up type veth peer name e1 netns {source.keeper.pid}",
                         "addr add 10.77.0.1/24 dev e0"]:
@@ -94,7 +92,7 @@ def main(tools: ModuleType, words: list[str]) -> int:
         source.run("ip", "addr", "add", "10.77.0.2/24", "dev", "e1")
         source.run("ip", "link", "set", "e1", "up")
         with tempfile.TemporaryDirectory() as folder:
-            times = measure(tools, source, folder, options["viewers"], options["repeats"])
+            times = measure(source, folder, options["viewers"], options["repeats"])
     finally:
         source.close()
     print("| viewers | changes | median s | most s |\n|---|---|---|---|")

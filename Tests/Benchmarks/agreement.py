@@ -18,22 +18,24 @@ import sys
 import tempfile
 import time
 
+from harness.build import freshet_program
+from harness.startup import prepare_as_root
 from lanes import FAR, FAR_PORT, IN_PORT, OUT_PORT, Lane, last_figures
 
 POINTS = [(50, 2.5, 1), (50, 2.5, 5), (50, 3, 10), (50, 4, 20), (20, 3, 10), (100, 3, 10), (50, 1.5, 10)]
 PACKET, HEADERS = 1328, 28
 
 
-def real(tools, lane, point, chosen):
+def real(lane, point, chosen):
     rtt, times, loss = point
     latency = round(rtt * times)
     way = f"delay={rtt / 2:g} loss={loss:g}%"
     lane.up([(way, ""), (way, "")], chosen["seed"])
     counter = lane.account()
-    lane.start(1, [[tools.FRESHET, "watch", f"rist://@0.0.0.0:{FAR_PORT}?latency={latency}", "--latency", latency, "--out",
+    lane.start(1, [[freshet_program(), "watch", f"rist://@0.0.0.0:{FAR_PORT}?latency={latency}", "--latency", latency, "--out",
                     f"udp://127.0.0.1:{OUT_PORT}", "--stats", lane.file("far")]])
     time.sleep(1)
-    lane.start(0, [[tools.FRESHET, "relay", f"udp://127.0.0.1:{IN_PORT}", "--to",
+    lane.start(0, [[freshet_program(), "relay", f"udp://127.0.0.1:{IN_PORT}", "--to",
                     f"rist://{FAR}:{FAR_PORT}?latency={latency}", "--stats", lane.file("near")]])
     time.sleep(1)
     source = lane.stamp("127.0.0.1", IN_PORT, chosen["rate"], chosen["count"])
@@ -51,7 +53,7 @@ def real(tools, lane, point, chosen):
             "repairs": repairs, "delay": got["p50"]}
 
 
-def simulated(tools, work, point, chosen):
+def simulated(work, point, chosen):
     rtt, times, loss = point
     latency = round(rtt * times)
     boundless = {"residual": "100%", "repair": "1000%", "asks-per-packet": 1000, "asks-per-loss": 1000, "hopeless": "100%"}
@@ -62,7 +64,7 @@ def simulated(tools, work, point, chosen):
                    "segments": [{"name": "near"}, {"name": "far", "both": f"delay={rtt * 500:.0f}us loss={loss:g}%"}],
                    "hosts": [{"name": "source", "role": "source", "on": "near"}, {"name": "receiver", "on": "far"}],
                    "limits": boundless}, file)
-    done = subprocess.run([tools.FRESHET, "simulate", path, "--seed", str(chosen["seed"]), "--json"], capture_output=True)
+    done = subprocess.run([freshet_program(), "simulate", path, "--seed", str(chosen["seed"]), "--json"], capture_output=True)
     if done.returncode:
         raise SystemExit(f"the simulation fails: {done.stderr.decode()}")
     found = json.loads(done.stdout)
@@ -117,14 +119,14 @@ def options(words):
     return chosen
 
 
-def main(tools, words):
+def main(words):
     chosen = options(words)
-    tools.enter_namespace(["agreement"] + words)
+    prepare_as_root()
     work = tempfile.mkdtemp(prefix="freshet-agreement-")
-    lane = Lane(tools, work, "lane")
+    lane = Lane(work, "lane")
     try:
         missed = [point for point in chosen["points"]
-                  if judge(point, real(tools, lane, point, chosen), simulated(tools, work, point, chosen))]
+                  if judge(point, real(lane, point, chosen), simulated(work, point, chosen))]
     finally:
         lane.close()
         shutil.rmtree(work, ignore_errors=True)

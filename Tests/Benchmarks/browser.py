@@ -18,74 +18,22 @@ import json
 import os
 import random
 import resource
-import shutil
-import signal
 import socket
 import statistics
 import subprocess
-import sys
 import tempfile
-import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from types import ModuleType
 from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "System", "Browser"))
-import browsers  # noqa: E402
-
-WIDTH, HEIGHT, RATE = 640, 360, 30
-Options = dict[str, Any]
-
-
-class Encoder:
-    """FFmpeg, fed with pictures and sound in real time. `entries` has the time at which each picture went in."""
-
-    def __init__(self, protocol: str, kilobits: int, rate: int = RATE, has_sound: bool = True) -> None:
-        self.rate = rate
-        source, sink = os.pipe()
-        quick = ["-probesize", "32", "-analyzeduration", "0", "-thread_queue_size", "256"]
-        video = f"{kilobits - 96}k"
-        output = ["-f", "flv", "rtmp://127.0.0.1/show/bench-key"] if protocol == "rtmp" else [
-            "-muxdelay", "0", "-pes_payload_size", "0", "-f", "mpegts", "udp://127.0.0.1:5004?pkt_size=1316"]
-        output = output if has_sound else ["-an", *output]
-        self.process = subprocess.Popen(
-            ["ffmpeg", "-v", "error", *quick, "-f", "rawvideo", "-pix_fmt", "yuv420p", "-s", f"{WIDTH}x{HEIGHT}",
-             "-r", str(rate), "-i", "-", *quick, "-f", "s16le", "-ar", "48000", "-ac", "2", "-i", f"pipe:{source}",
-             "-c:v", "libx264", "-preset", "ultrafast", "-tune", "zerolatency", "-threads", "1", "-g", str(2 * rate),
-             "-b:v", video, "-maxrate", video, "-bufsize", video, "-c:a", "aac", "-aac_coder", "fast", "-b:a", "96k",
-             "-flush_packets", "1", *output], stdin=subprocess.PIPE, pass_fds=[source], bufsize=0, pipesize=1 << 20)
-        os.close(source)
-        self.entries: list[float] = []
-        self.start = time.time() + 1
-        for target, argument in ((self.feed_pictures, self.process.stdin), (self.feed_sound, open(sink, "wb", 0))):
-            threading.Thread(target=self.feed, args=(target(), argument), daemon=True).start()
-
-    def feed(self, pieces: Iterator[bytes], pipe: Any) -> None:
-        try:
-            for piece in pieces:
-                pipe.write(piece)
-        except BrokenPipeError:
-            pipe.close()
-
-    def feed_pictures(self) -> Iterator[bytes]:
-        # A band of noise fills the bit rate.
-        noises = [bytes(random.choices(range(96, 160), k=WIDTH * 96)) for _ in range(RATE + 1)]
-        rest = bytes([128]) * (WIDTH * HEIGHT * 3 // 2 - WIDTH * 112)
-        for number in range(1 << 16):
-            bars = b"".join(bytes([235 if number >> bit & 1 else 16]) * (WIDTH // 16) for bit in range(16))
-            picture = bars * 16 + noises[number % len(noises)] + rest
-            time.sleep(max(0, self.start + number / self.rate - time.time()))
-            self.entries.append(time.time() * 1000)
-            yield picture
-
-    def feed_sound(self) -> Iterator[bytes]:
-        # Sound is delivered when it has been heard, 1024 samples at a time.
-        block = (b"\x00\x10" * 128 + b"\x00\xf0" * 128) * 8
-        for number in range(1, 1 << 20):
-            time.sleep(max(0, self.start + number * 1024 / 48000 - time.time()))
-            yield block
+import browsers
+from harness.build import freshet_program, mediamtx_program
+from harness.encoder import HEIGHT, RATE, WIDTH, Encoder
+from harness.options import Options, parse_options
+from harness.processes import cpu_seconds, on_core, raise_file_limit
+from harness.report import describe_delays
+from harness.startup import prepare_isolated
 
 
 @contextmanager
@@ -129,12 +77,6 @@ def page_url(system: str, options: Options) -> str:
     return "http://127.0.0.1:8889/show/" + ("bench-key/" if options["protocol"] == "rtmp" else "")
 
 
-def spread(values: list[float]) -> str:
-    values = sorted(values)
-    return (f"median {statistics.median(values):.0f} ms, 95th percentile {values[len(values) * 95 // 100]:.0f} ms, "
-            f"most {values[-1]:.0f} ms")
-
-
 def delay(command: list[str], system: str, options: Options) -> bool:
     seconds = options["seconds"] if system == "freshet" else min(options["seconds"], 60)
     with browser(options["browser"]) as page, broadcast(command, system, options) as (_, encoder):
@@ -147,7 +89,7 @@ def delay(command: list[str], system: str, options: Options) -> bool:
     if not delays:
         print(f"delay, {system}: no picture")
         return system == "freshet"
-    print(f"delay, {system}: {spread(delays)}; {stall_count} stalls in {seconds:.0f} s", flush=True)
+    print(f"delay, {system}: {describe_delays(delays)}; {stall_count} stalls in {seconds:.0f} s", flush=True)
     return system == "freshet" and (statistics.median(delays) > 250 or stall_count > 0)
 
 
@@ -162,7 +104,7 @@ def start(command: list[str], system: str, options: Options) -> bool:
             while not (first := page.evaluate("probe.firstFrameTime")) and time.monotonic() < deadline:
                 time.sleep(0.25)
             times.append(first or 10_000)
-    print(f"first picture, {system}: {spread(times)}", flush=True)
+    print(f"first picture, {system}: {describe_delays(times)}", flush=True)
     return system == "freshet" and statistics.median(times) > 500
 
 
@@ -184,8 +126,8 @@ def step(command: list[str], options: Options) -> bool:
                 seconds.setdefault(number // RATE, {}).setdefault(pages.page, []).append(shown - encoder.entries[number])
     medians = [[statistics.median(delays) for delays in second.values()] for second in seconds.values() if len(second) == 3]
     spreads = [max(three) - min(three) for three in medians]
-    print(f"three pages with ?delay=800, at {statistics.median(sum(medians, [])):.0f} ms: apart by {spread(spreads)}",
-          flush=True)
+    print(f"three pages with ?delay=800, at {statistics.median(sum(medians, [])):.0f} ms: "
+          f"apart by {describe_delays(spreads)}", flush=True)
     return statistics.median(spreads) > 40
 
 
@@ -219,49 +161,43 @@ def resident_kilobytes(pid: int) -> int:
         return int(file.read().split()[1]) * resource.getpagesize() // 1024
 
 
-def clients(tools: ModuleType, command: list[str], options: Options) -> bool:
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+def clients(command: list[str], options: Options) -> bool:
+    raise_file_limit()
     cores = os.sched_getaffinity(0)
     os.sched_setaffinity(0, cores - {0} or cores)
-    with broadcast(tools.on_core(0) + command, "freshet", options, kilobits=600) as (pid, _):
+    with broadcast(on_core(0) + command, "freshet", options, kilobits=600) as (pid, _):
         connections = [connect()]
         drain(connections, 5)
         memory = resident_kilobytes(pid)
         connections += [connect() for _ in range(options["clients"] - 1)]
         drain(connections, 8)
-        cpu, began = tools.spent(pid), time.monotonic()
+        cpu, began = cpu_seconds(pid), time.monotonic()
         byte_count = drain(connections, 20)
         seconds = time.monotonic() - began
-        share, each = (tools.spent(pid) - cpu) / seconds, (resident_kilobytes(pid) - memory) / len(connections)
+        share, each = (cpu_seconds(pid) - cpu) / seconds, (resident_kilobytes(pid) - memory) / len(connections)
     os.sched_setaffinity(0, cores)
     print(f"{len(connections)} clients at {byte_count * 8 / 1000 / seconds / len(connections):.0f} kbit/s: "
           f"{share:.0%} of a core, {each:.1f} KB each", flush=True)
-    return bool(share > 0.98 or each > 100)
+    return share > 0.98 or each > 100
 
 
-def main(tools: ModuleType, words: list[str]) -> int:
+def main(words: list[str]) -> int:
     defaults = {"cases": "delay,start,step,clients", "seconds": 600.0, "clients": 2000, "protocol": "rtmp",
                 "browser": "chromium"}
-    options = tools.options_of("browser", defaults, words, __doc__)
-    if options is None:
-        return 0
+    options = parse_options("browser", defaults, words, __doc__)
     cases = options["cases"].split(",")
     if not set(cases) <= set(str(defaults["cases"]).split(",")) or options["protocol"] not in ("rtmp", "udp"):
         raise SystemExit("bench browser: no such case or protocol; see scripts/bench browser --help")
-    tools.build()
-    if "FRESHET_BENCH_NETWORK" not in os.environ:
-        variables = os.environ | {"FRESHET_BENCH_NETWORK": "1", "FRESHET_PROGRAM": tools.FRESHET}
-        os.execvpe("unshare", ["unshare", "-Urn", sys.executable, sys.argv[0], "browser", *words], variables)
+    prepare_isolated()
     # WebRTC does not use the loopback, and wants a default route.
     for line in ("link set lo up", "link add v0 type veth peer name v1", "addr add 10.77.0.1/24 dev v0", "link set v0 up",
                  "link set v1 up", "route add default dev v0"):
         subprocess.run(["ip", *line.split()], check=True)
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    commands = {"freshet": [tools.FRESHET, "serve"]}
-    if mediamtx := os.environ.get("MEDIAMTX") or shutil.which("mediamtx"):
+    commands = {"freshet": [freshet_program(), "serve"]}
+    if mediamtx := mediamtx_program():
         commands["mediamtx"] = [mediamtx]
     misses = [case(command, system, options) for case in (delay, start) if case.__name__ in cases
               for system, command in commands.items()]
     misses += [step(commands["freshet"], options)] if "step" in cases else []
-    misses += [clients(tools, commands["freshet"], options)] if "clients" in cases else []
+    misses += [clients(commands["freshet"], options)] if "clients" in cases else []
     return int(any(misses))

@@ -12,26 +12,28 @@ import re
 import subprocess
 import tempfile
 import time
-from types import ModuleType
-from typing import Any
 
+from harness.build import ROOT, freshet_program
+from harness.media import FFMPEG
+from harness.network import Host
+from harness.options import parse_options
+from harness.processes import peak_kilobytes
+from harness.startup import prepare_as_root
 from lanes import last_figures
 
 VIDEO_START = b"\x00\x00\x01\xe0"
 
 
-def fill(tools: ModuleType, host: Any, minutes: float, rate: float) -> tuple[float, int]:
+def fill(host: Host, minutes: float, rate: float) -> tuple[float, int]:
     """Fills the folder named `minutes`. The peak memory in MB, and the packets that the disk was too slow for."""
     pipeline = (f"demux input=in.ts loop={round(minutes * 5)} ! packetize ! pace speed={min(100, 200 / rate)} ! "
                 f"tree-send name=show listen=127.0.0.1:0 cache={minutes} keep=24h cache-size=100G "
                 "serve=127.0.0.1:0 pass=false")
-    command = host.enter + [tools.FRESHET, "run", pipeline, "--stats", "stats"]
+    command = host.enter + [freshet_program(), "run", pipeline, "--stats", "stats"]
     with subprocess.Popen(command, stderr=subprocess.DEVNULL) as source:
         peak = 0
         while source.poll() is None:
-            with open(f"/proc/{source.pid}/status") as status:
-                found = re.search(r"VmHWM:\s+(\d+)", status.read())
-            peak = int(found.group(1)) if found else peak
+            peak = peak_kilobytes(source.pid) or peak
             time.sleep(0.2)
     return peak / 1024, int(last_figures("stats")["cacheDrops"])
 
@@ -50,7 +52,7 @@ def first_frame(command: list[str]) -> float:
     return seconds
 
 
-def fetch(tools: ModuleType, holder: Any, viewer: Any, cache: str, rtt: float) -> tuple[float, float]:
+def fetch(holder: Host, viewer: Host, cache: str, rtt: float) -> tuple[float, float]:
     """Seconds to the first frame and for the backlog, from a seed of `cache`."""
     ports = ", ".join(f"{{ tap: 't0', in: '{host.keeper.pid}', up: 'delay={rtt / 2}' }}" for host in (holder, viewer))
     with open("network.json5", "w") as file:
@@ -65,14 +67,15 @@ def fetch(tools: ModuleType, holder: Any, viewer: Any, cache: str, rtt: float) -
         raise SystemExit(f"bench cache: {' '.join(command)} has ended")
 
     try:
-        start([tools.FRESHET, "emulate", "network.json5"], "emulating")
+        start([freshet_program(), "emulate", "network.json5"], "emulating")
         for number, host in enumerate((holder, viewer), 1):
             host.run("ip", "addr", "add", f"10.79.0.{number}/24", "dev", "t0")
-        url = start(holder.enter + [tools.FRESHET, "seed", cache, "--listen", "10.79.0.1:7400"], r"freshet://\S+")
+        url = start(holder.enter + [freshet_program(), "seed", cache, "--listen", "10.79.0.1:7400"], r"freshet://\S+")
         time.sleep(3)
-        frame = first_frame(viewer.enter + [tools.FRESHET, "watch", url, "--from", "-30s"])
+        frame = first_frame(viewer.enter + [freshet_program(), "watch", url, "--from", "-30s"])
         began = time.monotonic()
-        subprocess.run(viewer.enter + [tools.FRESHET, "record", url, "out.ts", "--from", "-60s"], check=True, timeout=120)
+        subprocess.run(viewer.enter + [freshet_program(), "record", url, "out.ts", "--from", "-60s"],
+                       check=True, timeout=120)
         return frame, time.monotonic() - began
     finally:
         for process in started:
@@ -80,25 +83,23 @@ def fetch(tools: ModuleType, holder: Any, viewer: Any, cache: str, rtt: float) -
             process.wait()
 
 
-def main(tools: ModuleType, words: list[str]) -> int:
-    chosen = tools.options_of("cache", {"rate": 2.0, "rtt": 50.0, "minutes": 60.0}, words, __doc__)
-    if chosen is None:
-        return 0
-    tools.enter_namespace(["cache"] + words)
+def main(words: list[str]) -> int:
+    chosen = parse_options("cache", {"rate": 2.0, "rtt": 50.0, "minutes": 60.0}, words, __doc__)
+    prepare_as_root()
     sizes = [max(1.2, chosen["minutes"] / 10), chosen["minutes"]]
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
-        subprocess.run(tools.FFMPEG + ["-i", os.path.join(tools.ROOT, "media", "clip.mp4"), "-c", "copy",
-                                       "-muxrate", str(int(chosen["rate"] * 1e6)), "in.ts"], check=True)
-        holder, viewer = tools.Host(), tools.Host()
+        subprocess.run(FFMPEG + ["-i", os.path.join(ROOT, "media", "clip.mp4"), "-c", "copy",
+                                 "-muxrate", str(int(chosen["rate"] * 1e6)), "in.ts"], check=True)
+        holder, viewer = Host(), Host()
         try:
             for minutes in sorted(set(sizes)):
-                memory, drops = fill(tools, holder, minutes, chosen["rate"])
+                memory, drops = fill(holder, minutes, chosen["rate"])
                 print(f"memory with {minutes:g} minutes cached: {memory:.1f} MB ({drops} packets left out)")
-            frame, backlog = fetch(tools, holder, viewer, str(sizes[0]), chosen["rtt"])
+            frame, backlog = fetch(holder, viewer, str(sizes[0]), chosen["rtt"])
         finally:
             holder.close()
             viewer.close()
-            os.chdir(tools.ROOT)
+            os.chdir(ROOT)
     print(f"first frame of --from -30s: {frame:.2f} s\na backlog of 60 s: {backlog:.1f} s")
     return 0

@@ -16,32 +16,35 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Callable
-from types import ModuleType
 from typing import Any
+
+from harness.build import ROOT, build_product, freshet_program
+from harness.network import Host
+from harness.options import parse_options
+from harness.processes import poll
+from harness.startup import prepare_as_root
 
 ETCD = "http://127.0.0.1:2379"
 
 
 def wait_for(what: str, condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + 60
-    while not condition():
-        if time.monotonic() > deadline:
-            raise SystemExit(f"bench cluster: waited in vain for {what}")
-        time.sleep(0.05)
+    poll(condition, f"bench cluster: waited in vain for {what}", timeout=60)
 
 
 class Cluster:
     """One etcd member and some coordinators, in a namespace."""
 
-    def __init__(self, tools: ModuleType, count: int) -> None:
-        self.tools, self.host, self.folder = tools, tools.Host(), tempfile.TemporaryDirectory()
+    def __init__(self, count: int) -> None:
+        self.host = Host()
+        self.folder = tempfile.TemporaryDirectory()
         self.processes: list[subprocess.Popen[str]] = []
         self.start("etcd", "--data-dir", self.file("etcd"))
         wait_for("etcd", lambda: self.get(f"{ETCD}/health").get("health") == "true")
         self.coordinators: dict[str, subprocess.Popen[str]] = {}
         for index in range(count):
             address = f"127.0.0.1:{7400 + 10 * index}"
-            process = self.start(tools.FRESHET, "coordinate", "--listen", address, "--etcd", ETCD, "--per-address", "2000")
+            process = self.start(freshet_program(), "coordinate", "--listen", address, "--etcd", ETCD,
+                                 "--per-address", "2000")
             assert process.stdout is not None
             self.query, self.source_query = (process.stdout.readline().strip().partition("?")[2] for _ in range(2))
             self.coordinators[address] = process
@@ -68,7 +71,7 @@ class Cluster:
 
     def play(self, name: str, first: str = "") -> None:
         path = self.file(name)
-        self.start(self.tools.FRESHET, "record", self.url("show", first), path, "--latency", "800")
+        self.start(freshet_program(), "record", self.url("show", first), path, "--latency", "800")
         wait_for("a recording", lambda: os.path.exists(path) and os.path.getsize(path) > 0)
 
     def revision(self) -> int:
@@ -85,10 +88,10 @@ class Cluster:
         self.folder.cleanup()
 
 
-def takeover(tools: ModuleType, fault: signal.Signals) -> float:
-    with Cluster(tools, 3) as cluster:
-        clip = os.path.join(tools.ROOT, "media", "clip.ts")
-        cluster.start(tools.FRESHET, "send", clip, "--loop", "--to", cluster.url("show", is_source=True))
+def takeover(fault: signal.Signals) -> float:
+    with Cluster(3) as cluster:
+        clip = os.path.join(ROOT, "media", "clip.ts")
+        cluster.start(freshet_program(), "send", clip, "--loop", "--to", cluster.url("show", is_source=True))
         for number in range(3):
             cluster.play(f"{number}.ts")
         owner = cluster.owners()["show"]
@@ -98,16 +101,16 @@ def takeover(tools: ModuleType, fault: signal.Signals) -> float:
         return time.monotonic() - began
 
 
-def spread(tools: ModuleType, count: int) -> list[int]:
-    with Cluster(tools, 3) as cluster:
+def spread(count: int) -> list[int]:
+    with Cluster(3) as cluster:
         for number in range(count):
-            cluster.start(tools.FRESHET, "relay", cluster.url(f"s{number}"))
+            cluster.start(freshet_program(), "relay", cluster.url(f"s{number}"))
         wait_for("all streams", lambda: len(cluster.owners()) == count)
         return sorted(collections.Counter(cluster.owners().values()).values())
 
 
-def writes(tools: ModuleType, program: str, viewers: int) -> int:
-    with Cluster(tools, 1) as cluster:
+def writes(program: str, viewers: int) -> int:
+    with Cluster(1) as cluster:
         before = cluster.revision()
         load = cluster.start(program, cluster.url("show", is_source=True), "--clients", str(viewers + 1), "--seconds", "5")
         load.communicate()
@@ -116,16 +119,14 @@ def writes(tools: ModuleType, program: str, viewers: int) -> int:
         return cluster.revision() - before
 
 
-def main(tools: ModuleType, words: list[str]) -> int:
-    options = tools.options_of("cluster", {"repeats": 3, "streams": 30, "viewers": 1000}, words, __doc__)
-    if options is None:
-        return 0
-    tools.enter_namespace(["cluster"] + words)
-    program = os.environ.get("CONTROL_LOAD") or tools.build_product("control-load")
+def main(words: list[str]) -> int:
+    options = parse_options("cluster", {"repeats": 3, "streams": 30, "viewers": 1000}, words, __doc__)
+    prepare_as_root()
+    program = os.environ.get("CONTROL_LOAD") or build_product("control-load")
     for fault in (signal.SIGKILL, signal.SIGSTOP):
-        times = [takeover(tools, fault) for _ in range(options["repeats"])]
+        times = [takeover(fault) for _ in range(options["repeats"])]
         print(f"newcomer after {fault.name}: median {statistics.median(times):.1f} s, at most {max(times):.1f} s")
-    print(f"{options['streams']} streams over three coordinators: {spread(tools, options['streams'])}")
+    print(f"{options['streams']} streams over three coordinators: {spread(options['streams'])}")
     for viewers in (10, options["viewers"]):
-        print(f"writes to etcd with {viewers} viewers: {writes(tools, program, viewers)}")
+        print(f"writes to etcd with {viewers} viewers: {writes(program, viewers)}")
     return 0

@@ -14,8 +14,11 @@ import re
 import subprocess
 import tempfile
 import time
-from types import ModuleType
 
+from harness.build import freshet_program
+from harness.media import FFMPEG
+from harness.options import parse_options
+from harness.startup import prepare_as_root
 from lanes import FAR, FAR_PORT, OUT_PORT, Lane, last_figures
 from repair import IN_PORT, commands
 
@@ -23,12 +26,12 @@ LATENCY = 500
 WATCHED_SECONDS = 25
 
 
-def full_link(tools: ModuleType, work: str, rate: float, seconds: int) -> None:
+def full_link(work: str, rate: float, seconds: int) -> None:
     """All systems side by side, each on a link of its own."""
-    systems = {"no repair": None, "Freshet": commands("freshet", LATENCY, tools), "SRT": commands("srt", LATENCY, tools)}
-    sender, receiver = commands("freshet", LATENCY, tools)
+    systems = {"no repair": None, "Freshet": commands("freshet", LATENCY), "SRT": commands("srt", LATENCY)}
+    sender, receiver = commands("freshet", LATENCY)
     systems["Freshet, --congestion off"] = (sender, receiver + ["--congestion", "off"])
-    lanes = [Lane(tools, work, f"link{number}") for number in range(len(systems))]
+    lanes = [Lane(work, f"link{number}") for number in range(len(systems))]
     try:
         counters = []
         for lane, pair in zip(lanes, systems.values(), strict=True):
@@ -56,23 +59,24 @@ def full_link(tools: ModuleType, work: str, rate: float, seconds: int) -> None:
             lane.close()
 
 
-def slow_uplinks(tools: ModuleType, work: str, viewers: int) -> None:
-    lane = Lane(tools, work, "tree", hosts=viewers + 1)
+def slow_uplinks(work: str, viewers: int) -> None:
+    lane = Lane(work, "tree", hosts=viewers + 1)
     try:
-        subprocess.run([*tools.FFMPEG, "-f", "lavfi", "-i", "testsrc2=s=160x90:r=25:d=60", "-c:v", "mpeg2video",
+        subprocess.run([*FFMPEG, "-f", "lavfi", "-i", "testsrc2=s=160x90:r=25:d=60", "-c:v", "mpeg2video",
                         "-b:v", "300k", "-muxrate", "1000k", lane.file("in.ts")], check=True)
         lane.up([("delay=5", "delay=5")] * (viewers + 1), 1)
-        send = [tools.FRESHET, "send", lane.file("in.ts"), "--name", "show", "--listen", f"10.7.0.1:{FAR_PORT}",
+        send = [freshet_program(), "send", lane.file("in.ts"), "--name", "show", "--listen", f"10.7.0.1:{FAR_PORT}",
                 "--children", "2"]
         lane.start(0, [["sh", "-c", 'exec "$@" 2>&1', "send", *send]], "source")
         time.sleep(2)
         with open(lane.file("source")) as file:
             url = re.findall(r"freshet://\S+", file.read())[0]
         for host in range(1, viewers + 1):
-            lane.start(host, [[tools.FRESHET, "watch", url, "--latency", "800", "--stats", lane.file(f"{host}.json")]])
+            lane.start(host, [[freshet_program(), "watch", url, "--latency", "800", "--stats", lane.file(f"{host}.json")]])
             time.sleep(0.3)
         time.sleep(8)
-        page = json.loads(subprocess.check_output([*lane.hosts[0].enter, tools.FRESHET, "top", url, "--once", "--json"]))
+        top_command = [freshet_program(), "top", url, "--once", "--json"]
+        page = json.loads(subprocess.check_output(lane.hosts[0].enter + top_command))
         for member in page["tree"]:
             if member["places"] and member["places"][0].get("depth") == 1:
                 top = int(member["address"].split(":")[0].split(".")[3]) - 1
@@ -91,15 +95,13 @@ def slow_uplinks(tools: ModuleType, work: str, viewers: int) -> None:
         lane.close()
 
 
-def main(tools: ModuleType, words: list[str]) -> int:
-    options = tools.options_of("congestion", {"rate": 4.0, "seconds": 20, "viewers": 8, "only": ""}, words, __doc__)
-    if options is None:
-        return 0
-    tools.enter_namespace(["congestion"] + words)
+def main(words: list[str]) -> int:
+    options = parse_options("congestion", {"rate": 4.0, "seconds": 20, "viewers": 8, "only": ""}, words, __doc__)
+    prepare_as_root()
     with tempfile.TemporaryDirectory(prefix="freshet-congestion-") as work:
         os.environ["XDG_STATE_HOME"] = work
         if options["only"] != "tree":
-            full_link(tools, work, options["rate"], options["seconds"])
+            full_link(work, options["rate"], options["seconds"])
         if options["only"] != "link":
-            slow_uplinks(tools, work, options["viewers"])
+            slow_uplinks(work, options["viewers"])
     return 0

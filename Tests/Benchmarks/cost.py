@@ -17,6 +17,12 @@ import signal
 import statistics
 import tempfile
 
+from harness.build import c_program, freshet_program
+from harness.network import Host
+from harness.options import parse_options
+from harness.processes import Process, on_core
+from harness.report import conditions, print_conditions, progress
+from harness.startup import prepare_as_root
 from lanes import last_figures
 
 GROUP, PORT, IN_PORT = "239.77.9.5", 5004, 6100
@@ -24,19 +30,19 @@ WAYS = {"rtp": f"rtp://127.0.0.1:{PORT}", "rist": f"rist://127.0.0.1:{PORT}", "g
 MOST = 1.10
 
 
-def run(tools, host, work, url, repair, latency, chosen):
+def run(host, work, url, repair, latency, chosen):
     """CPU seconds a gigabit, peak megabytes, packets lost, and requests made, of one run."""
     stats = os.path.join(work, "stats")
-    receiver = tools.Process(host, [tools.on_core(0) + [
-        tools.FRESHET, "watch", url, "--repair", repair, "--latency", str(latency), "--out", "/dev/null", "--quiet",
+    receiver = Process(host, [on_core(0) + [
+        freshet_program(), "watch", url, "--repair", repair, "--latency", str(latency), "--out", "/dev/null", "--quiet",
         "--stats", stats]])
-    tools.heard(host, PORT)
-    sender = tools.Process(host, [tools.on_core(1) + [
-        tools.FRESHET, "relay", f"udp://127.0.0.1:{IN_PORT}?control=off", "--to", url, "--quiet"]])
-    tools.heard(host, IN_PORT)
+    host.wait_for_udp(PORT)
+    sender = Process(host, [on_core(1) + [
+        freshet_program(), "relay", f"udp://127.0.0.1:{IN_PORT}?control=off", "--to", url, "--quiet"]])
+    host.wait_for_udp(IN_PORT)
     count = int(chosen["rate"] * chosen["seconds"] * 125000 / 1316)
-    source = tools.Process(host, [tools.on_core(1) + [
-        tools.program("stamp"), "-d", "127.0.0.1", "-p", IN_PORT, "-b", chosen["rate"], "-n", count, "-w", 2, "-c", 1]])
+    source = Process(host, [on_core(1) + [
+        c_program("stamp"), "-d", "127.0.0.1", "-p", IN_PORT, "-b", chosen["rate"], "-n", count, "-w", 2, "-c", 1]])
     source.wait(chosen["seconds"] + 20)
     # Its last second is cooling down, its first two are the start.
     start, end = source.began + 2.5, source.ended - 1.2
@@ -59,16 +65,14 @@ def report(title, latency, pair, chosen):
     return ratio
 
 
-def main(tools, words):
-    chosen = tools.options_of("cost", {"ways": ",".join(WAYS), "rate": 40.0, "seconds": 4.0, "repeats": 9, "latency": "200,2000",
-                                       "json": ""}, words, __doc__.strip())
-    if chosen is None:
-        return 0
-    tools.enter_namespace(["cost"] + words)
-    about = tools.conditions(chosen["repeats"])
+def main(words):
+    chosen = parse_options("cost", {"ways": ",".join(WAYS), "rate": 40.0, "seconds": 4.0, "repeats": 9, "latency": "200,2000",
+                                    "json": ""}, words, __doc__.strip())
+    prepare_as_root()
+    about = conditions(chosen["repeats"])
     latencies = [int(text) for text in chosen["latency"].split(",")]
     work = tempfile.mkdtemp(prefix="freshet-cost-")
-    host = tools.Host()
+    host = Host()
     host.run("ip", "route", "add", "239.0.0.0/8", "dev", "lo")
     results = {(title, latency): {"auto": [], "off": []} for title in chosen["ways"].split(",") for latency in latencies}
     try:
@@ -76,14 +80,14 @@ def main(tools, words):
             for (title, latency), pair in results.items():
                 # Whoever is first in one repeat is second in the next.
                 for repair in ("auto", "off") if repeat % 2 else ("off", "auto"):
-                    row = run(tools, host, work, WAYS[title], repair, latency, chosen)
+                    row = run(host, work, WAYS[title], repair, latency, chosen)
                     pair[repair].append(row)
-                    tools.say(f"{repeat + 1}/{chosen['repeats']} {title} {latency} ms {repair} {row}")
+                    progress(f"{repeat + 1}/{chosen['repeats']} {title} {latency} ms {repair} {row}")
     finally:
         host.close()
         shutil.rmtree(work, ignore_errors=True)
     about["load at end"] = os.getloadavg()[0]
-    tools.show_conditions(about)
+    print_conditions(about)
     print(f"- {chosen['rate']:g} Mbit/s, {chosen['seconds']:g} s\n")
     print("| way, latency | repair | CPU-s/Gbit | peak MB | latency x rate, MB | lost |\n|---|---|---|---|---|---|")
     missed = 0

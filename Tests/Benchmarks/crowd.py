@@ -27,6 +27,10 @@ import sys
 import tempfile
 import time
 
+from harness.build import freshet_program
+from harness.options import parse_options
+from harness.processes import Process
+from harness.startup import prepare_as_root
 from lanes import IN_PORT, Lane, last_figures
 
 GROUP, PORT = "239.77.9.9", 5004
@@ -120,7 +124,7 @@ def listen(seconds):
     print(json.dumps({"sent": last - start + 1, "shared": told(shared), "own": told(own)}), flush=True)
 
 
-def real(tools, lane, chosen, own):
+def real(lane, chosen, own):
     count = chosen["receivers"]
     lossy = f"delay=2 loss={own:g}%"
     links = [(f"delay=2 loss={chosen['shared']:g}%", "delay=2"), ("delay=2", "delay=2")]
@@ -128,22 +132,22 @@ def real(tools, lane, chosen, own):
     url = f"rtp://{GROUP}:{PORT}?interface=t0"
     receivers = []
     for host in range(2, count + 2):
-        receivers.append(lane.start(host, [[tools.FRESHET, "watch", url, "--latency", "500", "--out", "/dev/null", "--quiet",
+        receivers.append(lane.start(host, [[freshet_program(), "watch", url, "--latency", "500", "--out", "/dev/null", "--quiet",
                                             "--stats", lane.file(f"stats{host}")]]))
     time.sleep(3 + count / 50)
     listener = lane.start(1, [[sys.executable, os.path.realpath(__file__), "listen", str(chosen["seconds"] + 6)]], "heard.json")
     time.sleep(1)
-    lane.start(0, [[tools.FRESHET, "relay", f"udp://127.0.0.1:{IN_PORT}?control=off", "--to", url + "&ttl=4", "--stats",
+    lane.start(0, [[freshet_program(), "relay", f"udp://127.0.0.1:{IN_PORT}?control=off", "--to", url + "&ttl=4", "--stats",
                     lane.file("near")]])
     time.sleep(1)
     packets = int(chosen["seconds"] * chosen["rate"] * 1e6 / 8 / 1316)
     source = lane.stamp("127.0.0.1", IN_PORT, chosen["rate"], packets, warm=0.5, cool=1)
-    before = [waits(receiver.parts[0].pid) for receiver in receivers]
+    before = [waits(receiver.children[0].pid) for receiver in receivers]
     source.wait(chosen["seconds"] + 30)
-    after = [waits(receiver.parts[0].pid) for receiver in receivers]
+    after = [waits(receiver.children[0].pid) for receiver in receivers]
     listener.wait(60)
     for receiver in receivers:
-        receiver.tell(signal.SIGINT)
+        receiver.send_signal(signal.SIGINT)
     for receiver in receivers:
         receiver.wait(5)
     lane.down()
@@ -158,7 +162,7 @@ def real(tools, lane, chosen, own):
     return heard, totals
 
 
-def simulated(tools, work, chosen, own, wait):
+def simulated(work, chosen, own, wait):
     """One result for each seed. Receivers read what comes `wait` seconds late in the mean, and in order."""
     late = f"jitter={round(wait * 2e6)}us ordered=true " if wait else ""
     path = os.path.join(work, "crowd.json5")
@@ -174,7 +178,7 @@ def simulated(tools, work, chosen, own, wait):
                               "hopeless": "100%"}}, file)
     runs = []
     for seed in range(chosen["seed"], chosen["seed"] + chosen["seeds"]):
-        done = subprocess.run([tools.FRESHET, "simulate", path, "--seed", str(seed), "--json"], capture_output=True)
+        done = subprocess.run([freshet_program(), "simulate", path, "--seed", str(seed), "--json"], capture_output=True)
         if done.returncode:
             raise SystemExit(f"the simulation fails: {done.stderr.decode()}")
         runs.append(json.loads(done.stdout))
@@ -222,23 +226,21 @@ def judge(own, heard, totals, prompt, late):
     return missed
 
 
-def main(tools, words):
-    chosen = tools.options_of("crowd", {"receivers": 200, "seconds": 90, "rate": 0.4, "loss": "0,1", "shared": 3.0, "seed": 1,
-                                        "seeds": 10}, words, __doc__.strip())
-    if chosen is None:
-        return 0
-    tools.enter_namespace(["crowd"] + words)
-    tools.Process.pause = 1
+def main(words):
+    chosen = parse_options("crowd", {"receivers": 200, "seconds": 90, "rate": 0.4, "loss": "0,1", "shared": 3.0, "seed": 1,
+                                     "seeds": 10}, words, __doc__.strip())
+    prepare_as_root()
+    Process.sample_interval = 1
     work = tempfile.mkdtemp(prefix="freshet-crowd-")
     missed = []
     try:
         for own in [float(text) for text in chosen["loss"].split(",")]:
-            lane = Lane(tools, work, f"lane{own:g}", hosts=chosen["receivers"] + 2)
+            lane = Lane(work, f"lane{own:g}", hosts=chosen["receivers"] + 2)
             try:
-                heard, totals = real(tools, lane, chosen, own)
+                heard, totals = real(lane, chosen, own)
             finally:
                 lane.close()
-            prompt, late = (simulated(tools, work, chosen, own, wait) for wait in (0, totals["wait"]))
+            prompt, late = (simulated(work, chosen, own, wait) for wait in (0, totals["wait"]))
             missed.append(judge(own, heard, totals, prompt, late))
             print(f"  heard: {json.dumps(heard)}")
     finally:

@@ -10,6 +10,8 @@ import sys
 import tempfile
 import time
 
+from harness.build import freshet_program
+from harness.startup import prepare_as_root
 from lanes import FAR, FAR_PORT, OUT_PORT, Lane
 
 # Name, link to the receiver, Mbit/s, datagrams, what must hold: (figure, least, most).
@@ -56,10 +58,10 @@ def through_switch(lane, case):
     return judge(name, figures(counter.result(), source.result(), lane.figures()["ports"][1]["down"]), wanted)
 
 
-def through_proxy(tools, lane, case):
+def through_proxy(lane, case):
     name, link, rate, count, wanted = case
     lane.emulator = None
-    proxy = lane.start(0, [[tools.FRESHET, "emulate", "--listen", f"127.0.0.1:{FAR_PORT}", "--to",
+    proxy = lane.start(0, [[freshet_program(), "emulate", "--listen", f"127.0.0.1:{FAR_PORT}", "--to",
                             f"127.0.0.1:{OUT_PORT}", "--forward", link, "--seed", 7, "--stats", lane.file("figures")]])
     counter = lane.account(0)
     time.sleep(0.5)
@@ -73,9 +75,9 @@ def through_proxy(tools, lane, case):
                  wanted)
 
 
-def star(tools, work):
+def star(work):
     losses = [0, 1, 5, 20]
-    lane = Lane(tools, work, "star", 5)
+    lane = Lane(work, "star", 5)
     try:
         lane.up([("", "")] + [("", f"loss={loss}%") for loss in losses], 3)
         counters = [lane.account(number + 1, f"star{number}.json", "239.1.1.1") for number in range(4)]
@@ -95,23 +97,23 @@ def star(tools, work):
         lane.close()
 
 
-def main(tools, words):
+def main(words):
     if words in (["-h"], ["--help"]):
         print(__doc__.strip())
         return 0
     if words not in ([], ["--quick"]):
         print(f"bench: unknown option '{words[0]}'; see scripts/bench emulator --help", file=sys.stderr)
         return 2
-    tools.enter_namespace(["emulator"] + words)
+    prepare_as_root()
     work = tempfile.mkdtemp(prefix="freshet-emulator-")
-    lane = Lane(tools, work, "pair")
+    lane = Lane(work, "pair")
     missed = 0
     try:
         for case in CASES[:3] if words else CASES:
             missed += through_switch(lane, case)
         for case in CASES[:3]:
-            missed += through_proxy(tools, lane, case)
-        missed += star(tools, work)
+            missed += through_proxy(lane, case)
+        missed += star(work)
     finally:
         lane.close()
         shutil.rmtree(work, ignore_errors=True)

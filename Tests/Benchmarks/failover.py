@@ -32,10 +32,17 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from types import ModuleType
 from typing import Any
 
 import tree
+from harness.analysis import percentile
+from harness.build import freshet_program
+from harness.media import FFMPEG
+from harness.network import Host
+from harness.options import Options, parse_options
+from harness.processes import cpu_seconds, poll
+from harness.report import progress
+from harness.startup import prepare_as_root
 
 ARGUMENTS = {"members": 1000, "packets": 27, "signal": "STOP", "join": 100, "settle": 45, "after": 15, "seeds": 9,
              "seed": 1, "keep": ""}
@@ -45,7 +52,6 @@ BEFORE = 5
 # The simulator's definitions, in seconds: a pause, and how soon after the failure one begins that is due to it.
 PAUSE, AFTERMATH = 0.15, 1
 Figures = dict[str, float]
-Options = dict[str, Any]
 # Time, sender, sequence number, and whether it is a retransmission.
 Arrival = tuple[float, bytes, int, bool]
 
@@ -58,20 +64,11 @@ def enter(node: tree.Node) -> None:
 
 
 def wait_for(condition: Callable[[], Any], what: str) -> Any:
-    end = time.monotonic() + 20
-    while not (found := condition()):
-        if time.monotonic() > end:
-            raise SystemExit(f"bench failover: {what}; --keep DIR keeps the logs")
-        time.sleep(0.05)
-    return found
+    return poll(condition, f"bench failover: {what}; --keep DIR keeps the logs", timeout=20)
 
 
 def sleep_until(moment: float) -> None:
     time.sleep(max(0.0, moment - time.time()))
-
-
-def rank(values: list[Any], share: float) -> float:
-    return sorted(values)[min(len(values) - 1, int(len(values) * share))] if values else 0
 
 
 class Capture:
@@ -110,13 +107,13 @@ class Capture:
 class RealTree:
     """The source with its coordinator, and the processes of the members. The last of them is the one that fails."""
 
-    def __init__(self, tools: ModuleType, options: Options, folder: Path) -> None:
-        self.tools, self.options, self.folder, self.url = tools, options, folder, ""
-        self.hub = tools.Host()
+    def __init__(self, options: Options, folder: Path) -> None:
+        self.options, self.folder, self.url = options, folder, ""
+        self.hub = Host()
         self.hub.run("ip", "link", "add", "br0", "up", "type", "bridge", "forward_delay", "0")
         # The members need the time that the bridge would spend in netfilter.
         self.hub.run("sysctl", "-qe", "net.bridge.bridge-nf-call-iptables=0")
-        self.nodes = [tree.Node(tools, self.hub, number) for number in range(PROCESSES + 1)]
+        self.nodes = [tree.Node(self.hub, number) for number in range(PROCESSES + 1)]
         self.source, self.survivors, self.victim = self.nodes[0], self.nodes[1:-1], self.nodes[-1]
         self.http = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -129,12 +126,12 @@ class RealTree:
             for device in ("lo", "eth0"):
                 node.host.run("ip", "link", "set", device, "gso_max_segs", "1")
         enter(self.source)
-        freshet, service, media = self.tools.FRESHET, self.folder / "service.json5", self.folder / "sent.ts"
+        freshet, service, media = freshet_program(), self.folder / "service.json5", self.folder / "sent.ts"
         rate = self.options["packets"] * PAYLOAD * 8
         seconds = sum(self.options[key] for key in ("join", "settle", "after")) + 60
-        subprocess.run(self.tools.FFMPEG + ["-f", "lavfi", "-i", f"color=s=16x16:r=2:d={seconds}", "-c:v", "mpeg2video",
-                                            "-g", "2", "-pcr_period", "200", "-pat_period", "1", "-sdt_period", "60",
-                                            "-muxrate", str(rate), str(media)], check=True)
+        subprocess.run(FFMPEG + ["-f", "lavfi", "-i", f"color=s=16x16:r=2:d={seconds}", "-c:v", "mpeg2video",
+                                 "-g", "2", "-pcr_period", "200", "-pat_period", "1", "-sdt_period", "60",
+                                 "-muxrate", str(rate), str(media)], check=True)
         service.write_text(json.dumps({"listen": "*:8080", "threads": 1, "api": {"token": TOKEN, "state-file": False},
                                        "channels": {}}))
         for node in self.nodes[1:]:
@@ -165,10 +162,10 @@ class RealTree:
 
         with ThreadPoolExecutor(20) as pool:
             list(pool.map(add, range(len(order))))
-        self.tools.say(f"{len(order)} members started in {time.time() - began:.1f} s")
+        progress(f"{len(order)} members started in {time.time() - began:.1f} s")
 
     def top(self) -> Options:
-        words = [self.tools.FRESHET, "top", self.url, "--json", "--once"]
+        words = [freshet_program(), "top", self.url, "--json", "--once"]
         return json.loads(subprocess.run(words, stdout=subprocess.PIPE, timeout=20, check=True).stdout)
 
     def viewers(self) -> list[Options]:
@@ -188,7 +185,7 @@ class RealTree:
         return captures
 
     def cpu(self) -> float:
-        return sum(self.tools.spent(node.process.pid) for node in self.nodes)
+        return sum(cpu_seconds(node.process.pid) for node in self.nodes)
 
     def close(self) -> None:
         for node in self.nodes:
@@ -223,7 +220,8 @@ def traffic(arrivals: dict[bytes, list[Arrival]], failure: float, end: float) ->
                     if last - failure < AFTERMATH:
                         counts["healedAfterMs"] = max(counts["healedAfterMs"], 1000 * (moment - failure))
             last = moment
-    return counts | {"outageP50Ms": rank(pauses, 0.5), "outageP99Ms": rank(pauses, 0.99), "outageMaxMs": rank(pauses, 1)}
+    return counts | {"outageP50Ms": percentile(pauses, 0.5), "outageP99Ms": percentile(pauses, 0.99),
+                     "outageMaxMs": percentile(pauses, 1)}
 
 
 def losses(arrivals: dict[bytes, list[Arrival]], failure: float, end: float) -> list[int]:
@@ -240,7 +238,8 @@ def losses(arrivals: dict[bytes, list[Arrival]], failure: float, end: float) -> 
 
 def depths(viewers: list[Options], suffix: str = "") -> Figures:
     found = [member["places"][0]["depth"] for member in viewers]
-    return {"attached" + suffix: len(found), "depthP50" + suffix: rank(found, 0.5), "depthMax" + suffix: rank(found, 1)}
+    return {"attached" + suffix: len(found), "depthP50" + suffix: percentile(found, 0.5),
+            "depthMax" + suffix: percentile(found, 1)}
 
 
 def measure(real: RealTree, options: Options) -> Figures:
@@ -277,8 +276,9 @@ def measure(real: RealTree, options: Options) -> Figures:
     return traffic(arrivals, failure, failure + options["after"]) | depths(before, "Before") | depths(after) | {
         "crashes": len(failed), "late": sum(lost), "broken": sum(count > 0 for count in lost), "cpu": cpu,
         "orphans": sum(member["member"] not in failed and member["places"][0]["parent"] in failed for member in before),
-        "replaced": len(replaced), "replacedP50": rank(replaced, 0.5), "replacedMax": rank(replaced, 1),
-        "firstPacketP50Ms": rank(first, 0.5), "firstPacketP99Ms": rank(first, 0.99), "memory": memory / len(lost)}
+        "replaced": len(replaced), "replacedP50": percentile(replaced, 0.5), "replacedMax": percentile(replaced, 1),
+        "firstPacketP50Ms": percentile(first, 0.5), "firstPacketP99Ms": percentile(first, 0.99),
+        "memory": memory / len(lost)}
 
 
 def simulate(freshet: str, options: Options, folder: Path, seed: int) -> Figures:
@@ -330,10 +330,8 @@ def show(real: Figures, simulated: list[Figures]) -> None:
         print(f"| {title} | {round(found, 2 if found < 10 else 0):g} | {model} | {ratio} |")
 
 
-def main(tools: ModuleType, words: list[str]) -> int:
-    options = tools.options_of("failover", ARGUMENTS, words, __doc__)
-    if options is None:
-        return 0
+def main(words: list[str]) -> int:
+    options = parse_options("failover", ARGUMENTS, words, __doc__)
     # A coordinator takes 256 connections from one address.
     if options["members"] % PROCESSES or not 0 < options["members"] <= 250 * PROCESSES:
         raise SystemExit(f"bench failover: --members is a multiple of {PROCESSES}, at most {250 * PROCESSES}")
@@ -341,15 +339,15 @@ def main(tools: ModuleType, words: list[str]) -> int:
         raise SystemExit("bench failover: --signal is STOP or KILL")
     if options["settle"] < 2 * BEFORE:
         raise SystemExit(f"bench failover: --settle is at least {2 * BEFORE}")
-    tools.enter_namespace(["failover"] + words)
+    prepare_as_root()
     folder = Path(options["keep"] or tempfile.mkdtemp(prefix="freshet-failover-"))
     folder.mkdir(parents=True, exist_ok=True)
-    real = RealTree(tools, options, folder)
+    real = RealTree(options, folder)
     try:
         found = measure(real, options)
         seeds = range(options["seed"], options["seed"] + options["seeds"])
         with ThreadPoolExecutor(2) as pool:
-            show(found, list(pool.map(lambda seed: simulate(tools.FRESHET, options, folder, seed), seeds)))
+            show(found, list(pool.map(lambda seed: simulate(freshet_program(), options, folder, seed), seeds)))
     finally:
         real.close()
         if not options["keep"]:

@@ -22,6 +22,17 @@ import subprocess
 import sys
 import time
 
+from harness.build import build_product, c_program, freshet_program, other_program
+from harness.media import FFMPEG
+from harness.network import Host
+from harness.options import parse_options
+from harness.processes import Process, on_core
+from harness.report import conditions, print_tables, progress, rounded
+from harness.startup import prepare_as_root
+from harness.systems import GSTREAMER, other_systems
+from harness.testbed import GROUP, PORT, Testbed
+from harness.thresholds import check_thresholds
+
 ARGUMENTS = {"children": "1,4,16,64", "rate": 8.0, "seconds": 4, "repeats": 3, "systems": "", "most": "", "half": "", "json": "", "wire": 0.0}
 SYSTEMS = ["c-sendmmsg", "c-gso", "c-gso-5ms", "freshet", "freshet-5ms", "gstreamer", "ffmpeg", "srt"]
 # The system that decides, and the one it is held against.
@@ -29,17 +40,17 @@ OWN, PLAIN = "freshet", "c-sendmmsg"
 LOAD = None
 
 
-def build(tools):
+def build():
     """Path of tree-load, built."""
     if os.environ.get("TREE_LOAD"):
         return os.environ["TREE_LOAD"]
-    return tools.build_product("tree-load")
+    return build_product("tree-load")
 
 
 class Fanout:
-    def __init__(self, tools, options):
-        self.tools, self.options = tools, options
-        self.relay, self.load = tools.Host(), tools.Host()
+    def __init__(self, options):
+        self.options = options
+        self.relay, self.load = Host(), Host()
         self.relay.link(self.load, "v2", "v3", 1)
         self.load.receive_on("v3", 1)
         self.relay.route("v2")
@@ -58,24 +69,23 @@ class Fanout:
             os.unlink(self.out)
 
     def commands(self, system, children, url):
-        tools = self.tools
-        group = f"{tools.GROUP}:{tools.PORT}"
+        group = f"{GROUP}:{PORT}"
         if system.startswith("freshet"):
-            words = [tools.OTHER if system == "freshet-other" else tools.FRESHET, "relay", url, "--children", str(max(children, 1)), "--quiet"]
+            words = [other_program() if system == "freshet-other" else freshet_program(), "relay", url, "--children", str(max(children, 1)), "--quiet"]
             return [words + (["--batch", "5ms"] if system == "freshet-5ms" else [])]
         if system.startswith("c-"):
             mode, _, rest = system[2:].partition("-")
-            return [[tools.program("relay"), "-m", mode, "-a", rest.removesuffix("ms") or 0, "-g", tools.GROUP, "-i", "10.77.1.1", "-p", tools.PORT, "-d",
+            return [[c_program("relay"), "-m", mode, "-a", rest.removesuffix("ms") or 0, "-g", GROUP, "-i", "10.77.1.1", "-p", PORT, "-d",
                      "10.77.1.2", "-P", 6000, "-n", children, "-s", 1]]
         ports = [6000 + number for number in range(children)]
         if system == "gstreamer":
             clients = ",".join(f"10.77.1.2:{port}" for port in ports)
-            return [tools.GST + ["udpsrc", f"address={tools.GROUP}", f"port={tools.PORT}", "multicast-iface=v2",
+            return [GSTREAMER + ["udpsrc", f"address={GROUP}", f"port={PORT}", "multicast-iface=v2",
                                  "buffer-size=4194304", "!", "multiudpsink", f"clients={clients}", "sync=false", "async=false"]]
         if system == "ffmpeg":
             outputs = "|".join(f"[f=rtp_mpegts]rtp://10.77.1.2:{port}" for port in ports)
-            return [tools.FFMPEG + ["-i", f"rtp://{group}?localaddr=10.77.1.1&buffer_size=4194304", "-map", "0", "-c", "copy",
-                                    "-f", "tee", outputs]]
+            return [FFMPEG + ["-i", f"rtp://{group}?localaddr=10.77.1.1&buffer_size=4194304", "-map", "0", "-c", "copy",
+                              "-f", "tee", outputs]]
         return [["srt-live-transmit", "-q", "-chunk:1456", f"udp://{group}?adapter=10.77.1.1",
                  f"srt://10.77.1.2:{port + 2000}?latency=200"] for port in ports]
 
@@ -98,33 +108,32 @@ class Fanout:
         return None
 
     def run(self, system, children, rate):
-        tools = self.tools
         seconds = self.options["seconds"]
         own = system.startswith("freshet")
         words = [LOAD, "--address", "10.77.1.2", "--children", children, "--rate", rate, "--seconds", seconds]
         if not own:
             # tree-load sends to the group, and its children are ports.
-            words += ["--to", f"{tools.GROUP}:{tools.PORT}", "--interface", "10.77.1.2", "--first-port", 6000]
+            words += ["--to", f"{GROUP}:{PORT}", "--interface", "10.77.1.2", "--first-port", 6000]
             if system in ("ffmpeg", "gstreamer", "srt"):
                 words += ["--media", self.media()]
         parts = []
         try:
             receivers = self.receivers(system, children)
             if receivers:
-                parts.append(tools.Process(self.load, [tools.on_core(1) + one for one in receivers]))
+                parts.append(Process(self.load, [on_core(1) + one for one in receivers]))
                 time.sleep(0.5)
             relay = None
             if not own:
-                relay = tools.Process(self.relay, [tools.on_core(0) + one for one in self.commands(system, children, None)])
+                relay = Process(self.relay, [on_core(0) + one for one in self.commands(system, children, None)])
                 parts.append(relay)
-                tools.heard(self.relay, tools.PORT)
-            load = tools.Process(self.load, [tools.on_core(1) + words], self.out)
+                self.relay.wait_for_udp(PORT)
+            load = Process(self.load, [on_core(1) + words], self.out)
             parts.append(load)
             if own:
                 url = self.line(r"^freshet://\S+$", 20)
                 if not url:
                     return {"out": "no coordinator"}
-                relay = tools.Process(self.relay, [tools.on_core(0) + one for one in self.commands(system, children, url)])
+                relay = Process(self.relay, [on_core(0) + one for one in self.commands(system, children, url)])
                 parts.append(relay)
             figures = self.line(r"^\{.*\}$", 120 + seconds)
             if not figures:
@@ -153,7 +162,7 @@ class Fanout:
 
     def media(self):
         if not self.bench:
-            self.bench = self.tools.Bench()
+            self.bench = Testbed()
             self.bench_path = self.bench.stream("bench-8.ts")
         return self.bench_path
 
@@ -164,7 +173,7 @@ class Fanout:
         for _ in range(7):
             row = self.run(system, children, round(rate, 3))
             share = row.get("share", 0)
-            self.tools.say(f"{system} {children} children at {rate:.2f} Mbit/s: {row}")
+            progress(f"{system} {children} children at {rate:.2f} Mbit/s: {row}")
             if share >= 0.995:
                 low, best = rate, row
             else:
@@ -192,14 +201,10 @@ def watch_wire(fan, systems, results):
         if kept:
             row |= {"p50": kept[len(kept) // 2], "p99": kept[len(kept) * 99 // 100]}
         results.setdefault("wire-1", {})[system] = [row]
-        fan.tools.say(f"wire {system} {rounded(row)}")
+        progress(f"wire {system} {rounded(row)}")
 
 
-def rounded(row):
-    return {key: round(value, 3) if isinstance(value, float) else value for key, value in row.items()}
-
-
-def compare(fan, tools, options, counts, systems, results):
+def compare(fan, options, counts, systems, results):
     for repeat in range(options["repeats"]):
         for count in counts:
             for system in systems:
@@ -208,19 +213,17 @@ def compare(fan, tools, options, counts, systems, results):
                     continue
                 row = fan.run(system, count, options["rate"])
                 results.setdefault(f"fanout-{count}", {}).setdefault(system, []).append(row)
-                tools.say(f"{repeat + 1}/{options['repeats']} {count} children {system} {rounded(row)}")
+                progress(f"{repeat + 1}/{options['repeats']} {count} children {system} {rounded(row)}")
 
 
-def main(tools, words):
+def main(words):
     global LOAD
     given = list(words)
-    options = tools.options_of("fanout", ARGUMENTS, words, __doc__)
-    if options is None:
-        return 0
-    tools.enter_namespace(["fanout"] + given)
-    LOAD = build(tools)
-    fan = Fanout(tools, options)
-    systems = options["systems"].split(",") if options["systems"] else SYSTEMS + tools.OTHER_SYSTEMS
+    options = parse_options("fanout", ARGUMENTS, words, __doc__)
+    prepare_as_root()
+    LOAD = build()
+    fan = Fanout(options)
+    systems = options["systems"].split(",") if options["systems"] else SYSTEMS + other_systems()
     results, most = {}, {}
     if os.cpu_count() > 1:
         # The first core is the relay's alone: who looks at its figures now and then would be in its way.
@@ -228,34 +231,33 @@ def main(tools, words):
     is_whole = not {"--most", "--half", "--children", "--wire"} & set(given)
     try:
         if is_whole or "--children" in given:
-            compare(fan, tools, options, [int(word) for word in options["children"].split(",")], systems, results)
+            compare(fan, options, [int(word) for word in options["children"].split(",")], systems, results)
         if is_whole or options["wire"]:
             watch_wire(fan, systems, results)
         for word in (options["most"] or ("1000" if is_whole else "")).split(","):
             if word:
-                search(fan, tools, int(word), [system for system in systems if system in (OWN, PLAIN)], most, results)
+                search(fan, int(word), [system for system in systems if system in (OWN, PLAIN)], most, results)
         for word in (options["half"] or ("16,64" if is_whole else "")).split(","):
             if word:
-                halve(fan, tools, int(word), most, results)
+                halve(fan, int(word), most, results)
     except KeyboardInterrupt:
-        tools.say("bench: ended early")
+        progress("bench: ended early")
     finally:
         fan.close()
         if fan.bench:
             fan.bench.close()
-    tools.COLUMNS = [("cpu", "CPU-s/Gbit", 3), ("core", "% of the core", 1), ("rss", "MB", 1), ("most", "most Mbit/s", 2),
-                     ("first50", "first child p50 ms", 3), ("first99", "p99 ms", 3), ("p50", "all p50 ms", 3),
-                     ("p99", "p99 ms", 3)]
-    for name, rows in results.items():
-        tools.table(name, rows)
-    missed = tools.judge(results)
+    columns = [("cpu", "CPU-s/Gbit", 3), ("core", "% of the core", 1), ("rss", "MB", 1), ("most", "most Mbit/s", 2),
+               ("first50", "first child p50 ms", 3), ("first99", "p99 ms", 3), ("p50", "all p50 ms", 3),
+               ("p99", "p99 ms", 3)]
+    print_tables(results, columns)
+    missed = check_thresholds(results)
     if options["json"]:
         with open(options["json"], "w") as file:
-            json.dump({"conditions": tools.conditions(options["repeats"]), "results": results, "most": most}, file, indent=1)
+            json.dump({"conditions": conditions(options["repeats"]), "results": results, "most": most}, file, indent=1)
     return 1 if missed else 0
 
 
-def search(fan, tools, children, systems, most, results):
+def search(fan, children, systems, most, results):
     """The highest rate with so many children, system by system."""
     guess = 2400 / children
     for system in systems:
@@ -268,12 +270,12 @@ def search(fan, tools, children, systems, most, results):
         results.setdefault(f"most-{children}", {})[system] = [row]
 
 
-def halve(fan, tools, children, most, results):
+def halve(fan, children, most, results):
     """Delays at half of the plain loop's highest rate."""
     if f"{PLAIN}-{children}" not in most:
-        search(fan, tools, children, [PLAIN], most, results)
+        search(fan, children, [PLAIN], most, results)
     rate = most.get(f"{PLAIN}-{children}", 0) / 2
     for system in (PLAIN, OWN) if rate else ():
         row = fan.run(system, children, round(rate, 3))
         results.setdefault(f"half-{children}", {})[system] = [row]
-        tools.say(f"half load, {children} children at {rate:.1f} Mbit/s, {system}: {rounded(row)}")
+        progress(f"half load, {children} children at {rate:.1f} Mbit/s, {system}: {rounded(row)}")

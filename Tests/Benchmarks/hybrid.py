@@ -10,7 +10,6 @@ stream, with 1 % of the group's packets lost at each viewer. CPU and memory are 
 one of them with --multicast off. Takeover is the longest pause on the island's group when its bridge is killed; all
 hosts are one island then.
 """
-import glob
 import json
 import re
 import statistics
@@ -20,10 +19,13 @@ import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
-from types import ModuleType
 from typing import Any
 
 import tree
+from harness.build import freshet_program
+from harness.options import Options, parse_options
+from harness.processes import poll, thread_seconds
+from harness.startup import prepare_as_root
 
 GROUP, ISLAND = "239.77.9.1", "239.255.9.1"
 # Prints the longest pause between two datagrams of the island's group within three seconds.
@@ -44,12 +46,7 @@ print(max(b - a for a, b in zip(times, times[1:])))
 
 
 def wait_for(what: str, condition: Callable[[], Any]) -> Any:
-    deadline = time.monotonic() + 30
-    while not (found := condition()):
-        if time.monotonic() > deadline:
-            raise SystemExit(f"bench hybrid: waited in vain for {what}")
-        time.sleep(0.1)
-    return found
+    return poll(condition, f"bench hybrid: waited in vain for {what}", timeout=30, interval=0.1)
 
 
 def lines(node: tree.Node) -> list[dict[str, Any]]:
@@ -68,23 +65,22 @@ def set_filter(nodes: list[tree.Node], rule: str, hook: str = "input") -> None:
 
 
 def cpu_seconds(node: tree.Node) -> float:
-    threads = glob.glob(f"/proc/{node.process.pid}/task/*/schedstat")
-    return sum(int(Path(path).read_text().split()[0]) for path in threads) / 1e9
+    return sum(thread_seconds(node.process.pid).values())
 
 
-def measure(tools: ModuleType, options: dict[str, Any], hosts: tree.Tree, folder: str) -> None:
+def measure(options: Options, hosts: tree.Tree, folder: str) -> None:
     source, *viewers, late = hosts.nodes
     seconds, latency = options["seconds"], str(options["latency"])
     for node in hosts.nodes:
         node.host.run("ip", "route", "add", "224.0.0.0/4", "dev", "eth0")
-    source.start([tools.FRESHET, "send", tree.media(tools, options["rate"], 10, folder), "--loop", "--name", "show",
+    source.start([freshet_program(), "send", tree.media(options["rate"], 10, folder), "--loop", "--name", "show",
                   "--listen", f"{source.address}:7400", "--children", "4", "--latency", latency,
                   "--to", f"rtp://{GROUP}:5004", "--island", f"rtp://{ISLAND}:5004"], hosts.path("source"))
     url = wait_for("the join URL", lambda: re.search(r"(freshet://\S+)\n", Path(source.log).read_text()))[1]
 
     def start(node: tree.Node, *words: str) -> None:
         log = hosts.path(str(node.number))
-        command = [tools.FRESHET, "record", url, f"{log}.ts", "--latency", latency, "--stats", f"{log}.stats"]
+        command = [freshet_program(), "record", url, f"{log}.ts", "--latency", latency, "--stats", f"{log}.stats"]
         node.start(command + list(words), log)
 
     def all_on_group() -> bool:
@@ -131,19 +127,16 @@ def measure(tools: ModuleType, options: dict[str, Any], hosts: tree.Tree, folder
     print(f"packets lost by all viewers: {sum(state(node, 'lost') for node in viewers)}")
 
 
-def main(tools: ModuleType, words: list[str]) -> int:
+def main(words: list[str]) -> int:
     defaults = {"nodes": 20, "rate": 2.0, "rtt": 50.0, "latency": 800, "seconds": 10}
-    options = tools.options_of("hybrid", defaults, words, __doc__)
-    if options is None:
-        return 0
+    options = parse_options("hybrid", defaults, words, __doc__)
     if options["nodes"] < 3:
         raise SystemExit("bench hybrid: --nodes must be 3 or more: a bridge, a standby and a viewer without children")
-    tools.enter_namespace(["hybrid", *words])
-    tools.build()
+    prepare_as_root()
     with tempfile.TemporaryDirectory() as folder:
-        hosts = tree.Tree(tools, {**options, "nodes": options["nodes"] + 1, "seed": 1, "loss": 0}, folder)
+        hosts = tree.Tree({**options, "nodes": options["nodes"] + 1, "seed": 1, "loss": 0}, folder)
         try:
-            measure(tools, options, hosts, folder)
+            measure(options, hosts, folder)
         finally:
             hosts.close()
     return 0

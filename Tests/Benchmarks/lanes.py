@@ -4,6 +4,10 @@ import os
 import signal
 import time
 
+from harness.build import c_program, freshet_program
+from harness.network import Host
+from harness.processes import Process
+
 IN_PORT, OUT_PORT, FAR_PORT = 5000, 6000, 7000
 NEAR, FAR = "10.7.0.1", "10.7.0.2"
 
@@ -14,19 +18,14 @@ def last_figures(path):
         return json.loads(file.read().strip().splitlines()[-1])
 
 
-class Home:
-    """This process's own network."""
-    enter = []
-
-
 class Lane:
-    """Two hosts, or more, on one emulated switch; `tools` is scripts/bench."""
+    """Two hosts, or more, on one emulated switch."""
 
-    def __init__(self, tools, work, name, hosts=2):
-        self.tools, self.name = tools, name
+    def __init__(self, work, name, hosts=2):
+        self.name = name
         self.folder = os.path.join(work, name)
         os.makedirs(self.folder)
-        self.hosts = [tools.Host() for _ in range(hosts)]
+        self.hosts = [Host() for _ in range(hosts)]
         self.emulator, self.running = None, []
 
     def file(self, name):
@@ -42,8 +41,8 @@ class Lane:
             if os.path.exists(self.file(name)):
                 os.unlink(self.file(name))
         said = self.file("said")
-        command = [self.tools.FRESHET, "emulate", self.file("link.json5"), "--stats", self.file("figures")]
-        self.emulator = self.tools.Process(Home, [["sh", "-c", 'exec "$@" 2>' + said, "emulate", *command]])
+        command = [freshet_program(), "emulate", self.file("link.json5"), "--stats", self.file("figures")]
+        self.emulator = Process(None, [["sh", "-c", 'exec "$@" 2>' + said, "emulate", *command]])
         for _ in range(500):
             if os.path.exists(said) and "emulating" in open(said).read():
                 break
@@ -58,17 +57,17 @@ class Lane:
     def start(self, host, commands, output=None):
         """Programs on a host; they are first in the queue for the processors where that is allowed."""
         first = ["nice", "-n", "-15"] if os.geteuid() == 0 and os.environ.get("FRESHET_BENCH_NICE", "1") == "1" else []
-        process = self.tools.Process(self.hosts[host], [first + [str(word) for word in words] for words in commands],
-                                     self.file(output) if output else None)
+        process = Process(self.hosts[host], [first + [str(word) for word in words] for words in commands],
+                          self.file(output) if output else None)
         self.running.append(process)
         return process
 
     def account(self, host=1, output="account.json", group=None):
         joined = ["-g", group, "-i", f"10.7.0.{host + 1}"] if group else []
-        return self.start(host, [[self.tools.program("account"), "-p", OUT_PORT, *joined]], output)
+        return self.start(host, [[c_program("account"), "-p", OUT_PORT, *joined]], output)
 
     def stamp(self, to, port, rate, count, warm=2, cool=1.5, rtp=False):
-        words = [self.tools.program("stamp"), "-d", to, "-p", port, "-b", rate, "-n", count, "-w", warm, "-c", cool]
+        words = [c_program("stamp"), "-d", to, "-p", port, "-b", rate, "-n", count, "-w", warm, "-c", cool]
         return self.start(0, [words + (["-r"] if rtp else [])], "stamp.json")
 
     def figures(self):

@@ -5,29 +5,23 @@
 
 The channels are on demand, and three have failed. The time runs from the navigation until those three are on the screen.
 """
-import ctypes
-import os
 import statistics
-import sys
 import time
-from types import ModuleType
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "System", "Browser"))
-from dashboard import BROKEN, URL, Dashboard, set_up_network  # noqa: E402
+from dashboard import BROKEN, URL, Dashboard, set_up_network
+from harness.build import freshet_program
+from harness.network import unshare_network
+from harness.options import parse_options
+from harness.startup import prepare_as_root
 
-CLONE_NEWNET = 0x40000000
 
-
-def main(tools: ModuleType, words: list[str]) -> int:
-    options = tools.options_of("overview", {"repeats": 5}, words, __doc__)
-    if options is None:
-        return 0
-    tools.enter_namespace(["overview"] + words)
-    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET):
-        raise OSError(ctypes.get_errno(), "unshare")
+def main(words: list[str]) -> int:
+    options = parse_options("overview", {"repeats": 5}, words, __doc__)
+    prepare_as_root()
+    unshare_network()
     set_up_network()
     times = []
-    with Dashboard(tools.FRESHET) as page:
+    with Dashboard(freshet_program()) as page:
         page.start()
         page.connect().close()
         for _ in range(options["repeats"]):

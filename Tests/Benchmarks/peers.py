@@ -10,19 +10,17 @@ a light page with children ends every 10 s, in turn closed and frozen, and a new
 
 Exit status 1 below 95 % from peers, above 20 ms a level or 1 s to the screen, and at a stall.
 """
-import os
-import signal
 import statistics
-import sys
 import time
 from functools import partial
-from types import ModuleType
 from typing import Any
 
-from browser import HEIGHT, WIDTH, Encoder, spread
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "System", "Browser"))
-from company import GATEWAY, Company, Page  # noqa: E402
+from company import GATEWAY, Company, Page
+from harness.build import freshet_program
+from harness.encoder import HEIGHT, WIDTH, Encoder
+from harness.options import Options, parse_options
+from harness.report import describe_delays
+from harness.startup import prepare_isolated
 
 # The page's own modules without its player. Each notes how long after the gateway's time its chunks come.
 LIGHT = """import("/assets/delivery.js").then(({ Delivery }) => {
@@ -60,11 +58,11 @@ def report(company: Company, name: str, pages: list[Page], encoder: Encoder, bef
     frames = [frame for page in pages for frame in page.evaluate("probe.frames.splice(0)")]
     delays = [shown - encoder.entries[number] for number, shown in frames]
     stalls = sum(len(page.evaluate("probe.stalls.splice(0)")) for page in pages)
-    print(f"{name}: {share:.1f} % from peers; to the screen: {spread(delays)}; {stalls} stalls", flush=True)
+    print(f"{name}: {share:.1f} % from peers; to the screen: {describe_delays(delays)}; {stalls} stalls", flush=True)
     return share < 95 or statistics.median(delays) > 1000 or stalls > 0
 
 
-def measure(company: Company, encoder: Encoder, options: dict[str, Any]) -> bool:
+def measure(company: Company, encoder: Encoder, options: Options) -> bool:
     # The oldest pages, which will end, have a window each.
     victim_count = int(options["seconds"]) // 20
     places = [0] * victim_count + [index % LIGHTS_PER_WINDOW for index in range(options["light"] - victim_count)]
@@ -89,7 +87,7 @@ def measure(company: Company, encoder: Encoder, options: dict[str, Any]) -> bool
     for number, (window, place) in lights.items():
         levels.setdefault(depth(positions, number), []).extend(window.evaluate(f"light[{place}].delays.slice(-1000)"))
     for level, delays in sorted(levels.items()):
-        print(f"  level {level}: {spread(delays)} after the gateway")
+        print(f"  level {level}: {describe_delays(delays)} after the gateway")
     step = (statistics.median(levels[max(levels)]) - statistics.median(levels[min(levels)])) / max(len(levels) - 1, 1)
     print(f"  {step:.1f} ms a level; the pages that play are at {[depth(positions, page.id) for page in pages]}")
     before = totals(company)
@@ -101,17 +99,11 @@ def measure(company: Company, encoder: Encoder, options: dict[str, Any]) -> bool
     return report(company, "parents fail", pages, encoder, before) or is_missed or step > 20
 
 
-def main(tools: ModuleType, words: list[str]) -> int:
+def main(words: list[str]) -> int:
     defaults = {"pages": 3, "light": 50, "seconds": 120.0, "rate": 8, "kilobits": 200, "sound": "off"}
-    options = tools.options_of("peers", defaults, words, __doc__)
-    if options is None:
-        return 0
-    tools.build()
-    if "FRESHET_BENCH_NETWORK" not in os.environ:
-        variables = os.environ | {"FRESHET_BENCH_NETWORK": "1", "FRESHET_PROGRAM": tools.FRESHET}
-        os.execvpe("unshare", ["unshare", "-Urnm", sys.executable, sys.argv[0], "peers", *words], variables)
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    with Company(tools.FRESHET, 1) as company:
+    options = parse_options("peers", defaults, words, __doc__)
+    prepare_isolated(private_mounts=True)
+    with Company(freshet_program(), 1) as company:
         channel = {"source": "publish", "publish-key": "bench-key", "peers": True}
         company.serve({"publish": {"rtmp": 1935}, "channels": {"show": channel}})
         encoder = Encoder("rtmp", options["kilobits"], options["rate"], options["sound"] == "on")

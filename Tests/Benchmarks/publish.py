@@ -14,16 +14,21 @@ publisher, delivers less than 95 %, or has a median delay of 100 ms.
 """
 import json
 import os
-import shutil
 import signal
 import statistics
 import subprocess
 import sys
 import tempfile
-from types import ModuleType
 from typing import Any
 
 import publishers
+from harness.build import freshet_program, mediamtx_program
+from harness.media import FFMPEG
+from harness.network import Host
+from harness.options import parse_options
+from harness.processes import Process, on_core
+from harness.report import describe_delays
+from harness.startup import prepare_as_root
 from publishers import HOST, HTTP_PORT, KEY, RTMP_PORT, SRT_PORT
 
 Plan = dict[str, Any]
@@ -38,26 +43,26 @@ def settings(system: str, count: int) -> dict[str, object]:
             "channels": {f"c{index}": {"source": "publish", "publish-key": KEY} for index in range(count)}}
 
 
-def make_media(tools: ModuleType, folder: str, seconds: float) -> dict[str, str]:
+def make_media(folder: str, seconds: float) -> dict[str, str]:
     """The same H.264 and AAC for each protocol. Noise fills the bit rate, and makes the frames' last bytes differ."""
     flv, ts = os.path.join(folder, "media.flv"), os.path.join(folder, "media.ts")
-    subprocess.run(tools.FFMPEG + [
+    subprocess.run(FFMPEG + [
         "-f", "lavfi", "-i", "testsrc2=s=320x180:r=25,noise=alls=30:allf=t", "-f", "lavfi", "-i", "sine=r=48000",
         "-t", str(seconds), "-c:v", "libx264", "-preset", "ultrafast", "-tune", "zerolatency", "-g", "50",
         "-b:v", "936k", "-maxrate", "936k", "-bufsize", "300k", "-c:a", "aac", "-b:a", "64k", flv], check=True)
-    subprocess.run(tools.FFMPEG + ["-i", flv, "-c", "copy", ts], check=True)
+    subprocess.run(FFMPEG + ["-i", flv, "-c", "copy", ts], check=True)
     return {"rtmp": flv, "srt": ts}
 
 
-def measure(tools: ModuleType, command: list[str], plan: Plan) -> Plan:
+def measure(command: list[str], plan: Plan) -> Plan:
     path = os.path.join(os.path.dirname(plan["media"]), "settings.yml")
     with open(path, "w") as file:
         json.dump(settings(plan["system"], plan["count"]), file)
-    host = tools.Host()
-    server = tools.Process(host, [tools.on_core(0) + command + [path]])
+    host = Host()
+    server = Process(host, [on_core(0) + command + [path]])
     try:
-        tools.heard(host, SRT_PORT)
-        load = host.enter + tools.on_core(1) + [sys.executable, publishers.__file__, json.dumps(plan)]
+        host.wait_for_udp(SRT_PORT)
+        load = host.enter + on_core(1) + [sys.executable, publishers.__file__, json.dumps(plan)]
         result = json.loads(subprocess.run(load, stdout=subprocess.PIPE, check=True).stdout)
     finally:
         server.stop(signal.SIGTERM)
@@ -70,11 +75,11 @@ def measure(tools: ModuleType, command: list[str], plan: Plan) -> Plan:
             "delivered": result["bytes"] / offered, "delays": sorted(1000 * delay for delay in result["delays"])}
 
 
-def compare(tools: ModuleType, commands: dict[str, list[str]], plan: Plan) -> tuple[list[str], bool]:
+def compare(commands: dict[str, list[str]], plan: Plan) -> tuple[list[str], bool]:
     """Prints the rows of one protocol. Returns its conclusions, and whether a target is missed."""
     rows, lines = {}, []
     for system, command in commands.items():
-        one, row = (measure(tools, command, plan | {"system": system, "count": count}) for count in (1, plan["count"]))
+        one, row = (measure(command, plan | {"system": system, "count": count}) for count in (1, plan["count"]))
         rows[system] = row | {"each": (row["memory"] - one["memory"]) / (plan["count"] - 1), "delays": one["delays"]}
         print(f"| {plan['protocol']} | {system} | {row['cpu']:.1%} | {row['memory']:.0f} | {rows[system]['each']:.2f} | "
               f"{row['delivered']:.0%} |", flush=True)
@@ -88,30 +93,27 @@ def compare(tools: ModuleType, commands: dict[str, list[str]], plan: Plan) -> tu
         delays = own["delays"]
         if not delays:
             return [*lines, "rtmp: no frame reached stream.ts"], True
-        lines.append(f"rtmp: delay to stream.ts over {len(delays)} frames: median {statistics.median(delays):.0f} ms, "
-                     f"95th percentile {delays[len(delays) * 95 // 100]:.0f} ms, most {delays[-1]:.0f} ms")
+        lines.append(f"rtmp: delay to stream.ts over {len(delays)} frames: {describe_delays(delays)}")
         is_missed |= statistics.median(delays) >= 100
     return lines, is_missed
 
 
-def main(tools: ModuleType, words: list[str]) -> int:
+def main(words: list[str]) -> int:
     defaults = {"publishers": 50, "seconds": 10.0, "warm": 12.0, "protocols": "rtmp,srt"}
-    options = tools.options_of("publish", defaults, words, __doc__)
-    if options is None:
-        return 0
+    options = parse_options("publish", defaults, words, __doc__)
     protocols = options["protocols"].split(",")
     if options["publishers"] < 2 or options["warm"] < 4 or options["seconds"] < 1 or not set(protocols) <= {"rtmp", "srt"}:
         raise SystemExit("bench publish: the least is --publishers 2 --warm 4 --seconds 1; the protocols are rtmp and srt")
-    tools.enter_namespace(["publish"] + words)
-    commands = {"freshet": [tools.FRESHET, "serve"]}
-    if mediamtx := os.environ.get("MEDIAMTX") or shutil.which("mediamtx"):
+    prepare_as_root()
+    commands = {"freshet": [freshet_program(), "serve"]}
+    if mediamtx := mediamtx_program():
         commands["mediamtx"] = [mediamtx]
     plan = {"count": options["publishers"], "warm": options["warm"], "seconds": options["seconds"],
             "duration": options["warm"] + options["seconds"] + 1}
     print("| protocol | system | CPU | peak MB | MB a publisher | delivered |\n" + "|---" * 6 + "|")
     with tempfile.TemporaryDirectory() as folder:
-        media = make_media(tools, folder, plan["duration"])
+        media = make_media(folder, plan["duration"])
         plan["ts"] = media["srt"]
-        results = [compare(tools, commands, plan | {"protocol": name, "media": media[name]}) for name in protocols]
+        results = [compare(commands, plan | {"protocol": name, "media": media[name]}) for name in protocols]
     print("", *(line for lines, _ in results for line in lines), sep="\n")
     return int(any(is_missed for _, is_missed in results))

@@ -8,26 +8,31 @@ viewer is in the tree and one on multicast. A slow link has 1.2 Mbit/s, and the 
 
 Exit status 1 above 3 s down, 20 s up, 1 s of frozen picture, two switches on the steady link, or 1.1 times ffmpeg's CPU.
 """
+import functools
 import os
 import re
 import runpy
 import signal
 import statistics
-import subprocess
-import sys
 import time
 from itertools import pairwise
-from types import ModuleType
 from typing import Any
 
-BROWSER = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "System", "Browser")
-sys.path.insert(0, BROWSER)
-from company import Company, shell  # noqa: E402
+from company import Company, shell
+from harness.build import ROOT, freshet_program
+from harness.options import Options, parse_options
+from harness.processes import run_measured
+from harness.startup import prepare_isolated
 
-CASES = runpy.run_path(os.path.join(BROWSER, "renditions.py"))
 LADDER = {540: 2000, 360: 600}
 RENDITIONS = ",".join(f"{height}p:{rate}k" for height, rate in LADDER.items())
 LINKS = ("up1", "port2")
+
+
+@functools.cache
+def system_test() -> dict[str, Any]:
+    """The definitions of the system test of renditions. It has this module's name, so it cannot be imported."""
+    return runpy.run_path(os.path.join(ROOT, "Tests", "System", "Browser", "renditions.py"))
 
 
 def make_clip(folder: str) -> str:
@@ -40,11 +45,8 @@ def make_clip(folder: str) -> str:
 
 def cost(words: list[str]) -> tuple[float, float]:
     """CPU-seconds a second, and peak memory in MB, of a process that runs for 20 s."""
-    process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    _, status, usage = os.wait4(process.pid, 0)
-    if status != 0:
-        raise SystemExit(f"bench renditions: {words[0]} failed")
-    return (usage.ru_utime + usage.ru_stime) / 20, usage.ru_maxrss / 1024
+    cpu, memory = run_measured("renditions", words)
+    return cpu / 20, memory
 
 
 def compare(program: str, clip: str) -> bool:
@@ -64,7 +66,7 @@ def compare(program: str, clip: str) -> bool:
 def times_until(company: Company, viewers: list[Any], rate: str | None, is_done: Any) -> list[float]:
     """Sets the links to `rate`, and returns the seconds until the rendition of each viewer `is_done`."""
     for link in LINKS:
-        CASES["limit"](link, rate)
+        system_test()["limit"](link, rate)
     start, ends = time.monotonic(), dict[int, float]()
 
     def look() -> bool:
@@ -77,12 +79,12 @@ def times_until(company: Company, viewers: list[Any], rate: str | None, is_done:
     return [ends[index] for index in range(len(viewers))]
 
 
-def switches(company: Company, clip: str, options: dict[str, Any]) -> bool:
+def switches(company: Company, clip: str, options: Options) -> bool:
     company.start(["send", clip, "--loop", "--name", "show", "--listen", "10.0.0.1:7400", "--renditions", RENDITIONS,
                    "--to", "rtp://239.77.1.1:5004?interface=switch"])
     company.wait("the join URL", lambda: "join with" in company.log())
     url = re.findall(r"join with (\S+)", company.log())[0]
-    viewers = [CASES["Viewer"](company, host, "watch", url, "--no-forward") for host in ("a1", "m2")]
+    viewers = [system_test()["Viewer"](company, host, "watch", url, "--no-forward") for host in ("a1", "m2")]
     down, up = list[list[float]](), list[list[float]]()
     for _ in range(options["rounds"]):
         # A step up that has lasted a minute has no penalty.
@@ -102,7 +104,7 @@ def switches(company: Company, clip: str, options: dict[str, Any]) -> bool:
     for index, viewer in enumerate(viewers):
         viewer.process.send_signal(signal.SIGINT)
         viewer.process.wait(30)
-        gaps = [(b[1] - a[1], (b[0] - a[0]) / 90000 - 0.04) for a, b in pairwise(CASES["frames"](viewer.path))]
+        gaps = [(b[1] - a[1], (b[0] - a[0]) / 90000 - 0.04) for a, b in pairwise(system_test()["frames"](viewer.path))]
         figures = {"down": ([each[index] for each in down], 3), "up to the source": ([each[index] for each in up], 20),
                    "frozen down": ([gap for step, gap in gaps if step < 0], 1.01),
                    "frozen up": ([gap for step, gap in gaps if step > 0], 0.01)}
@@ -114,18 +116,12 @@ def switches(company: Company, clip: str, options: dict[str, Any]) -> bool:
     return is_missed
 
 
-def main(tools: ModuleType, words: list[str]) -> int:
-    options = tools.options_of("renditions", {"rounds": 3, "steady": 600.0}, words, __doc__)
-    if options is None:
-        return 0
-    tools.build()
-    if "FRESHET_BENCH_NETWORK" not in os.environ:
-        variables = os.environ | {"FRESHET_BENCH_NETWORK": "1", "FRESHET_PROGRAM": tools.FRESHET}
-        os.execvpe("unshare", ["unshare", "-Urnm", sys.executable, sys.argv[0], "renditions", *words], variables)
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    with Company(tools.FRESHET, 1) as company:
-        shell(CASES["SWITCH"] + "ip route add 239.77.2.0/24 dev switch")
+def main(words: list[str]) -> int:
+    options = parse_options("renditions", {"rounds": 3, "steady": 600.0}, words, __doc__)
+    prepare_isolated(private_mounts=True)
+    with Company(freshet_program(), 1) as company:
+        shell(system_test()["SWITCH"] + "ip route add 239.77.2.0/24 dev switch")
         os.environ["XDG_STATE_HOME"] = company.folder
         clip = make_clip(company.folder)
-        is_missed = compare(tools.FRESHET, clip) | switches(company, clip, options)
+        is_missed = compare(freshet_program(), clip) | switches(company, clip, options)
     return int(is_missed)

@@ -29,6 +29,9 @@ import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from harness.build import freshet_program
+from harness.report import conditions, package_version, print_conditions, progress
+from harness.startup import prepare_as_root
 from lanes import FAR, FAR_PORT, IN_PORT, OUT_PORT, Lane
 from standstills import Standstills
 
@@ -52,15 +55,15 @@ def srt(latency, sent="", received=""):
             SRT + [f"srt://:{FAR_PORT}?mode=listener&latency={latency}{received}", f"udp://127.0.0.1:{OUT_PORT}"])
 
 
-def freshet(tools, latency):
-    return ([tools.FRESHET, "relay", f"udp://127.0.0.1:{IN_PORT}", "--to", f"rist://{FAR}:{FAR_PORT}?latency={latency}"],
-            [tools.FRESHET, "watch", f"rist://@0.0.0.0:{FAR_PORT}?latency={latency}", "--latency", str(latency), "--out",
+def freshet(latency):
+    return ([freshet_program(), "relay", f"udp://127.0.0.1:{IN_PORT}", "--to", f"rist://{FAR}:{FAR_PORT}?latency={latency}"],
+            [freshet_program(), "watch", f"rist://@0.0.0.0:{FAR_PORT}?latency={latency}", "--latency", str(latency), "--out",
              f"udp://127.0.0.1:{OUT_PORT}"])
 
 
-def commands(system, latency, tools):
+def commands(system, latency):
     """Sender and receiver of a system; None for a stream without repair."""
-    return {"freshet": lambda: freshet(tools, latency), LONG: lambda: freshet(tools, latency),
+    return {"freshet": lambda: freshet(latency), LONG: lambda: freshet(latency),
             "srt": lambda: srt(latency),
             "srt-fec": lambda: srt(latency, "&packetfilter=" + FEC, "&packetfilter=fec"),
             "rist-simple": lambda: rist("0", latency),
@@ -94,7 +97,7 @@ class Point:
             lossy += f" burst-time={round(burst * 1316 * 8 / chosen['rate'])}us"
         way = f"delay={self.rtt / 2:g}"
         lane.up([(f"{way} {lossy}", ""), (way if chosen["one-way"] else f"{way} {lossy}", "")], chosen["seed"])
-        self.pair = commands(system, self.latency, lane.tools)
+        self.pair = commands(system, self.latency)
         self.counter = lane.account()
         self.parts = [lane.start(1, [self.pair[1]])] if self.pair else []
 
@@ -152,7 +155,7 @@ class Point:
         return {"apart": lost, "apart of": round((ended - began - beside) / self.seconds(1))}
 
 
-def measure(tools, lanes, points, chosen, standstills):
+def measure(lanes, points, chosen, standstills):
     results = {}
     for number, point in enumerate(points):
         systems = chosen["systems"]
@@ -161,7 +164,7 @@ def measure(tools, lanes, points, chosen, standstills):
             for system, row in undisturbed(lanes, batch, point, chosen, standstills).items():
                 results.setdefault(name(point), {})[system] = row
                 shown = {key: round(value, 4) if isinstance(value, float) else value for key, value in row.items()}
-                tools.say(f"{number + 1}/{len(points)} {name(point)}: {system} {shown}")
+                progress(f"{number + 1}/{len(points)} {name(point)}: {system} {shown}")
     return results
 
 
@@ -201,7 +204,7 @@ def together(lanes, batch, point, chosen, standstills):
         return dict(zip(batch, pool.map(Point.finish, runs)))
 
 
-def paths(tools, lane, chosen):
+def paths(lane, chosen):
     """One stream over two paths of 10 and 30 ms that are cut in turns; every counted packet must be there."""
     cuts = "cut-every=300ms cut-for=100ms cut-apart=150ms cut-among=paths"
     count = chosen["count"]
@@ -211,10 +214,10 @@ def paths(tools, lane, chosen):
     lane.up([(f"delay=10 {cuts}", ""), (f"delay=30 {cuts}", ""), ("", ""), ("", "")], chosen["seed"], 2)
     counter = lane.account()
     urls = ",".join(f"rtp://10.7.{segment}.2:{FAR_PORT}" for segment in range(2))
-    lane.start(1, [[tools.FRESHET, "watch", urls, "--latency", "60", "--repair", "off", "--fec", "off", "--out",
+    lane.start(1, [[freshet_program(), "watch", urls, "--latency", "60", "--repair", "off", "--fec", "off", "--out",
                     f"udp://127.0.0.1:{OUT_PORT}?control=off"]])
     time.sleep(1)
-    lane.start(0, [[tools.FRESHET, "relay", f"udp://127.0.0.1:{IN_PORT}?control=off", "--to", urls]])
+    lane.start(0, [[freshet_program(), "relay", f"udp://127.0.0.1:{IN_PORT}?control=off", "--to", urls]])
     time.sleep(1)
     source = lane.stamp("127.0.0.1", IN_PORT, chosen["rate"], count)
     source.wait(count * 1316 * 8 / chosen["rate"] / 1e6 + 60)
@@ -286,21 +289,21 @@ def options(words):
     return chosen
 
 
-def main(tools, words):
+def main(words):
     chosen = options(words)
-    tools.enter_namespace(["repair"] + words)
-    about = tools.conditions(1)
+    prepare_as_root()
+    about = conditions(1)
     for package in ("srt-tools", "rist-tools"):
-        about[package] = tools.version(package)
+        about[package] = package_version(package)
     work = tempfile.mkdtemp(prefix="freshet-repair-")
     lanes, standstills = [], None
     try:
         if chosen["paths"]:
-            lanes = [Lane(tools, work, "paths")]
-            return paths(tools, lanes[0], chosen)
-        lanes = [Lane(tools, work, f"lane{number}") for number in range(min(chosen["lanes"], len(chosen["systems"])))]
+            lanes = [Lane(work, "paths")]
+            return paths(lanes[0], chosen)
+        lanes = [Lane(work, f"lane{number}") for number in range(min(chosen["lanes"], len(chosen["systems"])))]
         standstills = Standstills()
-        results = measure(tools, lanes, chosen["points"], chosen, standstills)
+        results = measure(lanes, chosen["points"], chosen, standstills)
     finally:
         if standstills:
             standstills.close()
@@ -310,7 +313,7 @@ def main(tools, words):
     about.update(seed=chosen["seed"], megabits=chosen["rate"], datagrams=chosen["count"])
     if chosen["long"]:
         about["long"] = f"{chosen['long']} datagrams at {chosen['long-rate']:g} Mbit/s, alone"
-    tools.show_conditions(about)
+    print_conditions(about)
     show(results)
     if chosen["json"]:
         with open(chosen["json"], "w") as file:

@@ -18,9 +18,7 @@ the kernel.
 import itertools
 import json
 import os
-import resource
 import selectors
-import shutil
 import signal
 import socket
 import struct
@@ -31,7 +29,13 @@ import threading
 import time
 import urllib.parse
 import urllib.request
-from types import ModuleType
+
+from harness.build import freshet_program, mediamtx_program
+from harness.media import FFMPEG
+from harness.network import Host
+from harness.options import parse_options
+from harness.processes import Process, on_core, raise_file_limit
+from harness.startup import prepare_as_root
 
 SYSTEMS = ["serve", "watch", "serve-hls", "mediamtx-hls"]
 PORT, HTTP_PORT = 5004, 8000
@@ -156,23 +160,23 @@ def ticks(pids: list[int]) -> tuple[int, int]:
     return user, system
 
 
-def measure(tools: ModuleType, system: str, servers: list[Words], urls: Words, sources: list[Words], rate: float,
+def measure(system: str, servers: list[Words], urls: Words, sources: list[Words], rate: float,
             seconds: float) -> dict[str, float]:
-    host = tools.Host()
+    host = Host()
     host.run("ip", "link", "add", "v0", "type", "veth", "peer", "name", "v1")
     for words in (["addr", "add", "10.77.1.1/24", "dev", "v0"], ["link", "set", "v0", "up"], ["link", "set", "v1", "up"]):
         host.run("ip", *words)
     host.route("v0")
-    own = tools.on_core(1) + [sys.executable, os.path.realpath(__file__)]
-    server = tools.Process(host, [tools.on_core(0) + words for words in servers])
-    tools.heard(host, group(len(urls) - 1)[1])
-    source = tools.Process(host, [tools.on_core(1) + words for words in sources])
+    own = on_core(1) + [sys.executable, os.path.realpath(__file__)]
+    server = Process(host, [on_core(0) + words for words in servers])
+    host.wait_for_udp(group(len(urls) - 1)[1])
+    source = Process(host, [on_core(1) + words for words in sources])
     try:
         if system == "watch":
             # It answers 503 until its stream has begun.
             time.sleep(2)
         clients = subprocess.Popen(host.enter + own + ["play", str(seconds)] + urls, stdout=subprocess.PIPE)
-        pids = [part.pid for part in server.parts]
+        pids = [child.pid for child in server.children]
         time.sleep(WARM_SECONDS)
         start, before = time.monotonic(), ticks(pids)
         descriptors = sum(len(os.listdir(f"/proc/{pid}/fd")) for pid in pids)
@@ -189,14 +193,12 @@ def measure(tools: ModuleType, system: str, servers: list[Words], urls: Words, s
             "descriptors": descriptors / len(urls) - 1}
 
 
-def main(tools: ModuleType, words: Words) -> int:
+def main(words: Words) -> int:
     defaults = {"channels": "10,100,1000", "seconds": 6.0, "systems": "", "sources": "plain", "rate": 8.0}
-    options = tools.options_of("serve", defaults, words, __doc__)
-    if options is None:
-        return 0
-    tools.enter_namespace(["serve"] + words)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    mediamtx = os.environ.get("MEDIAMTX") or shutil.which("mediamtx") or ""
+    options = parse_options("serve", defaults, words, __doc__)
+    prepare_as_root()
+    raise_file_limit()
+    mediamtx = mediamtx_program()
     missed = False
     print("| channels | Mbit/s each | source | system | CPU-s/Gbit | in the kernel | peak MB | descriptors | delivered |")
     print("|---" * 9 + "|")
@@ -204,16 +206,16 @@ def main(tools: ModuleType, words: Words) -> int:
         rate, rows = min(options["rate"], max(0.5, 200 / count)), {}
         with tempfile.TemporaryDirectory() as folder:
             media, video = os.path.join(folder, "media.ts"), str(int(rate * 1e6 - max(rate * 1e5, 1e5)))
-            subprocess.run(tools.FFMPEG + [
+            subprocess.run(FFMPEG + [
                 "-f", "lavfi", "-i", "testsrc2=s=320x180:r=25", "-t", str(options["seconds"] + 12), "-c:v", "libx264",
                 "-preset", "ultrafast", "-g", "25", "-b:v", video, "-maxrate", video, "-bufsize", video, "-nal-hrd", "cbr",
                 "-muxrate", str(int(rate * 1e6)), media], check=True)
             for system in options["systems"].split(",") if options["systems"] else SYSTEMS[:4 if count <= 10 else 1]:
                 if system == "mediamtx-hls" and not mediamtx:
                     continue
-                servers, urls = commands(tools.FRESHET, mediamtx, system, count, folder)
-                sources = source_commands(tools.FRESHET, source, system, media, count, rate)
-                row = rows[system] = measure(tools, system, servers, urls, sources, rate, options["seconds"])
+                servers, urls = commands(freshet_program(), mediamtx, system, count, folder)
+                sources = source_commands(freshet_program(), source, system, media, count, rate)
+                row = rows[system] = measure(system, servers, urls, sources, rate, options["seconds"])
                 print(f"| {count} | {rate:g} | {source} | {system} | {row['cpu']:.2f} | {row['kernel']:.0%} | "
                       f"{row['memory']:.0f} | {row['descriptors']:.1f} | {row['delivered']:.0%} |", flush=True)
         if own := rows.get("serve"):

@@ -7,7 +7,6 @@ The first time runs from the publisher's first keyframe on its RTMP connection u
 from SIGHUP to the line in the log, when one channel gets another destination. With FRESHET_OTHER, two builds take turns.
 """
 import contextlib
-import ctypes
 import json
 import os
 import select
@@ -18,9 +17,13 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
-from types import ModuleType
 
-CLONE_NEWNET = 0x40000000
+from harness.build import freshet_program, other_program
+from harness.media import FFMPEG
+from harness.network import unshare_network
+from harness.options import parse_options
+from harness.startup import prepare_as_root
+
 # x264 writes this into its first keyframe alone.
 MARK = b"x264 - "
 TIMEOUT = 60
@@ -51,7 +54,7 @@ def running(command: list[str], log_path: str) -> Iterator[subprocess.Popen[byte
             process.kill()
 
 
-def time_to_air(tools: ModuleType, program: str) -> float:
+def time_to_air(program: str) -> float:
     """Passes the publisher's bytes on to the service, to see when the keyframe is among them."""
     write_service({"a": {"source": "publish", "publish-key": "k", "backup": "slate.mp4"}})
     with contextlib.ExitStack() as stack:
@@ -62,7 +65,7 @@ def time_to_air(tools: ModuleType, program: str) -> float:
         listener = stack.enter_context(socket.create_server(("127.0.0.1", 1936)))
         listener.settimeout(TIMEOUT)
         words = "-re -i talk.mp4 -c copy -f flv rtmp://127.0.0.1:1936/a/k".split()
-        stack.enter_context(running(tools.FFMPEG + words, os.devnull))
+        stack.enter_context(running(FFMPEG + words, os.devnull))
         publisher = stack.enter_context(listener.accept()[0])
         seen: dict[socket.socket, float] = {}
         deadline = time.monotonic() + TIMEOUT
@@ -94,19 +97,16 @@ def reload_time(program: str) -> float:
         return time.monotonic() - began
 
 
-def main(tools: ModuleType, words: list[str]) -> int:
-    options = tools.options_of("show", {"repeats": 5}, words, __doc__)
-    if options is None:
-        return 0
-    tools.enter_namespace(["show"] + words)
-    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET):
-        raise OSError(ctypes.get_errno(), "unshare")
+def main(words: list[str]) -> int:
+    options = parse_options("show", {"repeats": 5}, words, __doc__)
+    prepare_as_root()
+    unshare_network()
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    programs = [os.path.abspath(path) for path in (tools.FRESHET, tools.OTHER) if path]
+    programs = [os.path.abspath(path) for path in (freshet_program(), other_program()) if path]
     with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
         media = "-f lavfi -i testsrc2=d=4 -f lavfi -i sine=d=4 talk.mp4 -an -bsf:v filter_units=remove_types=6 slate.mp4"
-        subprocess.run(tools.FFMPEG + media.split(), check=True)
-        to_air = statistics.median(time_to_air(tools, programs[0]) for _ in range(options["repeats"]))
+        subprocess.run(FFMPEG + media.split(), check=True)
+        to_air = statistics.median(time_to_air(programs[0]) for _ in range(options["repeats"]))
         reloads = [[reload_time(program) for program in programs] for _ in range(options["repeats"])]
     print(f"first keyframe to air: {to_air:.2f} s (median)")
     for index, program in enumerate(programs):

@@ -12,7 +12,12 @@ import statistics
 import subprocess
 import tempfile
 import time
-from types import ModuleType
+
+from harness.build import freshet_program
+from harness.media import FFMPEG
+from harness.options import parse_options
+from harness.processes import run_measured
+from harness.startup import prepare
 
 MOST = 1.3
 # What Freshet chooses for this input.
@@ -23,27 +28,22 @@ SETTINGS = ["-c:v", "libx264", "-preset", "veryfast", "-tune", "zerolatency", "-
 def measure(words: list[str], seconds: int) -> tuple[float, float, float]:
     """CPU, memory in MB and speed of one run."""
     began = time.monotonic()
-    process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    _, status, usage = os.wait4(process.pid, 0)
-    if status != 0:
-        raise SystemExit(f"bench transcode: {words[0]} failed")
-    return (usage.ru_utime + usage.ru_stime) / seconds, usage.ru_maxrss / 1024, seconds / (time.monotonic() - began)
+    cpu, memory = run_measured("transcode", words)
+    return cpu / seconds, memory, seconds / (time.monotonic() - began)
 
 
-def main(tools: ModuleType, words: list[str]) -> int:
-    options = tools.options_of("transcode", {"seconds": 20, "repeats": 3}, words, __doc__)
-    if options is None:
-        return 0
-    tools.build()
+def main(words: list[str]) -> int:
+    options = parse_options("transcode", {"seconds": 20, "repeats": 3}, words, __doc__)
+    prepare()
     seconds = options["seconds"]
     with tempfile.TemporaryDirectory() as folder:
         source, output = os.path.join(folder, "in.webm"), os.path.join(folder, "out.ts")
-        subprocess.run(tools.FFMPEG + ["-f", "lavfi", "-i", "testsrc2=s=1280x720:r=25", "-f", "lavfi", "-i", "sine=r=48000",
-                                       "-t", str(seconds), "-c:v", "libvpx-vp9", "-deadline", "realtime", "-cpu-used", "8",
-                                       "-b:v", "2M", "-c:a", "libopus", "-ac", "2", source], check=True)
+        subprocess.run(FFMPEG + ["-f", "lavfi", "-i", "testsrc2=s=1280x720:r=25", "-f", "lavfi", "-i", "sine=r=48000",
+                                 "-t", str(seconds), "-c:v", "libvpx-vp9", "-deadline", "realtime", "-cpu-used", "8",
+                                 "-b:v", "2M", "-c:a", "libopus", "-ac", "2", source], check=True)
         pipeline = f"demux input={source} ! transcode ! packetize ! depacketize ! file path={output}"
-        commands = {"freshet": [tools.FRESHET, "run", pipeline],
-                    "ffmpeg": tools.FFMPEG + ["-i", source] + SETTINGS + [output]}
+        commands = {"freshet": [freshet_program(), "run", pipeline],
+                    "ffmpeg": FFMPEG + ["-i", source] + SETTINGS + [output]}
         runs: dict[str, list[tuple[float, float, float]]] = {name: [] for name in commands}
         for _ in range(options["repeats"]):
             for name, command in commands.items():

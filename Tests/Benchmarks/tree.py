@@ -28,6 +28,13 @@ import sys
 import tempfile
 import time
 
+from harness.build import freshet_program
+from harness.media import FFMPEG
+from harness.network import Host
+from harness.options import parse_options
+from harness.report import progress
+from harness.startup import prepare_as_root
+
 ARGUMENTS = {"nodes": 100, "children": 4, "rate": 5.0, "seconds": 30, "latency": 800, "stripes": 1, "seed": 1, "failures": 0, "late": 0,
              "rtt": 0.0, "loss": 0.0,
              "every": 4.0, "kinds": "kill,stop,oneway,cut", "json": "", "keep": ""}
@@ -36,8 +43,8 @@ ARGUMENTS = {"nodes": 100, "children": 4, "rate": 5.0, "seconds": 30, "latency":
 class Node:
     """A host on the bridge."""
 
-    def __init__(self, tools, hub, number):
-        self.host = tools.Host()
+    def __init__(self, hub, number):
+        self.host = Host()
         self.number = number
         self.address = f"10.78.{number // 250}.{number % 250 + 1}"
         self.station = f"02:00:0a:4e:{number // 250:02x}:{number % 250 + 1:02x}"
@@ -102,14 +109,14 @@ class Node:
         self.host.close()
 
 
-def media(tools, rate, seconds, folder):
+def media(rate, seconds, folder):
     """A transport stream of constant rate."""
     path = os.path.join(folder, "sent.ts")
     kilobits = int(rate * 1000)
-    subprocess.run(tools.FFMPEG + ["-f", "lavfi", "-i", f"testsrc2=s=640x360:r=25:d={seconds}", "-c:v", "mpeg2video",
-                                   "-g", "25", "-b:v", f"{int(kilobits * 0.9)}k", "-minrate", f"{int(kilobits * 0.9)}k",
-                                   "-maxrate", f"{int(kilobits * 0.9)}k", "-bufsize", f"{kilobits // 2}k",
-                                   "-muxrate", f"{kilobits}k", "-f", "mpegts", path], check=True)
+    subprocess.run(FFMPEG + ["-f", "lavfi", "-i", f"testsrc2=s=640x360:r=25:d={seconds}", "-c:v", "mpeg2video",
+                             "-g", "25", "-b:v", f"{int(kilobits * 0.9)}k", "-minrate", f"{int(kilobits * 0.9)}k",
+                             "-maxrate", f"{int(kilobits * 0.9)}k", "-bufsize", f"{kilobits // 2}k",
+                             "-muxrate", f"{kilobits}k", "-f", "mpegts", path], check=True)
     return path
 
 
@@ -134,13 +141,13 @@ def compare(sent, path):
 
 
 class Tree:
-    def __init__(self, tools, options, folder):
-        self.tools, self.options, self.folder = tools, options, folder
+    def __init__(self, options, folder):
+        self.options, self.folder = options, folder
         self.random = random.Random(options["seed"])
-        self.hub = tools.Host()
+        self.hub = Host()
         self.hub.run("ip", "link", "add", "br0", "type", "bridge", "forward_delay", "0", "stp_state", "0")
         self.hub.run("ip", "link", "set", "br0", "up")
-        self.nodes = [Node(tools, self.hub, number) for number in range(options["nodes"] + 1)]
+        self.nodes = [Node(self.hub, number) for number in range(options["nodes"] + 1)]
         self.emulator = None
         if options["rtt"]:
             self.emulate()
@@ -165,7 +172,7 @@ class Tree:
             json.dump({"seed": self.options["seed"], "ports": ports}, file)
         errors = self.path("emulator.log")
         with open(errors, "w") as log:
-            self.emulator = subprocess.Popen([self.tools.FRESHET, "emulate", self.path("network.json5")], stdin=subprocess.DEVNULL,
+            self.emulator = subprocess.Popen([freshet_program(), "emulate", self.path("network.json5")], stdin=subprocess.DEVNULL,
                                              stdout=subprocess.DEVNULL, stderr=log)
         end = time.monotonic() + 20
         while True:
@@ -190,7 +197,7 @@ class Tree:
     def start(self, sent):
         options = self.options
         source = self.nodes[0]
-        source.start([self.tools.FRESHET, "send", sent, "--name", "show", "--listen", f"{source.address}:7400", "--children",
+        source.start([freshet_program(), "send", sent, "--name", "show", "--listen", f"{source.address}:7400", "--children",
                       str(options["children"]), "--wait-viewers", str(options["nodes"] - options["late"]), "--stripes",
                       str(options["stripes"]), "--stats", self.path("source.stats")], self.path("source.log"))
         end = time.monotonic() + 20
@@ -206,7 +213,7 @@ class Tree:
 
     def join(self, node):
         options = self.options
-        node.start([self.tools.FRESHET, "record", self.url, self.path(f"{node.number}.ts"), "--children",
+        node.start([freshet_program(), "record", self.url, self.path(f"{node.number}.ts"), "--children",
                     str(options["children"]), "--latency", str(options["latency"]), "--stats",
                     self.path(f"{node.number}.stats")], self.path(f"{node.number}.log"))
 
@@ -222,7 +229,7 @@ class Tree:
 
     def tree(self):
         """What `freshet top --json` knows: member by address."""
-        words = [self.tools.FRESHET, "top", self.url, "--json", "--once"]
+        words = [freshet_program(), "top", self.url, "--json", "--once"]
         try:
             out = subprocess.run(self.nodes[0].host.enter + words, capture_output=True, text=True, timeout=10).stdout
             return json.loads(out)
@@ -305,30 +312,26 @@ def fail(tree, kind):
     return True
 
 
-def main(tools, words):
-    given = list(words)
-    options = tools.options_of("tree", ARGUMENTS, words, __doc__)
-    if options is None:
-        return 0
-    tools.enter_namespace(["tree"] + given)
-    tools.build()
+def main(words):
+    options = parse_options("tree", ARGUMENTS, words, __doc__)
+    prepare_as_root()
     folder = options["keep"] or tempfile.mkdtemp(prefix="freshet-tree-")
     os.makedirs(folder, exist_ok=True)
     if options["failures"]:
         options["seconds"] = max(options["seconds"], int(options["failures"] * options["every"]) + 10)
-    path = media(tools, options["rate"], options["seconds"], folder)
+    path = media(options["rate"], options["seconds"], folder)
     with open(path, "rb") as file:
         sent = file.read()
-    tree = Tree(tools, options, folder)
+    tree = Tree(options, folder)
     try:
-        return measure(tools, tree, options, path, sent)
+        return measure(tree, options, path, sent)
     finally:
         tree.close()
         if not options["keep"]:
             shutil.rmtree(folder, ignore_errors=True)
 
 
-def measure(tools, tree, options, path, sent):
+def measure(tree, options, path, sent):
     began = time.monotonic()
     tree.start(path)
     source = tree.nodes[0]
@@ -337,7 +340,7 @@ def measure(tools, tree, options, path, sent):
         if source.process.poll() is not None or time.monotonic() - began > 120:
             raise SystemExit(f"bench tree: the stream does not begin; see {source.log}")
     first = time.monotonic()
-    tools.say(f"{options['nodes'] - options['late']} joined within {first - began:.1f} s")
+    progress(f"{options['nodes'] - options['late']} joined within {first - began:.1f} s")
     usage, known, next_failure = {}, None, first + 5
     # The tree is looked at every few seconds: it is still settling when the stream begins.
     looks, next_look = [], first + min(5, options["seconds"] / 2)

@@ -11,9 +11,14 @@ import os
 import statistics
 import subprocess
 import tempfile
-from types import ModuleType
-from typing import Any
 
+from harness.analysis import transit_delay
+from harness.build import ROOT, c_program, freshet_program
+from harness.media import FFMPEG
+from harness.network import Host
+from harness.options import parse_options
+from harness.processes import Process, on_core
+from harness.startup import prepare_as_root
 from lanes import last_figures
 
 GROUP, PORT, OUT_PORT = "239.77.9.7", 5004, 6200
@@ -22,64 +27,62 @@ URL = f"rtp://{GROUP}:{PORT}?interface=lo"
 HEADERS = {"plain": 40, "signed": 136, "encrypted": 136}
 
 
-def stream(tools: ModuleType, host: Any, mode: str, signer: str, seconds: int) -> list[float]:
+def stream(host: Host, mode: str, signer: str, seconds: int) -> list[float]:
     """Bytes sent, CPU of the source and the viewer, and the relay's delay, of one run in the current folder."""
     url = URL if mode == "plain" else f"{URL}&{signer}"
     sign = [] if mode == "plain" else ["--sign", "show.key"]
     encrypt, secret = (["--encrypt", "show.secret"], ["--secret", "show.secret"]) if mode == "encrypted" else ([], [])
-    tap = [tools.program("receive"), "-m", "recvmmsg", "-q", 1]
-    taps = tools.Process(host, [tap + ["-p", PORT, "-g", GROUP, "-i", "127.0.0.1", "-x", "before"],
-                                tap + ["-p", OUT_PORT, "-x", "after"]])
-    relay = tools.Process(host, [tools.on_core(0) + [tools.FRESHET, "relay", url, "--to", f"rtp://127.0.0.1:{OUT_PORT}"]])
-    viewer = tools.Process(host, [tools.on_core(1) + [
-        tools.FRESHET, "watch", url, "--out", "/dev/null", "--stats", "stats"] + secret])
-    tools.heard(host, PORT, 3)
-    source = tools.Process(host, [tools.on_core(1) + [tools.FRESHET, "send", "in.ts", "--to", URL] + sign + encrypt])
+    tap = [c_program("receive"), "-m", "recvmmsg", "-q", "1"]
+    taps = Process(host, [tap + ["-p", str(PORT), "-g", GROUP, "-i", "127.0.0.1", "-x", "before"],
+                          tap + ["-p", str(OUT_PORT), "-x", "after"]])
+    relay = Process(host, [on_core(0) + [freshet_program(), "relay", url, "--to", f"rtp://127.0.0.1:{OUT_PORT}"]])
+    viewer = Process(host, [on_core(1) + [
+        freshet_program(), "watch", url, "--out", "/dev/null", "--stats", "stats"] + secret])
+    host.wait_for_udp(PORT, 3)
+    source = Process(host, [on_core(1) + [freshet_program(), "send", "in.ts", "--to", URL] + sign + encrypt])
     for process in (source, viewer, relay, taps):
         process.wait(seconds + 10)
     figures = last_figures("stats")
-    delay = tools.delay("before", "after")[0]
+    delay = transit_delay("before", "after")[0]
     if delay is None or figures["lost"]:
         raise SystemExit(f"bench trust: the {mode} stream did not arrive whole")
     size = figures["bytes"] + figures["received"] * HEADERS[mode]
     return [size, 100 * source.cpu() / seconds, 100 * viewer.cpu() / seconds, delay]
 
 
-def seconds_per_megabit(tools: ModuleType, host: Any, stages: str) -> float:
+def seconds_per_megabit(host: Host, stages: str) -> float:
     """CPU seconds that a pipeline with `stages` takes for a megabit."""
     loops = 10
     pipeline = f"demux input=in.ts loop={loops} ! packetize payload=6 ! {stages} depacketize ! file path=/dev/null"
-    process = tools.Process(host, [tools.on_core(0) + [tools.FRESHET, "run", pipeline, "--threads", "inline"]])
+    process = Process(host, [on_core(0) + [freshet_program(), "run", pipeline, "--threads", "inline"]])
     process.wait(120)
     if process.statuses != [0]:
         raise SystemExit(f"bench trust: '{pipeline}' failed")
-    return float(process.cpu()) / (loops * os.path.getsize("in.ts") * 8e-6)
+    return process.cpu() / (loops * os.path.getsize("in.ts") * 8e-6)
 
 
-def main(tools: ModuleType, words: list[str]) -> int:
-    chosen = tools.options_of("trust", {"rate": 5.0, "seconds": 6, "repeats": 3}, words, __doc__)
-    if chosen is None:
-        return 0
-    tools.enter_namespace(["trust"] + words)
+def main(words: list[str]) -> int:
+    chosen = parse_options("trust", {"rate": 5.0, "seconds": 6, "repeats": 3}, words, __doc__)
+    prepare_as_root()
     runs: dict[str, list[list[float]]] = {mode: [] for mode in HEADERS}
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
-        clip, rate = os.path.join(tools.ROOT, "media", "clip.mp4"), int(chosen["rate"] * 1e6)
-        subprocess.run(tools.FFMPEG + ["-stream_loop", "-1", "-i", clip, "-t", str(chosen["seconds"]), "-c", "copy",
-                                       "-muxrate", str(rate), "-pcr_period", "40", "in.ts"], check=True)
-        signer = subprocess.check_output([tools.FRESHET, "keys", "show"], text=True).strip()
-        host = tools.Host()
+        clip, rate = os.path.join(ROOT, "media", "clip.mp4"), int(chosen["rate"] * 1e6)
+        subprocess.run(FFMPEG + ["-stream_loop", "-1", "-i", clip, "-t", str(chosen["seconds"]), "-c", "copy",
+                                 "-muxrate", str(rate), "-pcr_period", "40", "in.ts"], check=True)
+        signer = subprocess.check_output([freshet_program(), "keys", "show"], text=True).strip()
+        host = Host()
         try:
             for _ in range(chosen["repeats"]):
                 for mode, rows in runs.items():
-                    rows.append(stream(tools, host, mode, signer, chosen["seconds"]))
+                    rows.append(stream(host, mode, signer, chosen["seconds"]))
             sign = "sign key-file=show.key"
             secret = "secret-file=show.secret"
-            plain, signed, verified, encrypted = (seconds_per_megabit(tools, host, stages) for stages in (
+            plain, signed, verified, encrypted = (seconds_per_megabit(host, stages) for stages in (
                 "", f"{sign} !", f"{sign} ! verify {signer} !", f"{sign} {secret} ! decrypt {secret} !"))
         finally:
             host.close()
-            os.chdir(tools.ROOT)
+            os.chdir(ROOT)
     medians = {mode: [statistics.median(column) for column in zip(*rows, strict=True)] for mode, rows in runs.items()}
     print("| stream | extra bytes | source CPU | viewer CPU | relay delay |\n|---|---|---|---|---|")
     for mode, (size, source, viewer, delay) in medians.items():

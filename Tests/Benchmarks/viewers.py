@@ -18,23 +18,27 @@ import subprocess
 import tempfile
 import time
 from pathlib import Path
-from types import ModuleType
-from typing import Any
+
+from harness.build import c_program, compile_c, freshet_program, other_program
+from harness.media import FFMPEG
+from harness.network import Host
+from harness.options import Options, parse_options
+from harness.processes import raise_file_limit, thread_seconds
+from harness.startup import prepare_as_root
 
 PORT = 8443
 # From the last arrival to the measurement.
 SETTLE_SECONDS = 5
-Options = dict[str, Any]
 
 
-def prepare(tools: ModuleType, folder: Path, options: Options) -> dict[str, list[str]]:
+def prepare(folder: Path, options: Options) -> dict[str, list[str]]:
     """Writes the media, the certificate and the service file, and returns each system's command."""
     media = str(folder / "show.ts")
     pem = str(folder / "tls.pem")
     service = folder / "service.json5"
     # Audio and the chunks' headers take the rest.
     video = f"{options['kilobits'] - 130}k"
-    subprocess.run(tools.FFMPEG + [
+    subprocess.run(FFMPEG + [
         "-f", "lavfi", "-i", "testsrc2=s=640x360:r=30", "-f", "lavfi", "-i", "sine=r=48000", "-t", "20", "-c:v", "libx264",
         "-preset", "ultrafast", "-g", "60", "-b:v", video, "-maxrate", video, "-bufsize", video, "-nal-hrd", "cbr",
         "-c:a", "aac", "-b:a", "64k", media], check=True)
@@ -42,13 +46,8 @@ def prepare(tools: ModuleType, folder: Path, options: Options) -> dict[str, list
                     "-out", pem], check=True, capture_output=True)
     service.write_text(json.dumps({"listen": PORT, "clients": 50_000, "tls": {"certificate": pem, "key": pem},
                                    "channels": {"show": {"source": media, "loop": True}}}))
-    return {"freshet": [tools.FRESHET, "serve", str(service)], "other": [tools.OTHER, "serve", str(service)],
-            "floor": [tools.program("tls-write"), str(PORT), pem, str(options["kilobits"]), "30"]}
-
-
-def thread_seconds(pid: int) -> dict[str, float]:
-    return {task.name: int((task / "schedstat").read_text().split()[0]) / 1e9
-            for task in Path(f"/proc/{pid}/task").iterdir()}
+    return {"freshet": [freshet_program(), "serve", str(service)], "other": [other_program(), "serve", str(service)],
+            "floor": [c_program("tls-write"), str(PORT), pem, str(options["kilobits"]), "30"]}
 
 
 def anonymous_kilobytes(pid: int) -> float:
@@ -56,14 +55,14 @@ def anonymous_kilobytes(pid: int) -> float:
     return (int(pages[1]) - int(pages[2])) * resource.getpagesize() / 1024
 
 
-def measure(tools: ModuleType, command: list[str], folder: str, options: Options) -> dict[str, float]:
-    host = tools.Host()
+def measure(command: list[str], folder: str, options: Options) -> dict[str, float]:
+    host = Host()
     samples: list[tuple[list[int], dict[str, float], float]] = []
     server = subprocess.Popen(host.enter + command, stderr=subprocess.DEVNULL, env=os.environ | {"XDG_STATE_HOME": folder})
     try:
         time.sleep(3)
         memory = anonymous_kilobytes(server.pid)
-        words = [tools.program("viewers"), PORT, options["viewers"], options["arrival"], 600, options["acknowledge"]]
+        words = [c_program("viewers"), PORT, options["viewers"], options["arrival"], 600, options["acknowledge"]]
         with subprocess.Popen(host.enter + [str(word) for word in words], stdout=subprocess.PIPE) as viewers:
             remaining = SETTLE_SECONDS + options["seconds"]
             for line in viewers.stdout or []:
@@ -87,26 +86,24 @@ def measure(tools: ModuleType, command: list[str], folder: str, options: Options
             "pause": max(counts[3] for counts, _, _ in samples)}
 
 
-def main(tools: ModuleType, words: list[str]) -> int:
+def main(words: list[str]) -> int:
     defaults = {"viewers": 2000, "kilobits": 700, "arrival": 10, "seconds": 15, "acknowledge": 0,
-                "systems": "freshet,other,floor" if tools.OTHER else "freshet,floor"}
-    options = tools.options_of("viewers", defaults, words, __doc__)
-    if options is None:
-        return 0
+                "systems": "freshet,other,floor" if other_program() else "freshet,floor"}
+    options = parse_options("viewers", defaults, words, __doc__)
     systems = options["systems"].split(",")
     if not set(systems) <= set(str(defaults["systems"]).split(",")):
         raise SystemExit("bench viewers: no such system; see scripts/bench viewers --help")
-    tools.enter_namespace(["viewers"] + words)
+    prepare_as_root()
     for name in ("viewers", "tls-write"):
-        tools.compile_c(name, "-lssl")
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+        compile_c(name, "-lssl")
+    raise_file_limit()
     print("| system | viewers | refused | kbit/s each | CPU-s/Gbit | busiest thread | KB each | pause, ms |")
     print("|---" * 8 + "|")
     missed = False
     with tempfile.TemporaryDirectory() as folder:
-        commands = prepare(tools, Path(folder), options)
+        commands = prepare(Path(folder), options)
         for system in systems:
-            row = measure(tools, commands[system], folder, options)
+            row = measure(commands[system], folder, options)
             print(f"| {system} | {row['viewers']} | {row['refused']} | {row['rate']:.0f} | {row['cpu']:.2f} | "
                   f"{row['thread']:.0%} | {row['memory']:.0f} | {row['pause']} |", flush=True)
             is_short = row["rate"] < options["kilobits"] * 0.95
