@@ -36,6 +36,8 @@ from lanes import IN_PORT, Lane, last_figures
 GROUP, PORT = "239.77.9.9", 5004
 # The subtype of the message that marks a request to the own segment; see docs/internals/wire-protocol.md.
 SEGMENT_MARK = 13
+# The subtype of a retransmission on the control port, which follows an empty receiver report.
+RETRANSMISSION = 17
 
 
 def error(values):
@@ -104,6 +106,8 @@ def listen(seconds):
             if isMedia and len(datagram) > 12:
                 number, ssrc = struct.unpack_from(">H", datagram, 2)[0], struct.unpack_from(">I", datagram, 8)[0]
                 note(repairs if ssrc & 1 else first, number)
+            elif datagram[16:20] == b"FRS2" and datagram[8] & 31 == RETRANSMISSION:
+                note(repairs, struct.unpack_from(">H", datagram, 26)[0])
             elif not isMedia:
                 asked, local = names(datagram)
                 for number in asked:

@@ -8,7 +8,8 @@ FFmpeg encodes as for `scripts/bench browser`; the defaults are what two cores f
 The pages that play join last, so they are deepest. In the second half,
 a light page with children ends every 10 s, in turn closed and frozen, and a new one joins.
 
-Exit status 1 below 95 % from peers, above 20 ms a level or 1 s to the screen, and at a stall.
+Exit status 1 below 95 % from peers, above 20 ms a level or 1 s to the screen, and at a stall. One copy must come from
+the gateway, so 95 % takes more than 20 pages.
 """
 import statistics
 import time
@@ -18,7 +19,7 @@ from typing import Any
 from company import GATEWAY, Company, Page
 from harness.build import freshet_program
 from harness.encoder import HEIGHT, WIDTH, Encoder
-from harness.options import Options, parse_options
+from harness.options import Options, parse_options, usage_error
 from harness.report import describe_delays
 from harness.startup import prepare_isolated
 
@@ -102,6 +103,8 @@ def measure(company: Company, encoder: Encoder, options: Options) -> bool:
 def main(words: list[str]) -> int:
     defaults = {"pages": 3, "light": 50, "seconds": 120.0, "rate": 8, "kilobits": 200, "sound": "off"}
     options = parse_options("peers", defaults, words, __doc__)
+    if options["seconds"] < 20:
+        usage_error("bench peers: --seconds must be 20 or more, so that a parent can fail")
     prepare_isolated(private_mounts=True)
     with Company(freshet_program(), 1) as company:
         channel = {"source": "publish", "publish-key": "bench-key", "peers": True}
