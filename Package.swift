@@ -30,7 +30,10 @@ let package = Package(
         // System: C shims. They know Linux and FFmpeg, and nothing of Freshet.
         .target(name: "CLinux", path: "Sources/System/CLinux"),
         .target(name: "CLoader", path: "Sources/System/CLoader"),
-        .target(name: "CFFmpeg", dependencies: ["CLoader"], path: "Sources/System/CFFmpeg"),
+        .target(
+            name: "CFFmpeg", dependencies: ["CLoader"], path: "Sources/System/CFFmpeg",
+            // csrt_cleanup.c says why.
+            linkerSettings: [.unsafeFlags(["-Xlinker", "--export-dynamic-symbol=srt_cleanup"])]),
         .target(name: "CTLS", dependencies: ["CLoader"], path: "Sources/System/CTLS"),
         .target(name: "CHTTP", dependencies: ["CLoader"], path: "Sources/System/CHTTP"),
         .target(name: "CISAL", dependencies: ["CLoader"], path: "Sources/System/CISAL"),
