@@ -1,4 +1,5 @@
 // swift-tools-version: 6.2
+import Glibc
 import PackageDescription
 
 /// Warnings are errors when `FRESHET_STRICT` is 1, as in `scripts/test`. Otherwise a newer compiler or library could
@@ -252,6 +253,30 @@ package.targets += [
         "tree-load", in: "TreeLoad", "FreshetCore", "FreshetWire", "FreshetNet", "FreshetOverlay",
         "FreshetEngine"),
 ]
+
+// MARK: Headers
+
+/// The folder in which pkg-config finds the headers of `library`; `nil` if it does not know the library.
+func headerFolder(of library: String) -> String? {
+    guard let pipe = popen("pkg-config --variable=includedir \(library) 2>/dev/null", "r") else { return nil }
+    defer { pclose(pipe) }
+    var line = [CChar](repeating: 0, count: Int(PATH_MAX))
+    guard fgets(&line, PATH_MAX, pipe) != nil else { return nil }
+    let bytes = line.map(UInt8.init(bitPattern:)).prefix { $0 != 0 && $0 != UInt8(ascii: "\n") }
+    return bytes.isEmpty ? nil : String(decoding: bytes, as: UTF8.self)
+}
+
+// SwiftPM's own `pkgConfig:` would also link the libraries, which the shims load only when they are used.
+// The compiler searches /usr/include and Debian's folder for the architecture by itself.
+let headerOptions = ["libavformat", "srt", "openssl", "libsodium", "libcurl", "libwslay", "libllhttp"]
+    .compactMap(headerFolder)
+    .filter { $0 != "/usr/include" && !($0.hasPrefix("/usr/include/") && $0.hasSuffix("-linux-gnu")) }
+    .map { "-I" + $0 }
+
+// Swift targets pass their C settings to the importer.
+for target in package.targets where !headerOptions.isEmpty && ![.system, .plugin].contains(target.type) {
+    target.cSettings = [.unsafeFlags(headerOptions)]
+}
 
 // MARK: Builds for tests
 
