@@ -25,7 +25,7 @@ enum Probe {
     /// A hash of each picture in `paths`, at its own size.
     static func pictures(_ paths: [String]) throws -> [String] {
         try paths.flatMap { path in
-            let arguments = "-map 0:v -autoscale 0 -vsync passthrough -f framemd5 -".split(separator: " ")
+            let arguments = "-map 0:v -noautoscale -vsync passthrough -f framemd5 -".split(separator: " ")
             return try Clips.run("ffmpeg", ["-v", "quiet", "-i", path] + arguments.map(String.init))
                 .split(separator: "\n").filter { !$0.hasPrefix("#") }
                 .compactMap { $0.split(separator: " ").last.map(String.init) }

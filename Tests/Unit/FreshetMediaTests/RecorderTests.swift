@@ -84,14 +84,13 @@ import Testing
         let stream = try clips.make("a.ts", "-i \(source) -c copy")
         let options = Recorder.Options(path: clips.path("b.\(kind)"))
         try Bench().record(try Clips.read(stream), options)
-        /// Where the last frame ends. (In fragments, ffprobe's duration counts what is before zero, too.)
+        /// Where the last frame ends. What ffprobe calls the duration of fragments depends on its version.
         func end(_ path: String) throws -> Double {
-            let text = try Clips.run(
-                "ffprobe",
-                "-v error -show_entries format=start_time,duration -of csv=p=0".split(separator: " ")
-                    .map(String.init) + [path])
-            let times = text.split(whereSeparator: { ",\n".contains($0) }).compactMap { Double($0) }
-            return try #require(times.count == 2 ? times[0] + times[1] : nil)
+            let words = "-v error -show_entries packet=pts_time,duration_time -of csv=p=0".split(
+                separator: " ")
+            let rows = try Clips.run("ffprobe", words.map(String.init) + [path]).split(separator: "\n")
+            let ends = rows.map { $0.split(separator: ",").compactMap { Double($0) }.reduce(0, +) }
+            return try #require(ends.max())
         }
         #expect(try abs(end(options.path) - end(source)) < 0.02)
         func lead(_ path: String) throws -> Double {
