@@ -110,6 +110,7 @@ public final class Recorder {
     public func open() throws(StageError) {
         try files.open()
         if options.retention != RecordingRetention.Limits() {
+            files.listUnfinishedFile()
             retention = RecordingRetention(
                 options.retention, name: options.path,
                 earlier: options.fileRule.unlistedFiles(of: options.path) + files.listedFiles(),

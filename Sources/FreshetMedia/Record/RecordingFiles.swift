@@ -24,6 +24,7 @@ final class RecordingFiles {
     private var first: FileOutput?
     private let indexReservation: OutputReservation?
     private var index: RecordingIndex?
+    private var openSegment: OpenSegmentNote?
     /// The number of the last file; `nil` before the first.
     private var number: Int?
     /// The last name before a suffix was added. It is not used again, even if its file was moved away.
@@ -79,6 +80,25 @@ final class RecordingFiles {
         return zip(listed, isOwn).filter(\.1).map(\.0)
     }
 
+    /// Lists the file that the last run has left unfinished, so that retention covers it, and notes the open file from
+    /// now on. The index must be open.
+    func listUnfinishedFile() {
+        guard let index, let path = indexReservation?.path else { return }
+        let note = OpenSegmentNote(indexPath: path)
+        openSegment = note
+        guard let file = note.file, file.path != index.lastEarlierFile, pattern.matches([file.path])[0] else {
+            return
+        }
+        do {
+            try index.add(earlier: file)
+            note.remove()
+            report("\(file.path) was cut short in an earlier run, and is now listed in the index")
+        } catch {
+            // On a full disk, retention must still get to delete files.
+            report("\(file.path) was cut short in an earlier run, and cannot be listed: \(error.message)")
+        }
+    }
+
     /// Opens and locks the reserved files. A named pipe is left for later: opening it waits for its reader.
     func open() throws(StageError) { try open(includingPipes: false) }
 
@@ -125,6 +145,7 @@ final class RecordingFiles {
             }
             if let file = try FileOutput.create(path: path, name: errorName, rule: rule) {
                 file.onWrite = onWrite
+                openSegment?.write(path: path, seconds: seconds)
                 return file
             }
         }
@@ -135,6 +156,7 @@ final class RecordingFiles {
         try index?.add(
             path: file.path, startMicroseconds: startMicroseconds, durationMicroseconds: durationMicroseconds,
             byteCount: file.byteCount)
+        if openSegment?.file?.path == file.path { openSegment?.remove() }
         onComplete(
             RecordedFile(
                 path: file.path, byteCount: file.byteCount, duration: .microseconds(durationMicroseconds)))

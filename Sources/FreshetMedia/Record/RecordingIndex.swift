@@ -66,6 +66,16 @@ final class RecordingIndex {
 
     // MARK: Appending
 
+    /// Adds a file of the last run, before any of this run.
+    func add(earlier file: RecordedFile) throws(StageError) {
+        let microseconds = file.duration.count / 1000
+        try add(
+            path: file.path, startMicroseconds: 0, durationMicroseconds: microseconds,
+            byteCount: file.byteCount)
+        lastEarlierFile = file.path
+        earlierMicroseconds += microseconds
+    }
+
     /// Fails when the file at `path` is not text: a row at its end would damage it.
     static func checkAppendable(path: String) throws(StageError) {
         // A power failure can leave zeros at the end of a file.

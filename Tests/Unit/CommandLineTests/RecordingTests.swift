@@ -30,4 +30,26 @@ struct RecordingTests {
             #expect(recorded == expected)
         }
     }
+
+    @Test(arguments: ["ts", "mkv"])
+    func `retention covers the segment that a crash has cut short, with extended attributes`(ending: String)
+        async throws
+    {
+        let scratch = try Scratch()
+        let clip = TestMedia.clip("clip.ts")
+        let stage =
+            "record output=\(scratch.file("a." + ending)) segment=1h index=\(scratch.file("a.csv")) keep-size=1kB"
+        let cut = scratch.file("a-00001." + ending)
+        let foreign = scratch.file("a-00002." + ending)
+        let killed = try Freshet.start("run", "demux input=\(clip) loop=true ! pace ! " + stage)
+        try await wait(for: "the first segment: \(killed.errors)", within: 60) { fileSize(cut) > 0 }
+        killed.signal(SIGKILL)
+        _ = try await killed.end(within: 60)
+        try "kept".write(toFile: foreign, atomically: false, encoding: .utf8)
+
+        for _ in 0..<2 { #expect(try await Freshet.run("run", "demux input=\(clip) ! " + stage).status == 0) }
+        let index = String(decoding: scratch.bytes("a.csv"), as: UTF8.self)
+        #expect(index.ranges(of: cut).count == 1 && !index.contains(foreign), "\(index)")
+        #expect(!FileManager.default.fileExists(atPath: cut) && fileSize(foreign) == 4)
+    }
 }

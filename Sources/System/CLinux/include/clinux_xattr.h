@@ -1,0 +1,2 @@
+// Extended attributes of files, which Swift's Glibc module lacks.
+#include <sys/xattr.h>
