@@ -224,6 +224,7 @@ package.targets += [
     unit("FreshetGatewayTests", "FreshetGateway", "TestSupport"),
     unit("FreshetToolsTests", "FreshetTools"),
     unit("CommandLineTests", "TestSupport", "freshet"),
+    unit("ReferenceTests", "TestSupport", "FreshetService", "freshet"),
     unit("RepositoryTests", "TestSupport"),
 ]
 

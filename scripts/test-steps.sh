@@ -5,7 +5,7 @@ source scripts/whole-module.sh
 
 # shellcheck disable=SC2034 # scripts/test reads it.
 declare -A builds_of=(
-    [unit]=build [repository]=build [clip]=build [host]=system-build [races]=races-build
+    [unit]=build [repository]=build [reference]=build [clip]=build [host]=system-build [races]=races-build
     [sweep]=release-build [allocations]=release-build [package]=release-build [readme]=release-build
     [media]=release-build [office]=release-build [network]="system-build release-build"
 )
@@ -16,7 +16,7 @@ export SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=8
 ulimit -Sn 8192 2>/dev/null || ulimit -Sn hard
 
 # The names of the unit tests that need more of the host end with these words.
-host_tests=', (on the IPv6 loopback|as root)`'
+host_tests=', (on the IPv6 loopback|as root|with extended attributes)`'
 
 build_tests() { FRESHET_OPTIMIZE_PURE=1 swift build --build-tests --scratch-path .build/tests "${whole_module[@]}"; }
 
@@ -30,8 +30,9 @@ step-format() { swift format lint --strict --recursive --parallel Package.swift 
 step-lint() { scripts/lint; }
 
 step-build() { FRESHET_ONLY_TARGETS=$(basename -a Tests/Unit/*/ | xargs) build_tests; }
-step-unit() { run_tests --skip "^(Repository|Network|Interop)Tests|MainJobTests|$host_tests"; }
+step-unit() { run_tests --skip "^(Repository|Reference|Network|Interop)Tests|MainJobTests|$host_tests"; }
 step-repository() { run_tests --filter ^RepositoryTests; }
+step-reference() { run_tests --filter ^ReferenceTests; }
 step-clip() { run_tests --filter MainJobTests; }
 
 step-release-build() { scripts/build && scripts/build allocation-check && scripts/build coding-bench; }
@@ -60,7 +61,7 @@ step-host() { run_tests --filter "$host_tests"; }
 step-races() { Tests/System/Scripts/races; }
 step-allocations() { .build/release/allocation-check && .build/release/coding-bench; }
 step-package() { Tests/System/Scripts/package; }
-step-readme() { Tests/System/Scripts/readme.py .build/release/freshet; }
+step-readme() { scripts/demo && Tests/System/Scripts/readme.py .build/release/freshet; }
 # The single seeds have rare timing: pauses within a fragment, lagging audio, and changes between two keyframes.
 step-media() { Tests/System/Media/sweep.py .build/release/freshet 1..60 251 267 282 444 695 967; }
 

@@ -10,11 +10,12 @@ final class RefusalCounts: Sendable {
     /// Writes the metric.
     func write(into writer: inout PrometheusWriter) {
         writer.begin(
-            "freshet_access_refusals_total", .counter,
-            help: "HTTP requests and SRT readers that were refused or disconnected for their token.")
+            "freshet_access_refusals_total", .counter, labels: ["reason"],
+            help: "Clients that were refused or disconnected for their token. The reason is "
+                + "missing, expired, invalid or role.")
         let counts = counts.withLock { $0 }
         for refusal in AccessRefusal.allCases {
-            writer.add(counts[refusal] ?? 0, [("reason", refusal.rawValue)])
+            writer.add(counts[refusal] ?? 0, [refusal.rawValue])
         }
     }
 }

@@ -35,7 +35,7 @@ package struct ServiceLinks {
         guard ServiceConfiguration.isServiceFile(text) else {
             throw .usage("token: \(path) is not a service file")
         }
-        var settings = try Settings(root, of: "a service file")
+        var settings = try Settings(root, of: "a service file", declared: .service)
         isClosed = try settings.choice("access") == Access.token
         let isSecure = settings.take("tls") != nil
         channels = root["channels"]?.members ?? []

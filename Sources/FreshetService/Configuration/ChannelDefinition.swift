@@ -78,7 +78,8 @@ struct ChannelDefinition: Sendable {
         try ChannelDefinition.check(name: name, at: location)
         self.name = name
         self.value = value
-        var settings = try Settings(ChannelDefinition.expanded(value), of: "channel \(name)")
+        var settings = try Settings(
+            ChannelDefinition.expanded(value), of: "channel \(name)", declared: .channel)
         title = try settings.text("title")?.text ?? name
         settings.replaceTrue("announce", by: title)
         linger = try settings.value("on-demand", mayBeFlag: true, ChannelDefinition.linger) ?? nil

@@ -13,8 +13,10 @@ enum ChannelForm: String, CaseIterable {
     private static let descriptions = Dictionary(
         uniqueKeysWithValues: allCases.map { ($0, read("channel/\($0)")) })
 
+    /// The part that records.
+    static let recording = read("outputs/record")
     /// The options of a recording, without its `output`.
-    static let recordingNames = read("outputs/record").parameters.map(\.name).filter { $0 != "output" }
+    static let recordingNames = recording.parameters.map(\.name).filter { $0 != "output" }
 
     /// The names of all options that a channel may have beside its source and outputs.
     static let settingNames = Set(allCases.flatMap { $0.description.parameters.map(\.name) })

@@ -89,7 +89,7 @@ struct ChannelOptions {
         }
         let object =
             value.members == nil ? JSON5Value(object: [("output", value)], at: value.location) : value
-        var settings = try Settings(object, of: "record")
+        var settings = try Settings(object, of: "record", declared: .recording)
         guard let output = try settings.text("output") else {
             throw .usage("record needs output, the name of its files", at: value.location)
         }

@@ -84,7 +84,7 @@ struct GroupProxy: Sendable {
 
     /// Reads the section.
     init(_ value: JSON5Value) throws(PipelineError) {
-        var settings = try Settings(value, of: "udpxy")
+        var settings = try Settings(value, of: "udpxy", declared: .udpxy)
         location = value.location
         ranges = try settings.texts("groups").map { setting throws(PipelineError) in
             guard let range = Range(setting.text) else {

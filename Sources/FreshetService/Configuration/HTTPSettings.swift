@@ -23,7 +23,7 @@ struct HTTPSettings: Sendable {
         }
         proxies = TrustedProxies(subnets)
         guard let value = service.take("tls") else { return }
-        var settings = try Settings(value, of: "tls")
+        var settings = try Settings(value, of: "tls", declared: .tls)
         let (certificate, key) = (try settings.text("certificate"), try settings.text("key"))
         try settings.finish()
         guard let certificate, let key else {

@@ -15,7 +15,7 @@ struct PublishSettings: Equatable {
     /// Reads `value`; without one there are no ports.
     init(_ value: JSON5Value?) throws(PipelineError) {
         guard let value else { return }
-        var settings = try Settings(value, of: "publish")
+        var settings = try Settings(value, of: "publish", declared: .publish)
         rtmp = try settings.value("rtmp") { text throws(StageError) in
             try PublishAddress(text, scheme: "rtmp")
         }

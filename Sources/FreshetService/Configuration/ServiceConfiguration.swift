@@ -66,7 +66,7 @@ package struct ServiceConfiguration: Sendable {
     /// Reads the service file at `path`, and the pipeline files that it names, by `read`.
     package init(path: String, read: @escaping FileReader) throws(PipelineError) {
         let root = try JSON5Parser.value(of: try read(path), file: path)
-        var settings = try Settings(root, of: "a service file")
+        var settings = try Settings(root, of: "a service file", declared: .service)
         var locations = Dictionary(settings.members.map { ($0.name, $0.value.location) }) { first, _ in first
         }
         locations[""] = root.location
@@ -130,7 +130,7 @@ package struct ServiceConfiguration: Sendable {
     private mutating func readAPI(_ value: JSON5Value?) throws(PipelineError) {
         var (given, file): (Setting?, Setting?)
         if let value {
-            var settings = try Settings(value, of: "api")
+            var settings = try Settings(value, of: "api", declared: .api)
             (given, file) = (try settings.text("token"), try settings.text("token-file"))
             folders = try FolderRule(try settings.texts("folders"))
             if let file { folders.limits.secrets.insert(file.text) }

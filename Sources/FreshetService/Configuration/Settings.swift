@@ -21,21 +21,25 @@ struct Setting: Sendable {
 struct Settings {
     private(set) var members: [JSON5Member]
     private let owner: String
+    private let declared: [SettingDeclaration]
     /// The names that have been asked for.
     private(set) var known: [String] = []
 
     /// The members of `value`, which errors call `owner`. A member that is `null` counts as left out.
-    init(_ value: JSON5Value, of owner: String) throws(PipelineError) {
+    /// Only the `declared` ones can be taken by name.
+    init(_ value: JSON5Value, of owner: String, declared: [SettingDeclaration] = []) throws(PipelineError) {
         guard let members = value.members else {
             throw .usage("\(owner) must be an object { … }, not \(value.kindName)", at: value.location)
         }
         self.members = members.filter { if case .null = $0.value.content { false } else { true } }
         self.owner = owner
+        self.declared = declared
         MisplacedKeys.learn(in: value)
     }
 
     /// The value of `name`; `nil` when it is left out.
     mutating func take(_ name: String) -> JSON5Value? {
+        assert(declared.contains { $0.name == name }, "\(name) needs a SettingDeclaration")
         known.append(name)
         return members.firstIndex { $0.name == name }.map { members.remove(at: $0).value }
     }

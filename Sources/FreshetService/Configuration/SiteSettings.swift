@@ -37,7 +37,7 @@ struct SiteSettings: Sendable {
     {
         let name = member.name
         guard SiteTable.isName(name) else { throw .usage(SiteTable.nameRule, at: member.location) }
-        var settings = try Settings(member.value, of: "site \(name)")
+        var settings = try Settings(member.value, of: "site \(name)", declared: .site)
         var site = SiteTable.Site(name: name)
         for setting in try settings.texts("subnets") {
             guard let subnet = Subnet(setting.text) else {

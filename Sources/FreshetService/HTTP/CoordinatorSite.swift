@@ -21,7 +21,7 @@ extension Site {
 }
 
 /// The routes and metrics of a coordinator.
-private struct CoordinatorSite {
+struct CoordinatorSite {
     let coordinator: CoordinatorService
 
     func answer(_ request: HTTPRequest) -> HTTPAnswer? {
@@ -51,21 +51,24 @@ private struct CoordinatorSite {
             ("rate_bytes_per_second", "The source's rate.", \.byteRate),
         ]
         for (name, help, value) in gauges {
-            writer.begin("freshet_stream_\(name)", .gauge, help: help)
-            for stream in summary.streams { writer.add(stream[keyPath: value], [("stream", stream.name)]) }
+            writer.begin("freshet_stream_\(name)", .gauge, labels: ["stream"], help: help)
+            for stream in summary.streams { writer.add(stream[keyPath: value], [stream.name]) }
         }
         writer.begin(
-            "freshet_stream_switches_total", .counter, help: "Members that came from another rendition.")
-        for stream in summary.streams { writer.add(stream.switchCount, [("stream", stream.name)]) }
+            "freshet_stream_switches_total", .counter, labels: ["stream"],
+            help: "Members that came from another rendition.")
+        for stream in summary.streams { writer.add(stream.switchCount, [stream.name]) }
         TreeSiteMetrics.write(summary.streams.map { ($0, []) }, into: &writer)
         guard let cluster = summary.cluster else { return }
         writer.begin("freshet_etcd_up", .gauge, help: "Whether etcd answers.")
         writer.add(cluster.hasEtcd ? 1 : 0)
         writer.begin("freshet_coordinators", .gauge, help: "Coordinators that are registered in etcd.")
         writer.add(cluster.directory.coordinators.count)
-        writer.begin("freshet_stream_coordinator", .gauge, help: "The coordinator in charge of a stream.")
+        writer.begin(
+            "freshet_stream_coordinator", .gauge, labels: ["stream", "coordinator"],
+            help: "The coordinator in charge of a stream.")
         for (name, assignment) in cluster.directory.streams.sorted(by: { $0.key < $1.key }) {
-            writer.add(1, [("stream", name), ("coordinator", assignment.owner.address)])
+            writer.add(1, [name, assignment.owner.address])
         }
     }
 }

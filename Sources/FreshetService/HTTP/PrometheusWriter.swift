@@ -2,31 +2,43 @@ import FreshetCore
 import FreshetNet
 import Glibc
 
-/// Writes metrics in Prometheus's text format, version 0.0.4. The samples of a metric follow its ``begin(_:_:help:)``.
+/// Writes metrics in Prometheus's text format, version 0.0.4.
+/// The samples of a metric follow its ``begin(_:_:labels:help:)``.
 package struct PrometheusWriter {
     /// The type of a metric.
     package enum Kind: String { case counter, gauge }
 
+    /// The declaration of a metric.
+    struct Metric {
+        var name: String
+        var kind: Kind
+        var labels: [String]
+        var help: String
+    }
+
     /// The text so far.
     package private(set) var text = ""
-    private var name = ""
+    /// The metrics that have been begun. The manual's list of metrics is generated from these.
+    private(set) var metrics: [Metric] = []
 
     /// A writer that has written nothing.
     package init() {}
 
     /// Begins the metric `name`.
-    package mutating func begin(_ name: String, _ kind: Kind, help: String) {
-        self.name = name
+    package mutating func begin(_ name: String, _ kind: Kind, labels: [String] = [], help: String) {
+        metrics.append(Metric(name: name, kind: kind, labels: labels, help: help))
         text += "# HELP \(name) \(help)\n# TYPE \(name) \(kind.rawValue)\n"
     }
 
-    /// Adds a sample. The values of `labels` may be any text.
-    package mutating func add(
-        _ value: some Numeric & LosslessStringConvertible, _ labels: [(String, String)] = []
-    ) {
-        let pairs = labels.map { "\($0)=\"\(PrometheusWriter.escaped($1))\"" }
-        text +=
-            "\(name)\(pairs.isEmpty ? "" : "{" + pairs.joined(separator: ",") + "}") \(value.description)\n"
+    /// Adds a sample, with a value for each label of its metric. These may be any text.
+    package mutating func add(_ value: some Numeric & LosslessStringConvertible, _ labelValues: [String] = [])
+    {
+        guard let metric = metrics.last, metric.labels.count == labelValues.count else {
+            preconditionFailure("a sample must have the labels of its metric")
+        }
+        let pairs = zip(metric.labels, labelValues).map { "\($0)=\"\(PrometheusWriter.escaped($1))\"" }
+        let labels = pairs.isEmpty ? "" : "{" + pairs.joined(separator: ",") + "}"
+        text += "\(metric.name)\(labels) \(value.description)\n"
     }
 
     private static func escaped(_ value: String) -> String {

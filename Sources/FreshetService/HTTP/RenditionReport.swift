@@ -44,21 +44,23 @@ struct RenditionReport {
 
     /// Writes the metrics of `channels`.
     static func write(_ channels: [ChannelStatus], into writer: inout PrometheusWriter) {
-        let reports = channels.map { (label: ("channel", $0.definition.name), report: RenditionReport($0)) }
+        let reports = channels.map { (label: $0.definition.name, report: RenditionReport($0)) }
             .filter { !$0.report.rows.isEmpty }
         writer.begin(
-            "freshet_rendition_viewers", .gauge, help: "Pages and members of the tree, by their rendition.")
+            "freshet_rendition_viewers", .gauge, labels: ["channel", "rendition", "kind"],
+            help: "Viewers of a rendition. The kind is page (a browser) or member (of the tree).")
         for (label, report) in reports {
             for (rendition, row) in report.rows {
-                writer.add(row.pageCount, [label, ("rendition", "\(rendition)"), ("kind", "page")])
-                writer.add(row.memberCount, [label, ("rendition", "\(rendition)"), ("kind", "member")])
+                writer.add(row.pageCount, [label, "\(rendition)", "page"])
+                writer.add(row.memberCount, [label, "\(rendition)", "member"])
             }
         }
         writer.begin(
-            "freshet_rendition_switches_total", .counter, help: "Viewers' changes between renditions.")
+            "freshet_rendition_switches_total", .counter, labels: ["channel", "kind"],
+            help: "Viewers' changes between renditions.")
         for (label, report) in reports {
-            writer.add(report.switches.pages, [label, ("kind", "page")])
-            writer.add(report.switches.members, [label, ("kind", "member")])
+            writer.add(report.switches.pages, [label, "page"])
+            writer.add(report.switches.members, [label, "member"])
         }
     }
 }

@@ -13,7 +13,7 @@ package final class Site: HTTPHandler {
     /// Refuses a request, or answers it by calling its second argument.
     package typealias Gate = @Sendable (HTTPRequest, () -> HTTPAnswer) -> HTTPAnswer
 
-    private let metrics: @Sendable (HTTPRequest, inout PrometheusWriter) -> Void
+    let metrics: @Sendable (HTTPRequest, inout PrometheusWriter) -> Void
     private let health: @Sendable (HTTPRequest, inout JSONWriter) -> Bool
     private let gate: Gate
     private let routes: [Route]
@@ -87,7 +87,8 @@ extension Site {
                 directory.refusals.write(into: &writer)
                 writer.begin(
                     "freshet_publish_refused_connections_total", .counter,
-                    help: "Refused connections at the ports for publishers, also those that named no channel."
+                    help:
+                        "Refused connections at the ports for publishers, including those that named no channel."
                 )
                 writer.add(publishing.refusedCount)
                 writer.begin(

@@ -28,7 +28,7 @@ struct ListSettings {
     /// Reads an item of `import`: a path, or an object with `file` and settings.
     init(_ value: JSON5Value) throws(PipelineError) {
         let object = value.members == nil ? JSON5Value(object: [("file", value)], at: value.location) : value
-        var settings = try Settings(object, of: "import")
+        var settings = try Settings(object, of: "import", declared: .list + .channel)
         guard let file = try settings.text("file") else {
             throw .usage("import needs file, the path of an M3U list", at: value.location)
         }

@@ -30,6 +30,11 @@ struct CommandSyntax {
         operands.contains { $0.name == name } ? name.uppercased() : "--" + name
     }
 
+    /// True when its options end with those that every pipeline has.
+    var hasGeneralOptions: Bool {
+        options.suffix(RunOptions.all.count).map(\.name) == RunOptions.all.map(\.name)
+    }
+
     /// The complete forms of its command line.
     var usages: [String] {
         let words = operands.map { operand in

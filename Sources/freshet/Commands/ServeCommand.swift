@@ -22,7 +22,7 @@ enum ServeCommand {
                         + "source: \"publish\" and a publish-key.",
                 ])
             ],
-            examples: ["freshet serve docs/examples/service.json5"])
+            examples: ["freshet serve /etc/freshet/service.json5"])
     }
 
     /// Reads a service file, or a pipeline file that one names.

@@ -45,9 +45,14 @@ enum StagesCommand {
             )
         }
         if !rows.isEmpty { sections.append(HelpSection(heading: "Parameters", rows: rows)) }
-        let quote = descriptor.example.contains("'") ? "\"" : "'"
         // The example is one quoted word, which stays on one line to be copied.
         return HelpText().page("\(descriptor.name): \(descriptor.summary)", sections)
-            + "\n\nExample:\n  freshet run \(quote)\(descriptor.example)\(quote)"
+            + "\n\nExample:\n  " + example(of: descriptor)
+    }
+
+    /// The command line that runs a stage's example.
+    static func example(of descriptor: StageDescriptor) -> String {
+        let quote = descriptor.example.contains("'") ? "\"" : "'"
+        return "freshet run \(quote)\(descriptor.example)\(quote)"
     }
 }

@@ -15,7 +15,7 @@ enum ManualPage {
         let shared = [HelpSection.streamURLs, .treeURLs]
         var generalUsers: [String] = []
         for var syntax in syntaxes {
-            if syntax.options.suffix(general.count).map(\.name) == general.map(\.name) {
+            if syntax.hasGeneralOptions {
                 syntax.options.removeLast(general.count)
                 generalUsers.append(syntax.name)
             }

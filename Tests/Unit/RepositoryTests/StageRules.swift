@@ -53,7 +53,7 @@ enum StageRules {
             }
             if !listing.hasExample { add("has no example that names it") }
             if !listing.hasSummary { add("has no summary") }
-            if !documentation.contains("`\(listing.name)`") { add("is not in docs/reference/pipelines.md") }
+            if !documentation.contains("`\(listing.name)`") { add("is not in docs/reference/stages.md") }
             return found
         }
     }
