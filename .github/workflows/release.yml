@@ -1,0 +1,59 @@
+# A tag such as v0.4.0 makes a draft release with a Debian 12 package and a container image for each architecture.
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+
+  build:
+    strategy:
+      matrix:
+        include:
+          - { architecture: amd64, runner: ubuntu-24.04 }
+          - { architecture: arm64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    env:
+      ARCHITECTURE: ${{ matrix.architecture }}
+    steps:
+      - uses: actions/checkout@v5
+      - name: Build the package and the image
+        run: |
+          docker build --target package --output "$RUNNER_TEMP/release" .
+          docker build --tag freshet --tag "freshet:${GITHUB_REF_NAME#v}" .
+      - name: Check that the image has the tag's version and serves
+        run: |
+          test "$(docker run --rm freshet --version)" = "freshet ${GITHUB_REF_NAME#v}"
+          docker compose --file docs/examples/compose.yaml up --detach
+          curl --fail --retry 10 --retry-connrefused http://127.0.0.1:8080/healthz
+          docker compose --file docs/examples/compose.yaml down
+      - name: Save the image
+        shell: bash
+        run: docker save freshet | gzip >"$RUNNER_TEMP/release/freshet_${GITHUB_REF_NAME#v}_$ARCHITECTURE.image.tar.gz"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release-${{ matrix.architecture }}
+          path: ${{ runner.temp }}/release
+
+  draft:
+    needs: [test, build]
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      GH_REPO: ${{ github.repository }}
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: release-*
+          merge-multiple: true
+      - run: sha256sum freshet_* >SHA256SUMS
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." freshet_* SHA256SUMS
