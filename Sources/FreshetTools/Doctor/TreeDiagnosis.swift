@@ -133,7 +133,7 @@ struct TreeDiagnosis {
     private var nat: Finding? {
         guard Set(seen.reflectors.compactMap(\.sighting)).count > 1 else { return nil }
         return .warning(
-            .nat, "this host is behind a symmetric NAT: it can watch, and cannot forward",
-            "to forward, use a host with a public address or behind another kind of NAT")
+            .nat, "this host is behind a symmetric NAT: it forwards only within its site",
+            "to forward to others, use a host with a public address or behind another kind of NAT")
     }
 }
