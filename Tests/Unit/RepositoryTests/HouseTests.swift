@@ -59,7 +59,7 @@ struct HouseTests {
 
     @Test("Every stage has a summary, an example and an entry in the manual")
     func stages() throws {
-        let page = try Repository.text("docs/reference/pipelines.md")
+        let page = try Repository.text("docs/reference/stages.md")
         expectNone(
             try HouseTests.sources.flatMap {
                 StageRules.findings(path: $0, text: try Repository.text($0), documentation: page)
@@ -87,12 +87,14 @@ struct HouseTests {
         }
     }
 
-    @Test("The README links every page of the manual, and no page lies among the sources")
+    @Test("The index links every page of the manual, and no page lies among the sources")
     func manual() throws {
-        let readme = try Repository.text("README.md")
+        let index = try Repository.text("docs/README.md")
         let pages = Repository.files(below: "docs", named: ".md").filter { !$0.hasPrefix("docs/examples/") }
         #expect(pages.contains("docs/guides/getting-started.md"))
-        for page in pages { #expect(readme.contains("](\(page))"), "\(page) is not linked from the README") }
+        for page in pages where page != "docs/README.md" {
+            #expect(index.contains("](\(page.dropFirst("docs/".count)))"), "\(page) is not in docs/README.md")
+        }
         #expect(Repository.files(below: "Sources", named: ".md") == [])
     }
 
