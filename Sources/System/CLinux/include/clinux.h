@@ -7,6 +7,8 @@
 
 #include <stddef.h>
 #include <stdint.h>
+// Extended attributes of files, which Swift's Glibc module lacks.
+#include <sys/xattr.h>
 
 // Clocks (clock_gettime): nanoseconds of CLOCK_MONOTONIC and CLOCK_REALTIME, of the calling thread's CPU time and of
 // the process's.
