@@ -16,6 +16,10 @@ struct CongestionReview {
     private static let recoveryInterval = Nanoseconds.seconds(15)
     /// An uplink is tried again after so long, and after twice as long each further time.
     private static let uplinkPenalty = Nanoseconds.seconds(60)
+    /// A child's report covers only the time after its parent was limited, if it comes so much later.
+    private static let limitTrialInterval = Nanoseconds.seconds(2)
+    /// A child that recovers from an overloaded parent receives at least this share.
+    private static let recoveringPerMille = 750
 
     /// Members that report congestion or a full uplink.
     private var suspects: Set<MemberID> = []
@@ -37,7 +41,7 @@ struct CongestionReview {
         if wasCongested, !health.isCongested { Self.noteRecovery(of: member, &swaps, in: &tree) }
         for stripe in lossy where health.isCongested || health.poorReportCount >= 2 {
             guard let parent = tree.members.index(of: stripe.parent), parent != member,
-                health.excusedUntil <= now,
+                health.excusedUntil <= now || Self.outlastsLimit(stripe, of: parent, in: tree),
                 !SiteCongestion.explainsLoss(of: member, Int(stripe.stripe), in: tree)
             else { continue }
             tree.members[parent].health.noteLossyChild(
@@ -69,6 +73,16 @@ struct CongestionReview {
             }
         }
         deadline = suspects.isEmpty ? nil : tree.now + Self.reviewInterval
+    }
+
+    /// True if a child's `report` shows that the limit of `parent` is still too high. That cannot wait until the child's
+    /// excuse ends, because its circuit breaker would trip first.
+    private static func outlastsLimit(_ report: PlaceReport, of parent: Int, in tree: borrowing TreeModel)
+        -> Bool
+    {
+        guard let limit = tree.members[parent].health.uplinkLimit else { return false }
+        return tree.now - limit.since >= limitTrialInterval
+            && Int(report.receivedPerMille) < recoveringPerMille
     }
 
     private static func hasWellParents(_ member: Int, in tree: borrowing TreeModel) -> Bool {

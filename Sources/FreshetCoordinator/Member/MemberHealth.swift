@@ -31,7 +31,7 @@ struct MemberHealth: Sendable {
     /// Its children that have lost packets lately.
     private(set) var lossyChildren: [LossyChild] = []
     /// The slots that its uplink has proved to carry, and how often it was limited so.
-    var uplinkLimit: (slots: Int, until: Instant)?
+    var uplinkLimit: (slots: Int, since: Instant, until: Instant)?
     private var uplinkLimitCount = 0
     /// The parent that it was moved from to see whether that helps.
     var trialMove: (from: MemberID, at: Instant)?
@@ -60,7 +60,7 @@ struct MemberHealth: Sendable {
     mutating func limitUplink(to slots: Int, penalty: Nanoseconds, now: Instant) {
         let end = now + penalty * Int64(1 << min(uplinkLimitCount, 5))
         if uplinkLimit == nil { uplinkLimitCount += 1 }
-        uplinkLimit = (slots, end)
+        uplinkLimit = (slots, now, end)
         forgetUplinkEvidence()
     }
 

@@ -65,4 +65,26 @@ struct SiteCongestionTests {
         }
         #expect(bench.parent(2) == 0 && bench.coordinator.tally.successionCount == 1)
     }
+
+    /// The children's circuit breakers would trip before their excuse ends, and they would return without slots.
+    @Test(arguments: [(share: 500, slots: 0), (share: 850, slots: 1)])
+    func `an uplink is limited again at once only if its remaining child still loses much`(
+        share: Int, slots: Int
+    ) {
+        let bench = SiteBench(sourceSlots: 1)
+        for _ in 1...3 { bench.join(office: 0) }
+        bench.report(1...3, times: 3)
+        func overload(share: Int) {
+            bench.report(1...3) { member, report in
+                if member == 1 { return report.congestion.isUplinkFull = true }
+                congest(&report)
+                report.places[0].receivedPerMille = .init(share)
+            }
+        }
+        overload(share: 700)
+        #expect(bench.coordinator.tree.members[1].slots.limit == 1)
+        for _ in 0..<2 { overload(share: share) }
+        #expect(bench.coordinator.tree.members[1].slots.limit == slots)
+        #expect((bench.parent(1) == 0) == (slots == 1))
+    }
 }
