@@ -9,7 +9,7 @@ from .report import Results, Row, metric_values
 
 
 def check_thresholds(results: Results) -> int:
-    """Prints each threshold whose figures were measured, and returns how many the medians miss."""
+    """Prints each threshold whose figures were measured, and returns how many are missed."""
     checks = json.loads(Path(ROOT, "scripts", "thresholds.json").read_text())["checks"]
     missed = 0
     print("\n### Thresholds\n")
@@ -21,12 +21,17 @@ def check_thresholds(results: Results) -> int:
             if not values or not (bound := _limit(check, case, results)):
                 continue
             limit, explanation = bound
-            median = statistics.median(values)
-            holds = median <= limit
+            figure = _figure(check, values)
+            holds = figure <= limit
             missed += not holds
             print(f"{'holds ' if holds else 'MISSED'}  {case:12} {check['system']:12} {check['metric']:8} "
-                  f"{median:.3f} <= {limit:.3f} ({explanation})")
+                  f"{figure:.3f} <= {limit:.3f} ({explanation})")
     return missed
+
+
+def _figure(check: dict[str, Any], values: list[float]) -> float:
+    """What stands for all repeats of one system."""
+    return min(values) if check.get("best") else statistics.median(values)
 
 
 def _limit(check: dict[str, Any], case: str, results: Results) -> tuple[float, str] | None:
@@ -34,14 +39,14 @@ def _limit(check: dict[str, Any], case: str, results: Results) -> tuple[float, s
     if "against" not in check:
         return check["most"], "absolute"
     systems = results.get(check.get("in", case), {})
-    medians = {name: statistics.median(values) for name in check["against"]
+    figures = {name: _figure(check, values) for name in check["against"]
                if (values := metric_values(systems.get(name, []), check["metric"]))}
-    if not medians:
+    if not figures:
         return None
-    best = min(medians, key=lambda name: medians[name])
+    best = min(figures, key=lambda name: figures[name])
     explanation = f"{check['most']} x {best}" + (f" + {check['slack']}" if "slack" in check else "")
     explanation += _describe_ratios(results[case][check["system"]], systems[best], check["metric"])
-    return medians[best] * check["most"] + check.get("slack", 0), explanation
+    return figures[best] * check["most"] + check.get("slack", 0), explanation
 
 
 def _describe_ratios(rows: list[Row], others: list[Row], metric: str) -> str:
