@@ -41,7 +41,8 @@ struct RecordingTests {
             "record output=\(scratch.file("a." + ending)) segment=1h index=\(scratch.file("a.csv")) keep-size=1kB"
         let cut = scratch.file("a-00001." + ending)
         let foreign = scratch.file("a-00002." + ending)
-        let killed = try Freshet.start("run", "demux input=\(clip) loop=true ! pace ! " + stage)
+        let killed = try Freshet.start(
+            "run", "demux input=\(clip) loop=true ! packetize ! pace ! depacketize ! " + stage)
         try await wait(for: "the first segment: \(killed.errors)", within: 60) { fileSize(cut) > 0 }
         killed.signal(SIGKILL)
         _ = try await killed.end(within: 60)

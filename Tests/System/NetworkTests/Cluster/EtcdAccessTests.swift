@@ -22,7 +22,10 @@ struct EtcdAccessTests {
         try lines.joined(separator: "\n").write(
             toFile: scratch.file("etcd.yml"), atomically: true, encoding: .utf8)
         let etcd = try network.start("etcd", ["--config-file", scratch.file("etcd.yml")])
-        try await wait(for: "etcd: \(etcd.errors)", within: 60) { etcd.errors.contains("serving insecure") }
+        // The words differ between etcd 3.4 and 3.5.
+        try await wait(for: "etcd: \(etcd.errors)", within: 60) {
+            ["serving insecure", "serving client traffic"].contains { etcd.errors.contains($0) }
+        }
         return etcd
     }
 
