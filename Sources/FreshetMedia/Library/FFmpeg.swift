@@ -114,7 +114,6 @@ struct FFmpeg: @unchecked Sendable {
         parameters.pointee.extradata = data.assumingMemoryBound(to: UInt8.self)
         parameters.pointee.extradata_size = Int32(bytes.count)
     }
-
 }
 
 /// Options or metadata, in order.

@@ -135,5 +135,4 @@ final class ControlConnections: ConnectionOwner, @unchecked Sendable {
             state.events.append(.message(number, message))
         }
     }
-
 }

@@ -37,7 +37,7 @@ enum TokenCommand {
                         + "The coordinator need not be running. A missing key is made; with --service, only if the "
                         + "file has access: \"token\".",
                     "Standard output has only the token. With --service, the link for viewers goes to standard error. "
-                        + "The token opens every output of a channel with access: \"token\", also its tree.",
+                        + "The token opens every output of a channel with access: \"token\", including its tree.",
                     "Give the token as token=… in the URL; a source's as source=…. A coordinator without "
                         + "--require-token or --token admits viewers without any token.",
                 ])
