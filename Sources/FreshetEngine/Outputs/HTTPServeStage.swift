@@ -83,7 +83,7 @@ public struct HTTPServeStage: Stage, ~Copyable {
     public mutating func start(context: inout StageContext) throws(StageError) {
         let policy = HTTPServer.Policy(
             connectionLimit: clientLimit + HTTPServeStage.spareConnectionCount,
-identity: try tlsFiles?.read())
+            identity: try tlsFiles?.read())
         let opened = try HTTPService(
             at: place, policy: policy, handle: board.server,
             loopCount: min(HTTPService.defaultLoopCount, 1 + clientLimit / HTTPServeStage.clientsPerLoop),
