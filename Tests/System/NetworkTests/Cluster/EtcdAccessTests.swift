@@ -83,7 +83,7 @@ struct EtcdAccessTests {
 
     @Test("A gateway that is off is named, also beside a member that is down")
     func gateway() async throws {
-        let etcd = try await startEtcd("")
+        let etcd = try await startEtcd("enable-grpc-gateway: false")
         try await expectRefusal(["--etcd", Self.url + ",127.0.0.1:1"], saying: "enable-grpc-gateway")
         try await etcd.stop(SIGKILL)
     }
