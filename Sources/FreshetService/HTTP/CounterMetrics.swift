@@ -135,5 +135,4 @@ enum CounterMetrics {
     static func snakeCase(_ key: String) -> String {
         key.map { $0.isUppercase ? "_" + $0.lowercased() : String($0) }.joined()
     }
-
 }

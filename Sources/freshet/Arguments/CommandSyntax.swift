@@ -108,6 +108,12 @@ struct Option {
 }
 
 extension [Option] {
+    /// These options by heading, in the order in which the headings first occur.
+    var groups: [(heading: String, options: [Option])] {
+        var byHeading = Dictionary(grouping: self, by: \.group)
+        return compactMap { option in byHeading.removeValue(forKey: option.group).map { (option.group, $0) } }
+    }
+
     /// These options under the heading `group`.
     func grouped(_ group: String) -> [Option] { map { $0.with(\.group, group) } }
 }

@@ -39,13 +39,9 @@ extension CommandSyntax {
     /// The whole help, after the summary and the usage.
     var helpSections: [HelpSection] {
         var parts = [HelpSection(rows: operands.map { ($0.name.uppercased(), $0.parameter.help) })]
-        var places: [String: Int] = [:]
-        for option in options {
-            if places[option.group] == nil {
-                places[option.group] = parts.count
-                parts.append(HelpSection(heading: option.group))
-            }
-            parts[places[option.group] ?? 0].rows.append((option.term, option.parameter.helpWithDefault))
+        for (heading, options) in options.groups {
+            parts.append(
+                HelpSection(heading: heading, rows: options.map { ($0.term, $0.parameter.helpWithDefault) }))
         }
         parts += [values] + sections + [HelpSection(heading: "Examples", commands: examples)]
         return parts.filter { !$0.rows.isEmpty || !$0.paragraphs.isEmpty || !$0.commands.isEmpty }

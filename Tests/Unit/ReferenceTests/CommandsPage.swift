@@ -34,11 +34,8 @@ enum CommandsPage {
         page.add(
             table: ["Argument", "Meaning"],
             syntax.operands.map { [$0.name.uppercased().asCode, $0.parameter.help.asMarkdown] })
-        var options = syntax.options.dropLast(syntax.hasGeneralOptions ? RunOptions.all.count : 0)
-        while let group = options.first?.group {
-            add(options.filter { $0.group == group }, under: group, to: &page)
-            options.removeAll { $0.group == group }
-        }
+        let own = Array(syntax.options.dropLast(syntax.hasGeneralOptions ? RunOptions.all.count : 0))
+        for (heading, options) in own.groups { add(options, under: heading, to: &page) }
         if syntax.hasGeneralOptions { page.add("The [general options](#general-options) apply too.") }
         for section in syntax.sections where !urlSections.map(\.heading).contains(section.heading) {
             add(section, to: &page)

@@ -2,7 +2,6 @@ import FreshetCoordinator
 import FreshetCore
 
 @testable import FreshetEngine
-@testable import FreshetMedia
 @testable import FreshetNet
 @testable import FreshetService
 

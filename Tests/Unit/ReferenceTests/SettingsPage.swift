@@ -38,12 +38,11 @@ enum SettingsPage {
             add(object.settings, to: &page)
         }
         var listed = Set([SettingDeclaration].channelOptions.map(\.name))
-        var rest = ChannelForm.allCases.flatMap { options(of: $0.description) }
+        let rest = ChannelForm.allCases.flatMap { options(of: $0.description) }
             .filter { ChannelForm.settingNames.contains($0.name) && listed.insert($0.name).inserted }
-        while let group = rest.first?.group {
-            page.add("### " + group)
-            add(rest.filter { $0.group == group }, to: &page)
-            rest.removeAll { $0.group == group }
+        for (heading, options) in rest.groups {
+            page.add("### " + heading)
+            add(options, to: &page)
         }
         page.add("### record as an object")
         page.add("Settings inside `record: { … }` apply to the recording alone.")
