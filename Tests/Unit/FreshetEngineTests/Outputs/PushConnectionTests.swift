@@ -14,6 +14,14 @@ struct PushConnectionTests {
             url: url, trust: MediaInput.Options(location: url).trust, transcodes: true, random: PRNG(seed: 1))
     }
 
+    /// The process crashes if it exits while a connection's thread is still in libsrt.
+    private func stopAndWait(_ connections: [PushConnection]) async throws {
+        for connection in connections { connection.stop() }
+        try await wait(for: "the end of the connections", within: 60) {
+            connections.allSatisfy { $0.takeStatus().hasEnded }
+        }
+    }
+
     @Test func `a listener has failed without its port, and is healthy before and after a caller`()
         async throws
     {
@@ -45,6 +53,7 @@ struct PushConnectionTests {
         try await caller.stop(SIGTERM, within: 30)
         try await feed(until: .listening)
         #expect(status.failure == nil && status.failureCount == failureCount)
+        try await stopAndWait([listener])
     }
 
     @Test func `each of two listeners and their callers learns only of its own refusal`() async throws {
@@ -65,5 +74,6 @@ struct PushConnectionTests {
             #expect(listening.phase == .listening && listening.failureCount == 0)
             #expect(listening.notices == ["\(listening.url): a caller was refused: \(reason)"])
         }
+        try await stopAndWait(listeners + callers)
     }
 }
