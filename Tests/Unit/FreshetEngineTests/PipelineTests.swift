@@ -225,6 +225,7 @@ struct OrderSink: Stage, ~Copyable {
         let counts = engine.counters().filter { $0.name == "test-order" }.map { $0.counters[.packetsIn] }
         #expect(counts.sorted() == [100, 20000])
         #expect(engine.failure?.message == "told to fail at 100")
+        #expect(!engine.isStopRequested)
     }
 
     @Test func aFullBranchLosesItsOwnPacketsOnly() throws {
@@ -246,6 +247,7 @@ struct OrderSink: Stage, ~Copyable {
             try engine.run { _ in if hasDropped() || MonotonicClock.now > deadline { rmdir(scratch.path) } }
         } catch { #expect("\(error)".contains("came where")) }
         #expect(hasDropped())
+        #expect(!engine.isStopRequested)
     }
 
     @Test func everyEmbeddedPipelineCanBeChecked() throws {
