@@ -16,6 +16,8 @@ public final class Engine {
     public let seed: UInt64
     private let options: EngineOptions
     private let loops: [Loop]
+    /// The stages run in this scope, so that ``stop()`` interrupts no other pipeline of the process.
+    private let scope: InterruptScope
     private let controlWakeup: Wakeup
     private var control: Poller
     private var threads: [LoopThread] = []
@@ -33,6 +35,7 @@ public final class Engine {
             control = try Poller()
             try control.add(controlWakeup.number, tag: 0, onEdge: true)
         } catch { throw PipelineError(.failure, error.description) }
+        do { scope = try InterruptScope() } catch { throw PipelineError(error, at: nil) }
         var builder = EngineBuilder(pipeline, options: options, seed: seed, controlWakeup: controlWakeup)
         loops = try builder.loops()
         // Not in start(), which may wait inside a stage: who asks for the end before that must be heard.
@@ -65,18 +68,18 @@ public final class Engine {
         precondition(!hasStarted, "an engine runs once")
         hasStarted = true
         if options.threads == .inline {
-            for loop in loops { loop.start() }
+            for loop in loops { scope.run { loop.start() } }
             return
         }
         for (index, loop) in loops.enumerated() {
             let name = index == 0 ? "freshet-net" : "freshet-media-\(index)"
-            guard
-                let thread = LoopThread(
-                    name: name,
-                    {
-                        loop.start(); loop.run()
-                    })
-            else {
+            let thread = LoopThread(name: name) { [scope] in
+                scope.run {
+                    loop.start()
+                    loop.run()
+                }
+            }
+            guard let thread else {
                 stop()
                 throw PipelineError(.failure, "the system gives no more threads")
             }
@@ -88,15 +91,17 @@ public final class Engine {
     public func turn(upTo span: Nanoseconds) {
         let limit = MonotonicClock.now + span
         for loop in loops where !loop.isFinished {
-            loop.turn(until: loops.count == 1 ? limit : MonotonicClock.now)
+            scope.run { loop.turn(until: loops.count == 1 ? limit : MonotonicClock.now) }
         }
     }
 
     private func wait(upTo span: Nanoseconds) {
         let limit = MonotonicClock.now + span
         if options.threads == .inline {
-            while !isFinished && MonotonicClock.now < limit && !hasControlWork() {
-                loops[0].turn(until: limit)
+            scope.run {
+                while !isFinished && MonotonicClock.now < limit && !hasControlWork() {
+                    loops[0].turn(until: limit)
+                }
             }
             return
         }
@@ -107,12 +112,12 @@ public final class Engine {
     private func hasControlWork() -> Bool { ((try? control.wait(until: .zero)) ?? 0) > 0 }
 
     /// Asks the pipeline to end cleanly: sources end, what is held is drained, sinks are closed. Returns at
-    /// once.
+    /// once. Other engines of the process keep running.
     public func stop() {
         if isStopRequested { return }
         isStopRequested = true
         // A source that waits for a server or a pipe waits inside one call: this ends it.
-        MediaInterrupt.request()
+        scope.request()
         for loop in loops { loop.requestStop() }
     }
 

@@ -3,7 +3,7 @@ import CFFmpeg
 /// Ends waiting on inputs: standard input, servers, devices. Local files never wait and are not touched by
 /// it.
 ///
-/// The engine requests it when the user asks to end, from any thread or from a signal handler; a source that
+/// A program requests it when the user asks to end, from any thread or from a signal handler; a source that
 /// waits gives up within 0.1 s and reports that it has finished. It holds for the whole process until it is
 /// cleared.
 public enum MediaInterrupt {

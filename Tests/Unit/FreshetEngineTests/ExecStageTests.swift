@@ -82,24 +82,21 @@ private final class ExecBench {
         #expect(scratch.text("written").utf8.count == byteCount)
     }
 
-    /// In a process of its own, because an engine that stops interrupts the media I/O of all other tests.
     @Test(arguments: ThreadingMode.allCases)
     func `what a source program gave before it failed still goes out, each packet at its time`(
         mode: ThreadingMode
-    ) async {
-        await #expect(processExitsWith: .success) { [name = mode.rawValue as String] in
-            let scratch = try Scratch()
-            let clip = TestMedia.clip("clip.ts")
-            let source = "exec-source command='sh -c \"cat \(clip); exit 3\"'"
-            let sink = "file path=\(scratch.file("copy"))"
-            let pipeline = try Pipeline(text: "\(source) ! packetize ! pace speed=20 ! depacketize ! \(sink)")
-            var options = EngineOptions()
-            options.threads = try #require(ThreadingMode(rawValue: name))
-            let engine = try Engine(pipeline, options: options)
-            let error = #expect(throws: PipelineError.self) { try engine.run { _ in } }
-            #expect(error?.message == "sh exited with status 3")
-            #expect(scratch.bytes("copy").count == FileManager.default.contents(atPath: clip)?.count)
-        }
+    ) throws {
+        let scratch = try Scratch()
+        let clip = TestMedia.clip("clip.ts")
+        let source = "exec-source command='sh -c \"cat \(clip); exit 3\"'"
+        let sink = "file path=\(scratch.file("copy"))"
+        let pipeline = try Pipeline(text: "\(source) ! packetize ! pace speed=20 ! depacketize ! \(sink)")
+        var options = EngineOptions()
+        options.threads = mode
+        let engine = try Engine(pipeline, options: options)
+        let error = #expect(throws: PipelineError.self) { try engine.run { _ in } }
+        #expect(error?.message == "sh exited with status 3")
+        #expect(scratch.bytes("copy").count == FileManager.default.contents(atPath: clip)?.count)
     }
 
     /// In a process of its own, because its standard input is another then.

@@ -4,13 +4,13 @@ import FreshetEngine
 import TestSupport
 import Testing
 
-private func run(_ text: String) throws(PipelineError) -> [StageEvent] {
-    let engine = try Engine(Pipeline(text: text))
-    try engine.run { _ in }
-    return engine.takeEvents().map(\.event)
-}
-
 @Suite struct PortAdviceTests {
+    private func run(_ text: String) throws(PipelineError) -> [StageEvent] {
+        let engine = try Engine(Pipeline(text: text))
+        try engine.run { _ in }
+        return engine.takeEvents().map(\.event)
+    }
+
     @Test(arguments: [
         ("udp-receive url=rtp://127.0.0.1:9", "record output=a.ts", "reorder ! depacketize"),
         ("udp-receive url=rtp://127.0.0.1:9 ! jitter", "stdout", "depacketize"),
@@ -37,36 +37,29 @@ private func run(_ text: String) throws(PipelineError) -> [StageEvent] {
         #expect(error?.message.contains(" takes ") == true && error?.message.contains("put") == false)
     }
 
-    /// In a process of its own, because an engine that stops interrupts the media I/O of all other tests.
-    @Test func `a file reaches a recording through a program as MPEG-TS, and never as RTP`() async {
-        await #expect(processExitsWith: .success) {
-            let scratch = try Scratch()
-            let source = "demux input=\(TestMedia.clip("clip.mp4"))"
-            let rest = "exec command=cat ! record output=\(scratch.file("a.ts"))"
-            let direct = #expect(throws: PipelineError.self) { try run("\(source) ! \(rest)") }
-            #expect(direct?.message.hasSuffix("put remux format=ts before exec") == true)
-            let wrong = #expect(throws: PipelineError.self) { try run("\(source) ! packetize ! \(rest)") }
-            #expect(
-                wrong?.message.contains("record gets RTP packets") == true && scratch.bytes("a.ts").isEmpty)
-            _ = try run("\(source) ! remux format=ts ! \(rest)")
-            let bytes = scratch.bytes("a.ts")
-            #expect(
-                bytes.count > 100_000
-                    && stride(from: 0, to: bytes.count, by: 188).allSatisfy { bytes[$0] == 0x47 })
-        }
+    @Test func `a file reaches a recording through a program as MPEG-TS, and never as RTP`() throws {
+        let scratch = try Scratch()
+        let source = "demux input=\(TestMedia.clip("clip.mp4"))"
+        let rest = "exec command=cat ! record output=\(scratch.file("a.ts"))"
+        let direct = #expect(throws: PipelineError.self) { try run("\(source) ! \(rest)") }
+        #expect(direct?.message.hasSuffix("put remux format=ts before exec") == true)
+        let wrong = #expect(throws: PipelineError.self) { try run("\(source) ! packetize ! \(rest)") }
+        #expect(wrong?.message.contains("record gets RTP packets") == true && scratch.bytes("a.ts").isEmpty)
+        _ = try run("\(source) ! remux format=ts ! \(rest)")
+        let bytes = scratch.bytes("a.ts")
+        #expect(
+            bytes.count > 100_000
+                && stride(from: 0, to: bytes.count, by: 188).allSatisfy { bytes[$0] == 0x47 })
     }
 
-    /// In a process of its own, because an engine that stops interrupts the media I/O of all other tests.
     @Test(arguments: ["any", "rtp"]) func `RTP for a program causes a warning unless it is declared`(
         takes: String
-    ) async {
-        await #expect(processExitsWith: .success) { [takes] in
-            let source = "demux input=\(TestMedia.clip("clip.ts"))"
-            let text = "\(source) ! packetize ! exec command=cat takes=\(takes) ! file path=/dev/null"
-            var warnings = PipelineWarnings()
-            warnings.add(try Pipeline(text: text), of: "p")
-            let lines = try warnings.lines + run(text).map(EventText.text)
-            #expect(lines.count { $0.contains("gets RTP packets") } == (takes == "any" ? 2 : 0))
-        }
+    ) throws {
+        let text =
+            "demux input=\(TestMedia.clip("clip.ts")) ! packetize ! exec command=cat takes=\(takes) ! file path=/dev/null"
+        var warnings = PipelineWarnings()
+        warnings.add(try Pipeline(text: text), of: "p")
+        let lines = try warnings.lines + run(text).map(EventText.text)
+        #expect(lines.count { $0.contains("gets RTP packets") } == (takes == "any" ? 2 : 0))
     }
 }
