@@ -133,9 +133,9 @@ final class MediaMuxer {
     /// Hands what is complete to the bytes' owner.
     func flush() { output?.flush() }
 
-    /// Writes the frames that wait to be interleaved.
+    /// Writes the frames that wait to be interleaved, unless they wait for a track that lags.
     func drain() throws(StageError) {
-        try ordered?.drain()
+        if ordered?.awaitsLaggingTrack == false { try ordered?.drain() }
         try output?.drain()
     }
 

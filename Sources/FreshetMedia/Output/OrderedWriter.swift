@@ -46,6 +46,9 @@ struct OrderedWriter {
         while let entry = interleaver.pop() { try write(entry) }
     }
 
+    /// True when ``drain()`` would make the next frames of a track late.
+    var awaitsLaggingTrack: Bool { interleaver.awaitsLaggingTrack(tolerance: delayMicroseconds) }
+
     /// Writes all frames that wait.
     mutating func drain() throws(StageError) {
         while let entry = interleaver.popEarliest() { try write(entry) }

@@ -169,7 +169,7 @@ public final class SampleMuxer {
     /// Hands out what is complete.
     public func flush() { muxer?.flush() }
 
-    /// Writes the frames that wait to be interleaved with those of other tracks. More frames may follow.
+    /// Writes the frames that wait to be interleaved, unless they wait for a track that lags. More frames may follow.
     package func drain() throws(StageError) { try muxer?.drain() }
 
     /// Ends the container; its last bytes are in ``unread`` then.

@@ -22,6 +22,10 @@ struct Interleaver<Payload> {
         var back: [Entry] = []
         var lastTime: Int64?
         var timeout: Timeout?
+        /// How far its last frame was behind the other tracks. It is unlimited at first, and 0 after a timeout.
+        var lag = Int64.max
+
+        func isAwaited(at time: Int64) -> Bool { timeout != nil && front.isEmpty && lastTime ?? .min < time }
     }
 
     /// True when the last ``pop(timesOut:)`` found a track's timeout to be over.
@@ -45,6 +49,7 @@ struct Interleaver<Payload> {
             let clock = max(newest ?? time, time)
             newest = clock
             lag.add(clock - time, at: clock)
+            tracks[track].lag = clock - time
         }
         let entry = Entry(payload: payload, time: time, byteCount: byteCount + InterleaveLimits.frameOverhead)
         if tracks[track].front.isEmpty {
@@ -61,7 +66,7 @@ struct Interleaver<Payload> {
         isOverdue = false
         guard let time = earliest?.time else { return nil }
         var timeout: Int64?
-        for track in tracks where track.front.isEmpty && track.lastTime ?? .min < time {
+        for track in tracks where track.isAwaited(at: time) {
             guard let own = track.timeout else { continue }
             timeout = max(timeout ?? 0, track.lastTime == nil ? own.first : own.later, lag.value * 3 / 2)
         }
@@ -69,7 +74,15 @@ struct Interleaver<Payload> {
         let lead = (newest ?? time) - time
         isOverdue = lead > timeout
         let isFull = lead > InterleaveLimits.microseconds || byteCount > InterleaveLimits.byteCount
-        return isFull || (isOverdue && timesOut) ? popEarliest() : nil
+        guard isFull || (isOverdue && timesOut) else { return nil }
+        for index in tracks.indices where tracks[index].isAwaited(at: time) { tracks[index].lag = 0 }
+        return popEarliest()
+    }
+
+    /// True when the earliest frame waits for a track that has not begun, or that lags by more than `tolerance`.
+    func awaitsLaggingTrack(tolerance: Int64) -> Bool {
+        guard let time = earliest?.time else { return false }
+        return tracks.contains { $0.isAwaited(at: time) && $0.lag > tolerance }
     }
 
     /// The earliest frame, whatever may still come.

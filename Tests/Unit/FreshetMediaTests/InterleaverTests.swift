@@ -31,6 +31,18 @@ import Testing
         #expect(later.count == 240 && later == later.sorted())
     }
 
+    @Test func `a track counts as lagging until it has caught up or timed out`() {
+        var interleaver = Interleaver<Int>()
+        for track in 0...1 { interleaver.setTimeout(.init(first: 1000, later: 1000), track: track) }
+        let frames: [(track: Int, time: Int64)] = [(0, 500), (1, 0), (1, 450), (0, 900), (1, 500), (0, 2000)]
+        let lags = frames.map { frame in
+            interleaver.append(0, track: frame.track, time: frame.time, byteCount: 0, isPlayed: true)
+            while interleaver.pop() != nil {}
+            return interleaver.awaitsLaggingTrack(tolerance: 100)
+        }
+        #expect(lags == [true, true, false, false, true, false])
+    }
+
     @Test func `an absent track is awaited for its timeout, and never beyond the limits`() {
         let video = (0..<40).map { (0, $0 * 1000) }
         #expect(pass(video).firstIndex { !$0.isEmpty } == 2)

@@ -38,6 +38,36 @@ import Testing
         #expect(try #require(gaps.min()) > 0)
     }
 
+    @Test(arguments: [0, 1], [300, 1500, 2500] as [Int64])
+    func `a drain does not make the frames of a lagging track late`(track: Int, milliseconds: Int64) throws {
+        let sources = "-f lavfi -i testsrc2=s=64x48:r=25:d=5 -f lavfi -i sine=r=48000:d=5"
+        var input = try MediaInput(.init(location: clips.make("a.flv", "\(sources) \(Clips.h264) -c:a aac")))
+        var context = StageContext(pool: PacketPool(slotCount: 512), random: PRNG(seed: 1))
+        let muxer = try SampleMuxer(SampleMuxer.Options())
+        var batch = PacketBatch(capacity: 64)
+        var frames: [(arrival: Int64, sample: Sample)] = []
+        var hasMore = true
+        while hasMore {
+            hasMore = try input.read(into: &batch, context: &context)
+            while var packet = batch.popFirst() {
+                let time = packet.info.mediaTime.ticks / 27_000
+                switch FrameEvent.take(from: &packet, try FFmpeg.load()) {
+                case .frame(let sample):
+                    frames.append((time + (sample.track == track ? milliseconds : 0), sample))
+                case let event?: try muxer.take(event)
+                case nil: break
+                }
+            }
+        }
+        for frame in frames.sorted(by: { $0.arrival < $1.arrival }) {
+            try muxer.take(.frame(frame.sample))
+            try muxer.drain()
+        }
+        #expect(muxer.notices == [])
+        let found = references(Array(muxer.unread))
+        #expect(try #require(found.last).ticks - #require(found.first).ticks > 4800 * 27_000)
+    }
+
     @Test func `a drain leaves nothing for the end, not even the short frames of silence`() throws {
         let path = try clips.make("a.mp4", "\(Clips.video) -f lavfi -i anullsrc=d=1.3 \(Clips.h264) -c:a aac")
         var input = try MediaInput(.init(location: path))

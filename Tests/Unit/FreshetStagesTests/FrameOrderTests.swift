@@ -17,9 +17,10 @@ import Testing
         #expect(!trusted[..<50].contains(true) && !trusted[52...].contains(false))
     }
 
-    @Test func `tracks that come apart are never trusted`() {
+    @Test(arguments: [100, 1500, 2500, 20000])
+    func `tracks that come apart are never trusted`(lag: Int) {
         var order = FrameOrder()
-        #expect(!take((0..<1000).map { $0 * 20 - $0 % 2 * 100 }, &order).contains(true))
+        #expect(!take((0..<1000).map { $0 * 20 - $0 % 2 * lag }, &order).contains(true))
     }
 
     @Test(arguments: [(2900, 8000), (0, 1000)])
