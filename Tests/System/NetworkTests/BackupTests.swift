@@ -62,7 +62,12 @@ struct BackupTests {
         for times in try await Frames.decodingTimes(of: scratch.file(file)) {
             #expect(zip(times, times.dropFirst()).allSatisfy { $0 < $1 }, "\(file): \(times)")
         }
-        let decoded = try await run("ffmpeg", ["-v", "error", "-i", scratch.file(file), "-f", "null", "-"])
+        let shown = try #require(try await Frames.decodedVideo(of: scratch.file(file)).first).times
+        #expect(zip(shown, shown.dropFirst()).allSatisfy { $1 - $0 > 0.098 }, "\(file): \(shown)")
+        // By default FFmpeg rounds times to a frame rate that it guesses. Gaps can make it guess too low a rate, and it
+        // then reports two pictures at one time.
+        let output = ["-enc_time_base:v", "1/90000", "-f", "null", "-"]
+        let decoded = try await run("ffmpeg", ["-v", "error", "-i", scratch.file(file)] + output)
         #expect(decoded.errors == "", "\(file)")
     }
 
