@@ -20,12 +20,7 @@ final class RunThreads {
 
     func start(_ loop: Loop) {
         let output = OutputThread(loop, on: host)
-        let thread = LoopThread(name: "freshet-media") { [scope] in
-            scope.run {
-                loop.start()
-                loop.run()
-            }
-        }
+        let thread = loop.startThread(name: "freshet-media", in: scope)
         if thread == nil { loop.abandon(because: .noThread) }
         entries.append((loop, thread, output))
     }

@@ -73,15 +73,9 @@ public final class Engine {
         }
         for (index, loop) in loops.enumerated() {
             let name = index == 0 ? "freshet-net" : "freshet-media-\(index)"
-            let thread = LoopThread(name: name) { [scope] in
-                scope.run {
-                    loop.start()
-                    loop.run()
-                }
-            }
-            guard let thread else {
+            guard let thread = loop.startThread(name: name, in: scope) else {
                 stop()
-                throw PipelineError(.failure, "the system gives no more threads")
+                throw .noThread
             }
             threads.append(thread)
         }

@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetNet
 internal import Synchronization
 
@@ -160,6 +161,16 @@ final class Loop: Napper, @unchecked Sendable {
     var failure: PipelineError? {
         let failures = lines.compactMap(\.failure)
         return ownFailure ?? failures.first { $0.location != nil } ?? failures.first
+    }
+
+    /// Starts and runs the loop on a new thread, whose waits `scope` can end; `nil` when there are no more threads.
+    func startThread(name: String, in scope: InterruptScope) -> LoopThread? {
+        LoopThread(name: name) { [self] in
+            scope.run {
+                start()
+                run()
+            }
+        }
     }
 
     /// Runs until every line is done.
