@@ -41,23 +41,18 @@ import Testing
     @Test(arguments: [0, 1], [300, 1500, 2500] as [Int64])
     func `a drain does not make the frames of a lagging track late`(track: Int, milliseconds: Int64) throws {
         let sources = "-f lavfi -i testsrc2=s=64x48:r=25:d=5 -f lavfi -i sine=r=48000:d=5"
-        var input = try MediaInput(.init(location: clips.make("a.flv", "\(sources) \(Clips.h264) -c:a aac")))
-        var context = StageContext(pool: PacketPool(slotCount: 512), random: PRNG(seed: 1))
+        let path = try clips.make("a.flv", "\(sources) \(Clips.h264) -c:a aac")
+        let demuxer = try Demuxer(FFmpeg.load(), .init(url: path))
         let muxer = try SampleMuxer(SampleMuxer.Options())
-        var batch = PacketBatch(capacity: 64)
         var frames: [(arrival: Int64, sample: Sample)] = []
-        var hasMore = true
-        while hasMore {
-            hasMore = try input.read(into: &batch, context: &context)
-            while var packet = batch.popFirst() {
-                let time = packet.info.mediaTime.ticks / 27_000
-                switch FrameEvent.take(from: &packet, try FFmpeg.load()) {
-                case .frame(let sample):
-                    frames.append((time + (sample.track == track ? milliseconds : 0), sample))
-                case let event?: try muxer.take(event)
-                case nil: break
-                }
+        while let event = try demuxer.next() {
+            guard case .frame(let sample) = event else {
+                try muxer.take(event)
+                continue
             }
+            let frame = TrackFrame(
+                sample: sample, stream: sample.track, track: demuxer.format.tracks[sample.track])
+            frames.append((frame.time / 1000 + (sample.track == track ? milliseconds : 0), sample))
         }
         for frame in frames.sorted(by: { $0.arrival < $1.arrival }) {
             try muxer.take(.frame(frame.sample))
