@@ -85,13 +85,23 @@ struct RISTTests {
         let sent = try Data(contentsOf: URL(fileURLWithPath: input))
         let got = FileManager.default.contents(atPath: output) ?? Data()
         expectOnlyLoss(sent, got)
-        guard !got.isEmpty, let start = sent.range(of: got.prefix(1316))?.lowerBound else {
-            return "nothing of it came"
-        }
+        if got.isEmpty { return "nothing of it came" }
+        // The first datagram alone may be all null packets, which match in many places.
+        guard let start = sent.range(of: got)?.lowerBound else { return "there is a hole" }
         let tail = sent.count - start - got.count
         if start > sent.count / 4 { return "\(start) bytes are missing at the beginning" }
-        if tail > 3 * 1316 { return "\(tail) bytes are missing" }
-        return got.elementsEqual(sent[start...].prefix(got.count)) ? nil : "there is a hole"
+        return tail > 3 * 1316 ? "\(tail) bytes are missing at the end" : nil
+    }
+
+    @Test func `A recording may begin among null packets, but must not lack any later`() async throws {
+        let scratch = try Scratch()
+        let input = try await WholeDatagrams.file("cbr-8.ts", in: scratch)
+        let output = URL(fileURLWithPath: scratch.file("out.ts"))
+        let sent = try Data(contentsOf: URL(fileURLWithPath: input))
+        try sent.dropFirst(1316).write(to: output)
+        #expect(try fault(input, output.path) == nil)
+        try (sent.prefix(1316) + sent.dropFirst(2 * 1316)).write(to: output)
+        #expect(try fault(input, output.path) == "there is a hole")
     }
 
     @Test("What others send over a lossy link is recorded whole", arguments: Sender.allCases)
