@@ -17,9 +17,13 @@ struct QueuedRepair: Sendable {
 
     /// Stands for no packet.
     static let parity = Int64.min
+
+    /// True when it leaves before `other`. Of two that are due together, the older packet is first: it has less time
+    /// left, and GStreamer discards a retransmission that is far behind the previous one.
+    func precedes(_ other: QueuedRepair) -> Bool { (due, sequence) < (other.due, other.sequence) }
 }
 
-/// Repairs by the instant at which they are due: a binary heap of fixed size.
+/// Repairs in the order in which they leave: a binary heap of fixed size.
 struct RepairQueue: Sendable {
     private var heap: [QueuedRepair]
     private(set) var count = 0
@@ -44,7 +48,7 @@ struct RepairQueue: Sendable {
         count += 1
         while place > 0 {
             let parent = (place - 1) / 2
-            if heap[parent].due <= repair.due { break }
+            guard repair.precedes(heap[parent]) else { break }
             heap[place] = heap[parent]
             place = parent
         }
@@ -60,8 +64,8 @@ struct RepairQueue: Sendable {
         while true {
             var child = 2 * place + 1
             if child >= count { break }
-            if child + 1 < count, heap[child + 1].due < heap[child].due { child += 1 }
-            if last.due <= heap[child].due { break }
+            if child + 1 < count, heap[child + 1].precedes(heap[child]) { child += 1 }
+            guard heap[child].precedes(last) else { break }
             heap[place] = heap[child]
             place = child
         }

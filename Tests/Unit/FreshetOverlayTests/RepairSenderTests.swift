@@ -104,6 +104,16 @@ import Testing
         sender.reset()
     }
 
+    @Test func `retransmissions that are due together leave oldest first`() {
+        var sender = RepairBench.sender()
+        RepairBench.feed(&sender, 0...99, pool: pool, from: RepairBench.instant(0))
+        let now = RepairBench.instant(100)
+        sender.read(RepairBench.nack([30, 31, 50, 70, 90]).span.bytes, from: Peer(1), now: now)
+        sender.read(RepairBench.nack([10, 60]).span.bytes, from: Peer(1), now: now)
+        #expect(RepairBench.repairs(&sender, pool: pool, now).map(\.number) == [10, 30, 31, 50, 60, 70, 90])
+        sender.reset()
+    }
+
     @Test func numbersThatCountFromElsewhereAreUnderstood() {
         var sender = RepairBench.sender()
         let first: Int64 = 7 << 16 | 65_500
