@@ -35,7 +35,7 @@ public final class Engine {
             control = try Poller()
             try control.add(controlWakeup.number, tag: 0, onEdge: true)
         } catch { throw PipelineError(.failure, error.description) }
-        do { scope = try InterruptScope() } catch { throw PipelineError(error, at: nil) }
+        do { scope = try InterruptScope(keepsDescriptor: true) } catch { throw PipelineError(error, at: nil) }
         var builder = EngineBuilder(pipeline, options: options, seed: seed, controlWakeup: controlWakeup)
         loops = try builder.loops()
         // Not in start(), which may wait inside a stage: who asks for the end before that must be heard.

@@ -8,11 +8,13 @@ package final class InterruptScope: @unchecked Sendable {
     // Safe to share: the C functions access the flag atomically.
     /// Its flag, and behind that one which is always set.
     private let flag: UnsafeMutablePointer<Int32>
-    /// The descriptor that ends waits, and how many threads run in the scope. The last of them closes it.
+    /// The descriptor that ends waits, and how many threads run in the scope.
     private let event: Mutex<(descriptor: Int32, threadCount: Int)>
+    private let keepsDescriptor: Bool
 
-    /// A scope that is not interrupted.
-    package init() throws(StageError) {
+    /// A scope that is not interrupted. Unless it `keepsDescriptor`, the last thread that leaves it closes its descriptor.
+    package init(keepsDescriptor: Bool = false) throws(StageError) {
+        self.keepsDescriptor = keepsDescriptor
         let descriptor = cffmpeg_make_event()
         guard descriptor >= 0 else {
             throw .failure("cannot make an event descriptor: \(FileBytes.errorText())")
@@ -48,7 +50,7 @@ package final class InterruptScope: @unchecked Sendable {
         cffmpeg_set_thread_interrupt(nil, nil, -1)
         event.withLock { event in
             event.threadCount -= 1
-            guard event.threadCount == 0, event.descriptor >= 0 else { return }
+            guard !keepsDescriptor, event.threadCount == 0, event.descriptor >= 0 else { return }
             close(event.descriptor)
             event.descriptor = -1
         }
