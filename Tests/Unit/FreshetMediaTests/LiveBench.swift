@@ -33,6 +33,12 @@ final class LiveBench {
         }
     }
 
+    /// Tells the outputs that the stream has stalled.
+    func stall() throws {
+        try reader.flush()
+        try write()
+    }
+
     func finish() throws {
         try reader.finish()
         try write()
