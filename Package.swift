@@ -60,13 +60,11 @@ let package = Package(
             swiftSettings: common
         ),
         .target(
-            name: "FreshetOverlay",
-            dependencies: ["FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages"],
+            name: "FreshetOverlay", dependencies: ["FreshetCore", "FreshetWire", "FreshetCoding"],
             swiftSettings: pure),
 
         .target(
-            name: "FreshetCoordinator", dependencies: ["FreshetCore", "FreshetWire", "FreshetOverlay"],
-            swiftSettings: pure),
+            name: "FreshetCoordinator", dependencies: ["FreshetCore", "FreshetWire"], swiftSettings: pure),
         .target(
             name: "FreshetGossip", dependencies: ["FreshetCore", "FreshetWire", "FreshetOverlay"],
             swiftSettings: pure),
@@ -206,7 +204,7 @@ package.targets += [
         "FreshetOverlayTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay",
         "FreshetTrust",
         "FreshetCoding", "FreshetCoordinator", "RepairLoop", "TestPackets"),
-    unit("FreshetCoordinatorTests", "FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetCoordinator"),
+    unit("FreshetCoordinatorTests", "FreshetCore", "FreshetWire", "FreshetCoordinator"),
     unit("FreshetGossipTests", "FreshetCore", "FreshetWire", "FreshetTrust", "FreshetGossip"),
     unit("FreshetSimulatorTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetSimulator"),
     unit("FreshetTrustTests", "FreshetCore", "FreshetWire", "FreshetTrust"),

@@ -1,4 +1,3 @@
-import FreshetOverlay
 package import FreshetCore
 package import FreshetWire
 
@@ -65,7 +64,7 @@ package final class CoordinatedStream {
             connection, from: observed, site: SiteID(join, at: observed).map(coordinator.tree.sites.resolve))
         var welcome = WelcomeMessage()
         (welcome.member, welcome.ticketKey, welcome.features) = (credential.member, credential.key, .cache)
-        welcome.reportMilliseconds = UInt32(DirectoryClient.keepaliveInterval.count / 1_000_000)
+        welcome.reportMilliseconds = UInt32(DirectoryMessage.keepaliveInterval.count / 1_000_000)
         return welcome
     }
 

@@ -1,4 +1,3 @@
-public import FreshetOverlay
 public import FreshetCore
 public import FreshetWire
 

@@ -1,4 +1,4 @@
-import FreshetOverlay
+import FreshetWire
 package import FreshetCore
 
 /// Decides which pages of a channel forward to which, and who is at fault when a link fails.

@@ -1,4 +1,4 @@
-import FreshetOverlay
+import FreshetWire
 internal import FreshetCore
 
 /// What has gone wrong with one page, and what it may do because of that.

@@ -1,5 +1,4 @@
 package import FreshetCore
-internal import FreshetOverlay
 package import FreshetWire
 
 /// All that a gateway decides about the pages of one site: their links, their renditions, and which of them get a copy.

@@ -1,5 +1,4 @@
 internal import FreshetCore
-internal import FreshetOverlay
 package import FreshetWire
 
 /// Where a page gets the stream, and if from the gateway, why.

@@ -1,5 +1,5 @@
 internal import FreshetCore
-internal import FreshetOverlay
+internal import FreshetWire
 
 /// The pages of one site. It keeps each in the group of the ``BrowserDirector`` that it belongs in, with the links that
 /// it has brought from an earlier connection.

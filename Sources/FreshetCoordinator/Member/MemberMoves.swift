@@ -1,4 +1,3 @@
-import FreshetOverlay
 import FreshetCore
 import FreshetWire
 

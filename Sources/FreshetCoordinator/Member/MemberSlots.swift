@@ -1,4 +1,3 @@
-import FreshetOverlay
 import FreshetWire
 
 /// A member's child slots. A slot carries one stripe to one child.

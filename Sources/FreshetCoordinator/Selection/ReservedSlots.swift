@@ -1,4 +1,3 @@
-import FreshetOverlay
 import FreshetWire
 
 /// Reserved slots. A subtree whose parent fails needs a slot near the source, where all would soon be taken. So each

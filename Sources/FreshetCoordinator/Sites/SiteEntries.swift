@@ -1,5 +1,4 @@
 import FreshetCore
-import FreshetOverlay
 import FreshetWire
 
 /// Keeps one entry per site and stripe. Others arise from failovers, restarts and a lack of slots.

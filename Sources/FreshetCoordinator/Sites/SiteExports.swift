@@ -1,5 +1,4 @@
 import FreshetCore
-import FreshetOverlay
 import FreshetWire
 
 /// Exports: the stripes that a site's members send to children outside. They all share one budget, and are the last

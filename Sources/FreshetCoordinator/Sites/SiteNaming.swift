@@ -1,4 +1,3 @@
-import FreshetOverlay
 import FreshetWire
 
 /// Finds the site that a member belongs to: by its own name for it, a service's, a neighbour's, or its address. Members

@@ -1,5 +1,5 @@
 import FreshetCore
-import FreshetOverlay
+import FreshetWire
 
 /// Parent selection within a site. Any parent there is better than a second copy, so members forward every stripe, and
 /// a bad record only raises the cost.

@@ -4,9 +4,6 @@ package import FreshetWire
 /// A connection to the coordinator's directory of holders. It is apart from the tree's, so it outlasts the stream and a
 /// pause, and needs no UDP.
 package final class DirectoryClient {
-    /// How often a client speaks at least to one of several coordinators, whose answers show that it has not frozen.
-    package static let keepaliveInterval = Nanoseconds.seconds(2)
-
     /// The coordinator has answered on the present connection.
     private(set) var isConnected = false
     /// This host's address as the coordinator sees it.
@@ -48,7 +45,7 @@ package final class DirectoryClient {
     package func next(context: inout StageContext) -> HoldersMessage? {
         if let due = retryDeadline, due <= context.now, link?.reopen() == true { retryDeadline = nil }
         if let due = keepaliveDeadline, due <= context.now {
-            keepaliveDeadline = context.now + DirectoryClient.keepaliveInterval
+            keepaliveDeadline = context.now + DirectoryMessage.keepaliveInterval
             send(.holds(report))
         }
         while let event = link?.next() {

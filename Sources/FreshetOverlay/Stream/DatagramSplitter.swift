@@ -1,5 +1,4 @@
 package import FreshetCore
-internal import FreshetStages
 package import FreshetWire
 
 /// Splits datagrams of up to 64 KB, which fit no packet buffer, into pieces of seven TS packets.

@@ -1,5 +1,4 @@
 internal import FreshetCore
-internal import FreshetStages
 internal import FreshetWire
 
 /// Says once what comes in place of a stream that could be received: mostly it is the right stream under the wrong scheme.

@@ -1,5 +1,4 @@
 internal import FreshetCore
-internal import FreshetStages
 internal import FreshetWire
 
 /// Turns the datagrams of a raw transport stream into whole 188-byte packets, and counts their continuity errors: without

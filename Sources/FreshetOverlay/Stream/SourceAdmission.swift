@@ -1,5 +1,4 @@
 internal import FreshetCore
-internal import FreshetStages
 internal import FreshetWire
 
 /// Handles the packets of direct paths that do not simply continue the stream: those of other senders, and jumps in the

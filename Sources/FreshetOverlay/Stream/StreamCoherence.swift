@@ -1,4 +1,3 @@
-internal import FreshetStages
 internal import FreshetWire
 
 /// Tells a stream from noise by whether a sender's datagrams continue each other.

@@ -52,14 +52,14 @@ struct TransportQueue: ~Copyable {
     private mutating func examine(_ packet: borrowing Packet, _ arrival: Instant) {
         let bytes = packet.bytes
         var offset = 0
-        while offset &+ TSFramer.packetByteCount <= bytes.byteCount {
+        while offset &+ TSPacket.byteCount <= bytes.byteCount {
             if bytes.uint8(at: offset) == 0x47 {
-                let end = offset &+ TSFramer.packetByteCount
+                let end = offset &+ TSPacket.byteCount
                 note(
                     finder.examine(bytes.extracting(offset..<end), at: position &+ Int64(offset)),
                     at: position &+ Int64(offset), arrival)
             }
-            offset &+= TSFramer.packetByteCount
+            offset &+= TSPacket.byteCount
         }
     }
 

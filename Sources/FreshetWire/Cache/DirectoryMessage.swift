@@ -201,6 +201,9 @@ package enum DirectoryMessage: Equatable, Sendable {
     /// Coordinator: the answer to `join` and `locate`; also sent when the stream starts or ends.
     case holders(HoldersMessage)
 
+    /// How often a client speaks at least to one of several coordinators, whose answers show that it has not frozen.
+    package static let keepaliveInterval = Nanoseconds.seconds(2)
+
     /// The message in `text`; `nil` for one of another type.
     package static func parse(_ text: RawSpan) throws(JSONError) -> DirectoryMessage? {
         let value = try JSONParser.parse(text)

@@ -1,3 +1,5 @@
+import FreshetCore
+
 /// A member of a tree, numbered by its coordinator; the source is a member too. 0 is nobody.
 public struct MemberID: Hashable, Comparable, Sendable {
     /// The number.
@@ -95,5 +97,21 @@ public struct NetworkCoordinate: Hashable, Sendable {
         self.y = y
         self.height = height
         self.errorPerMille = errorPerMille
+    }
+
+    /// The predicted round trip to `other`, microseconds: distance on the plane plus both heights.
+    public func distance(to other: NetworkCoordinate) -> Int32 {
+        let dx = Int64(x) - Int64(other.x)
+        let dy = Int64(y) - Int64(other.y)
+        let plane = UInt64(dx * dx + dy * dy).squareRoot
+        let sum = Int64(plane) + Int64(max(0, height)) + Int64(max(0, other.height))
+        return Int32(clamping: sum)
+    }
+
+    /// False for numbers that no network gives; a liar's coordinate moves nobody.
+    public var isSane: Bool {
+        let limit: Int32 = 10_000_000
+        return abs(Int64(x)) < Int64(limit) && abs(Int64(y)) < Int64(limit) && height >= 0 && height < limit
+            && errorPerMille > 0 && errorPerMille <= 1000
     }
 }

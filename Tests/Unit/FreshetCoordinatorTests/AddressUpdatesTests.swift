@@ -1,6 +1,5 @@
 import FreshetCore
 import FreshetCoordinator
-import FreshetOverlay
 import FreshetWire
 import Testing
 

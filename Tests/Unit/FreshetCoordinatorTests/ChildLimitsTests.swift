@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct ChildLimitsTests {
     @Test func `a rate that rises by over an eighth takes the newest child away`() {

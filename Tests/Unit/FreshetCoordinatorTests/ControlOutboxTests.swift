@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct ControlOutboxTests {
     @Test func `messages leave once and in order, also after it was empty`() {

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 @Suite struct CoordinateSurveysTests {
     private func surveys(_ messages: [ControlMessage]) -> [SurveyMessage] {

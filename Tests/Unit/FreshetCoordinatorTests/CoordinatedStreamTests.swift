@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-@testable import FreshetOverlay
 
 /// Every token is a viewer's or a source's that has expired, unless it is called fresh.
 private struct Tokens: TokenReader {

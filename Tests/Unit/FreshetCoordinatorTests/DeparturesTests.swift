@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct DeparturesTests {
     @Test func `a leaf is removed at once, and a relay after a second, with its subtree kept whole`() {

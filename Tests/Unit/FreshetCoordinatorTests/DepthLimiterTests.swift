@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct DepthLimiterTests {
     @Test("A chain is flattened to the target depth, unless moves are off", arguments: [0, 1])

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct FailureDetectorTests {
     @Test func `many failed links get all viewers probed, and those without a reply fail`() {

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct GroupStartTests {
     @Test func `too few members start after the limit, the strongest at the source`() {

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 /// Members whose reports name no bridge: the coordinator finds the islands by address.
 @Suite struct IslandDirectoryTests {

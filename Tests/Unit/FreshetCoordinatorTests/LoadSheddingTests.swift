@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct LoadSheddingTests {
     @Test func `without another slot, a child replaces its congested parent, which is told last`() {

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct MemberDepartureTests {
     @Test func `only the last series of children that left is kept, each child once`() {

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct MemberEndpointTests {
     private func behindNAT(_ local: String, ports: [UInt16]) -> MemberEndpoint {

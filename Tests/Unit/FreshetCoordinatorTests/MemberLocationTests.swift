@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct MemberLocationTests {
     @Test func `an uncertain coordinate is surveyed every 3 s ten times, and then every 30 s`() {

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct MemberMovesTests {
     @Test func `reviews back off to 40 s, until one moves the member`() {

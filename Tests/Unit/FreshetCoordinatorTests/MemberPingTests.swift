@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct MemberPingTests {
     @Test func `only the pending ping's reply counts, and silence begins after two RTTs`() {

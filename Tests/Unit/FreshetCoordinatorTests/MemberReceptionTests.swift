@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct MemberReceptionTests {
     @Test func `loss is damage for 10 s, and is put down to a damaged parent for 5 s`() {

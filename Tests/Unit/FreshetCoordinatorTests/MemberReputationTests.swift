@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct MemberReputationTests {
     @Test func `only two different children within 10 s suspend a parent`() {

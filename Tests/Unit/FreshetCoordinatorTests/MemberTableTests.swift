@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct MemberTableTests {
     @Test func `a removed member is on no list, and its index is used again`() {

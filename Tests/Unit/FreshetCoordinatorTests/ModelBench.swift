@@ -2,7 +2,6 @@ import FreshetCore
 import FreshetWire
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 /// A tree of a given shape, for the tests of one part. Member 0 is the source; an index is also its connection.
 final class ModelBench {

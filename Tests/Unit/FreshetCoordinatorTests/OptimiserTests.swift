@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct OptimiserTests {
     @Test func `stable members move up, one a second in a small tree`() {

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct OrphanQueueTests {
     @Test func `orphans are due after 250 ms, each once and in bounded batches`() {

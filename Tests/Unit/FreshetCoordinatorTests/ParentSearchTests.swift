@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct ParentSearchTests {
     @Test func `the nearest parent wins, within the conditions, and never a descendant`() {

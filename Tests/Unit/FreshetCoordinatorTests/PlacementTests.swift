@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct PlacementTests {
     @Test func `an orphan gets a parent after a relay has displaced the leaf in the only slot`() {

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct PromotionTests {
     @Test func `a relay displaces a leaf above it, but not just after its parent has moved`() {

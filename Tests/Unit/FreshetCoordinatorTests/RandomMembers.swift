@@ -1,6 +1,5 @@
 import FreshetCore
 import FreshetCoordinator
-import FreshetOverlay
 import FreshetWire
 
 /// Sends a coordinator a random mix of all messages, from members behind NATs, on several networks and on islands.

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct ReservedSlotsTests {
     @Test func `a relay reserves one slot in eight, and one for every four members that it backs up`() {

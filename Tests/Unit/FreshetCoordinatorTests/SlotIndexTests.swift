@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct SlotIndexTests {
     @Test func `members are found by their slots as those fill and empty`() {

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct SlotTotalsTests {
     @Test func `a member gets the stripe with the fewest slots, and the mean fan-out gives the depth`() {

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct SourceRunTests {
     @Test func `members are told once of an end, and of the next run's first numbers`() {

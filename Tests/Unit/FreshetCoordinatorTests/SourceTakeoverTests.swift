@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct SourceTakeoverTests {
     @Test("One second source waits for the first one's reply", arguments: [false, true])

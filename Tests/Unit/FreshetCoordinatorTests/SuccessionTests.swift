@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 @Suite struct SuccessionTests {
     /// The source and 81 viewers with room for three children each: four levels, the last of them half full.

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 @Suite struct SwapScheduleTests {
     /// A bench in which `quick` has just been told to take the place of `slow`.

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 extension CoordinatorBench {
     /// The source with two children, one of them at the end of a long line with children of its own; below the other, one

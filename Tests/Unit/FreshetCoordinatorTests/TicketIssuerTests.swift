@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct TicketIssuerTests {
     @Test func `a key period lasts a minute, and begins once`() {

@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 struct TreeRebuildTests {
     @Test func `a child that is back before its parent keeps it, and nobody is told until the end`() {

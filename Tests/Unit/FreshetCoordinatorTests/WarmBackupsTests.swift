@@ -3,7 +3,6 @@ import FreshetWire
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 @Suite struct WarmBackupsTests {
     private func fill(_ bench: CoordinatorBench, viewers: Int, children: UInt32) -> [Int] {

@@ -1,14 +1,5 @@
-public import FreshetCore
+import FreshetCore
 import FreshetWire
-
-/// How far a parent may exceed its child limit during a move.
-public enum ChildPlaces {
-    /// How long a new child and the one that it replaces may both be served.
-    public static let overlapSpan = Nanoseconds.seconds(1)
-
-    /// Stripes beyond `limit` that may be sent meanwhile.
-    public static func overlap(of limit: Int) -> Int { limit > 0 ? max(1, limit / 4) : 0 }
-}
 
 /// A parent's child slots, one per child and stripe. A full parent may admit a child before the one that it replaces has
 /// left. That overlap stays within ``ChildPlaces``, whatever the coordinator says meanwhile.

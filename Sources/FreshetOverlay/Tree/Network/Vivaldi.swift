@@ -2,15 +2,6 @@ public import FreshetCore
 public import FreshetWire
 
 extension NetworkCoordinate {
-    /// The predicted round trip to `other`, microseconds: distance on the plane plus both heights.
-    public func distance(to other: NetworkCoordinate) -> Int32 {
-        let dx = Int64(x) - Int64(other.x)
-        let dy = Int64(y) - Int64(other.y)
-        let plane = UInt64(dx * dx + dy * dy).squareRoot
-        let sum = Int64(plane) + Int64(max(0, height)) + Int64(max(0, other.height))
-        return Int32(clamping: sum)
-    }
-
     /// Moves the coordinate a step towards where the measured round trip says it is: Vivaldi's adaptive timestep
     /// (Dabek et al., §3, constants 1/4) in integers.
     ///
@@ -41,12 +32,5 @@ extension NetworkCoordinate {
         x = Int32(clamping: Int64(x) + alongPlane * dx / length)
         y = Int32(clamping: Int64(y) + alongPlane * dy / length)
         height = Int32(clamping: max(100, Int64(height) + step - alongPlane))
-    }
-
-    /// False for numbers that no network gives; a liar's coordinate moves nobody.
-    public var isSane: Bool {
-        let limit: Int32 = 10_000_000
-        return abs(Int64(x)) < Int64(limit) && abs(Int64(y)) < Int64(limit) && height >= 0 && height < limit
-            && errorPerMille > 0 && errorPerMille <= 1000
     }
 }

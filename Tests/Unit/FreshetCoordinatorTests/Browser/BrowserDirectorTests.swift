@@ -2,7 +2,6 @@ import FreshetCore
 import Testing
 
 @testable import FreshetCoordinator
-import FreshetOverlay
 
 @Suite struct BrowserDirectorTests {
     private var director = BrowserDirector()

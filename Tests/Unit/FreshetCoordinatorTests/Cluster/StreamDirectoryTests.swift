@@ -1,5 +1,4 @@
 import FreshetCoordinator
-import FreshetOverlay
 import Testing
 
 struct StreamDirectoryTests {

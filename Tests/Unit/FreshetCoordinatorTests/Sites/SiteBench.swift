@@ -1,5 +1,4 @@
 import FreshetCore
-import FreshetOverlay
 import FreshetWire
 
 @testable import FreshetCoordinator

@@ -1,5 +1,4 @@
 import FreshetCore
-import FreshetOverlay
 import FreshetWire
 import Testing
 

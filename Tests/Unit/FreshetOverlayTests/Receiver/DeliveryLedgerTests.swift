@@ -1,4 +1,5 @@
 import FreshetCore
+import FreshetWire
 import Testing
 
 @testable import FreshetOverlay

@@ -1,14 +1,13 @@
 import FreshetCore
-import FreshetStages
+import FreshetWire
 import Testing
 
 @Suite struct TSRealignerTests {
     private let pool = PacketPool(slotCount: 4)
 
     private func stream(_ packetCount: Int, seed: UInt64) -> [UInt8] {
-        var made = MadeStream(seed: seed)
-        made.constant(packetCount, bitRate: 8_000_000, spacing: 20)
-        return made.bytes
+        var random = PRNG(seed: seed)
+        return (0..<packetCount * 188).map { $0 % 188 == 0 ? 0x47 : UInt8(truncatingIfNeeded: random.next()) }
     }
 
     /// Where `byteCount` bytes are cut into `size` at a time, behind `first`.

@@ -1,5 +1,4 @@
 package import FreshetCore
-import FreshetWire
 
 /// Bytes from one TS packet to the next on the wire.
 package enum TSStride: Int, CaseIterable, Sendable {

@@ -1,5 +1,5 @@
 import FreshetCore
-import FreshetStages
+import FreshetWire
 import Testing
 
 struct TSStrideTests {
@@ -35,21 +35,5 @@ struct TSStrideTests {
             left += datagram.unsafeBytes
         }
         #expect(left == wire(0..<40, .plain))
-    }
-
-    @Test("depacketize strips them from RTP", arguments: TSStride.allCases)
-    func depacketize(stride: TSStride) throws {
-        let bench = try StageBench(DepacketizeStage(), slots: 4, slotByteCount: 2048)
-        var left: [UInt8] = []
-        bench.sink = { packet, _ in left += packet.unsafeBytes }
-        for start in [0, 7] {
-            let bytes = [0x80, 33] + [UInt8](repeating: 0, count: 10) + wire(start..<start + 7, stride)
-            try bench.give(at: milliseconds(1)) { packet in
-                packet.append(bytes.span.bytes)
-                packet.info.flags = .hasSequence
-                packet.info.headerByteCount = 12
-            }
-        }
-        #expect(left == wire(0..<14, .plain))
     }
 }

@@ -1,5 +1,4 @@
-import FreshetCore
-import FreshetWire
+package import FreshetCore
 
 /// Finds the 188-byte packets in bytes that come cut anywhere, and loses none of the bytes that are not in
 /// one.
@@ -7,9 +6,11 @@ import FreshetWire
 /// While aligned, a packet is 188 bytes that start with 0x47. Where the next byte is another, alignment is
 /// lost: bytes are stray until a place is found where three sync bytes follow each other 188 bytes apart.
 /// Stray bytes are given in their order, between the packets before and after them.
-struct TSFramer: ~Copyable {
+@usableFromInline
+package struct TSFramer: ~Copyable {
     /// What comes next.
-    enum Piece: Equatable {
+    @usableFromInline
+    package enum Piece: Equatable {
         /// 188 bytes of the input, at the offset.
         case packetInInput
         /// The first 188 bytes of what was carried over.
@@ -22,20 +23,19 @@ struct TSFramer: ~Copyable {
 
     /// Elsewhere than in the framer itself, which is looked at for every packet and would be copied whole.
     private var carry = [UInt8](repeating: 0, count: 1024)
-    private(set) var carriedByteCount = 0
-    private var isAligned = true
+    @usableFromInline var carriedByteCount = 0
+    @usableFromInline var isAligned = true
     /// How often alignment was lost.
-    private(set) var lossCount = 0
+    package private(set) var lossCount = 0
 
-    /// Bytes of a packet.
-    static let packetByteCount = TSPacket.byteCount
     /// Three packets less what lies behind the third sync byte.
     private static let witnessByteCount = 2 * TSPacket.byteCount + 1
 
-    init() {}
+    /// A framer at the beginning of a stream.
+    package init() {}
 
     /// How many packets begin in `bytes` when one does at `first`, and how many of them with the sync byte.
-    @inline(__always)
+    @inlinable @inline(__always)
     static func starts(in bytes: RawSpan, from first: Int = 0) -> (count: Int, syncCount: Int) {
         var count = 0
         var syncCount = 0
@@ -49,15 +49,16 @@ struct TSFramer: ~Copyable {
     }
 
     /// True when `bytes` are packets from end to end, most of them with their sync byte.
-    @inline(__always)
-    static func areWholePackets(_ bytes: RawSpan) -> Bool {
+    @inlinable @inline(__always)
+    package static func areWholePackets(_ bytes: RawSpan) -> Bool {
         guard bytes.byteCount % TSPacket.byteCount == 0 else { return false }
         let starts = TSFramer.starts(in: bytes)
         return starts.syncCount * 2 > starts.count
     }
 
     /// True when nothing is carried over and packets start where the input does.
-    var isAtBoundary: Bool {
+    @inlinable
+    package var isAtBoundary: Bool {
         @inline(__always) get { isAligned && carriedByteCount == 0 }
     }
 
@@ -82,19 +83,19 @@ struct TSFramer: ~Copyable {
     }
 
     /// Appends the first `count` bytes carried over to `packet`.
-    func appendCarried(_ count: Int, to packet: inout Packet) {
+    package func appendCarried(_ count: Int, to packet: inout Packet) {
         packet.append(RawSpan(_elements: carry.span).extracting(0..<count))
     }
 
     /// Copies the first `count` bytes carried over into `storage`.
-    func copyCarried(_ count: Int, to storage: inout [UInt8], at start: Int) {
+    package func copyCarried(_ count: Int, to storage: inout [UInt8], at start: Int) {
         for index in 0..<count { storage[start &+ index] = carry[index] }
     }
 
     /// What comes next in `bytes` from `offset` on; moves `offset` over bytes it carries over. Gives the same
     /// piece until it is taken by ``take(_:offset:)``.
-    @inline(__always)
-    mutating func next(_ bytes: RawSpan, _ offset: inout Int) -> Piece {
+    @inlinable @inline(__always)
+    package mutating func next(_ bytes: RawSpan, _ offset: inout Int) -> Piece {
         if isAligned, carriedByteCount == 0, bytes.byteCount &- offset >= TSPacket.byteCount,
             bytes.uint8(at: offset) == TSPacket.syncByte
         {
@@ -103,7 +104,8 @@ struct TSFramer: ~Copyable {
         return nextCarried(bytes, &offset)
     }
 
-    private mutating func nextCarried(_ bytes: RawSpan, _ offset: inout Int) -> Piece {
+    @usableFromInline
+    mutating func nextCarried(_ bytes: RawSpan, _ offset: inout Int) -> Piece {
         if isAligned {
             if carriedByteCount == 0, offset == bytes.byteCount { return .none }
             if (carriedByteCount > 0 ? carry[0] : bytes.uint8(at: offset)) == TSPacket.syncByte {
@@ -124,13 +126,13 @@ struct TSFramer: ~Copyable {
     }
 
     /// What is left at the end of the stream: a packet cut short, or stray bytes.
-    func remainder() -> Piece {
+    package func remainder() -> Piece {
         carriedByteCount > 0 ? .stray(min(carriedByteCount, TSPacket.byteCount)) : .none
     }
 
     /// Goes on to what follows `piece`.
-    @inline(__always)
-    mutating func take(_ piece: Piece, offset: inout Int) {
+    @inlinable @inline(__always)
+    package mutating func take(_ piece: Piece, offset: inout Int) {
         switch piece {
         case .packetInInput: offset &+= TSPacket.byteCount
         case .packetCarried: removeCarried(TSPacket.byteCount)
@@ -152,7 +154,8 @@ struct TSFramer: ~Copyable {
         }
     }
 
-    private mutating func removeCarried(_ count: Int) {
+    @usableFromInline
+    mutating func removeCarried(_ count: Int) {
         for index in count..<carriedByteCount { carry[index &- count] = carry[index] }
         carriedByteCount &-= count
     }

@@ -1,5 +1,4 @@
 public import FreshetCore
-import FreshetWire
 
 /// Puts together the packets of a bare transport stream that cross the borders of its datagrams.
 ///

@@ -1,5 +1,3 @@
-package import FreshetCore
-
 /// A token bucket: one event for each `interval`, and `burst` at once.
 package struct RateLimit: Sendable {
     private let interval: Nanoseconds

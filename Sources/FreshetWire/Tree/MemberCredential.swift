@@ -1,5 +1,4 @@
 package import FreshetCore
-package import FreshetWire
 
 /// What shows a coordinator that it, or one with the same key, has admitted a member before.
 package struct MemberCredential: Equatable, Sendable {
@@ -15,7 +14,7 @@ package struct MemberCredential: Equatable, Sendable {
     }
 
     /// Makes `join` that of this member.
-    func prove(in join: inout JoinMessage) {
+    package func prove(in join: inout JoinMessage) {
         (join.resuming, join.proof) = (member, JoinMessage.proof(of: member, under: key))
     }
 }
