@@ -11,6 +11,10 @@ internal import Synchronization
 /// `@unchecked Sendable`: place i is touched by the producer while `tail <= i < head + capacity` and by the consumer
 /// while `head <= i < tail`; the release store of each index and the acquiring load of it on the other side order
 /// those accesses.
+///
+/// A side that is about to sleep sets its flag and then reads the counts, while the other side changes a count and then
+/// reads the flag. One of them sees the other's store only if all four accesses are sequentially consistent. On arm64 an
+/// acquiring load may be an LDAPR, which can pass the earlier store, and the wake-up would be lost.
 final class ParcelRing: @unchecked Sendable {
     private final class Storage {
         let places: UnsafeMutablePointer<Parcel>
@@ -74,7 +78,9 @@ final class ParcelRing: @unchecked Sendable {
     private func place(_ index: Int) -> UnsafeMutablePointer<Parcel> { places + (index & (capacity - 1)) }
 
     /// Packets waiting now.
-    var count: Int { tail.load(ordering: .acquiring) - head.load(ordering: .acquiring) }
+    var count: Int {
+        tail.load(ordering: .sequentiallyConsistent) - head.load(ordering: .sequentiallyConsistent)
+    }
 
     /// Packets that were ever put in, and taken out.
     var pushedCount: Int { tail.load(ordering: .acquiring) }
@@ -83,7 +89,9 @@ final class ParcelRing: @unchecked Sendable {
     // MARK: Producer
 
     /// True when nothing more fits.
-    var isFull: Bool { count >= capacity || attachmentCount.load(ordering: .acquiring) >= attachmentLimit }
+    var isFull: Bool {
+        count >= capacity || attachmentCount.load(ordering: .sequentiallyConsistent) >= attachmentLimit
+    }
     /// True when the consumer is gone: what is pushed goes nowhere.
     var isClosed: Bool { closed.load(ordering: .acquiring) }
 
@@ -144,7 +152,7 @@ final class ParcelRing: @unchecked Sendable {
         else {
             return nil
         }
-        if packet.unsafeAttachment != nil { attachmentCount.subtract(1, ordering: .acquiringAndReleasing) }
+        if packet.unsafeAttachment != nil { attachmentCount.subtract(1, ordering: .sequentiallyConsistent) }
         head.store(index + 1, ordering: .sequentiallyConsistent)
         return packet
     }
