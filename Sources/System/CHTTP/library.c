@@ -21,7 +21,9 @@ static const struct cloader_symbol crypto_symbols[] = {
 
 #define LIBRARY(name, debian) \
     .soname = name, .subject = "HTTP needs " name ", which", .package = "Debian's " debian " package"
-static struct cloader_library wslay_library = {LIBRARY("libwslay.so.1", "libwslay1"), .symbols = wslay_symbols};
+// Debian has changed the soname of wslay's own release, but not its ABI.
+static struct cloader_library wslay_library = {
+    LIBRARY("libwslay.so.1", "libwslay1"), .other_soname = "libwslay.so.0", .symbols = wslay_symbols};
 static struct cloader_library crypto_library = {
     LIBRARY("libcrypto.so.3", "libssl3"), .symbols = crypto_symbols, .start = start_crypto};
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #define TEXT(word) #word
+#define NUMBER(macro) TEXT(macro)
 #define VERSION(major, minor) TEXT(major) "." TEXT(minor)
 
 #if __has_include(<llhttp.h>) && !defined(CHTTP_WITHOUT_LLHTTP)
@@ -25,7 +26,8 @@ typedef llhttp_settings_t parser_settings;
 #define PACKAGE "libhttp-parser" VERSION(HTTP_PARSER_VERSION_MAJOR, HTTP_PARSER_VERSION_MINOR)
 #define FUNCTIONS(F) \
     F(init, http_parser_init) F(execute, http_parser_execute) F(method_name, http_method_str) \
-    F(keeps_alive, http_should_keep_alive) F(pause, http_parser_pause) F(reason, http_errno_description)
+    F(keeps_alive, http_should_keep_alive) F(pause, http_parser_pause) F(reason, http_errno_description) \
+    F(version, http_parser_version)
 typedef http_parser parser_state;
 typedef http_parser_settings parser_settings;
 #endif
@@ -38,9 +40,20 @@ static struct {
 #define SYMBOL(field, name) {#name, &lib.field},
 static const struct cloader_symbol symbols[] = {FUNCTIONS(SYMBOL) {0}};
 
+#if !HAS_LLHTTP
+/// Red Hat's soname lacks the minor version, with which the ABI changes. So the library is asked for its version.
+static int check_version(void) {
+    return lib.version() >> 8 == (HTTP_PARSER_VERSION_MAJOR << 8 | HTTP_PARSER_VERSION_MINOR) ? 0 : -1;
+}
+#endif
+
 struct cloader_library chttp_parser_library = {
     .soname = SONAME, .symbols = symbols, .subject = "HTTP needs " SONAME ", which",
-    .package = "Debian's " PACKAGE " package"};
+    .package = "Debian's " PACKAGE " package",
+#if !HAS_LLHTTP
+    .other_soname = "libhttp_parser.so." NUMBER(HTTP_PARSER_VERSION_MAJOR), .start = check_version,
+#endif
+};
 
 struct chttp_parser {
     parser_state state;

@@ -3,11 +3,14 @@
 #include <cloader.h>
 #include <sodium.h>
 
-// The headers do not tell the soname: it is 23 for release 1.0.18, and 26 from 1.0.19 on.
+// The headers do not tell the soname: it is 23 for release 1.0.18, and 26 from 1.0.19 on. The functions below
+// and their types are the same in both.
 #if SODIUM_LIBRARY_VERSION_MAJOR < 26
 #define SONAME "libsodium.so.23"
+#define OTHER_SONAME "libsodium.so.26"
 #else
 #define SONAME "libsodium.so.26"
+#define OTHER_SONAME "libsodium.so.23"
 #endif
 
 #define FUNCTIONS(F) \
@@ -35,7 +38,8 @@ static int start(void) { return sodium.sodium_init() < 0 ? -1 : 0; }
 
 #define SYMBOL(name) {#name, &sodium.name},
 static const struct cloader_symbol symbols[] = {FUNCTIONS(SYMBOL) {0}};
-static struct cloader_library library = {.soname = SONAME, .symbols = symbols, .start = start};
+static struct cloader_library library = {
+    .soname = SONAME, .other_soname = OTHER_SONAME, .symbols = symbols, .start = start};
 
 const char *csodium_load(void) {
     static _Thread_local char failure[256];

@@ -12,6 +12,8 @@ struct cloader_symbol {
 /// A library. It is never unloaded.
 struct cloader_library {
     const char *soname;
+    /// If not NULL, the name under which other distributions install the same ABI. It is tried second.
+    const char *other_soname;
     /// Ends with an entry without a name.
     const struct cloader_symbol *symbols;
     /// For the message "SUBJECT cannot be loaded (REASON); install PACKAGE". Without them it is the reason alone.
