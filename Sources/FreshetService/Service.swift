@@ -46,6 +46,7 @@ package final class Service {
         signal(SIGPIPE, SIG_IGN)
         do { signals = try SignalSource() } catch { throw PipelineError(.failure, error.description) }
         clinux_prepare_service()
+        ProcessUsage.raiseDescriptorLimit()
         let configuration = try ServiceConfiguration(path: path, read: read)
         resources = try ChannelResources(configuration.fixed)
         directory = ChannelDirectory(configuration, wakeup: resources.wakeup)

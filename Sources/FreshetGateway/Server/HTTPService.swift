@@ -34,8 +34,8 @@ package final class HTTPService: Sendable {
 
     deinit { stop() }
 
-    /// One for each core, and at most eight.
-    package static var defaultLoopCount: Int { min(8, max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))) }
+    /// One for each processor that the process may use, and at most eight.
+    package static var defaultLoopCount: Int { min(8, Processors.available.count) }
 
     /// The port that it listens on.
     package var port: Int { server.port }

@@ -1,5 +1,6 @@
 import CFFmpeg
 import FreshetCore
+import FreshetThreads
 
 /// Decodes the PES packets of a transport stream's video, with no probing, and describes the pictures that come of them.
 final class SourceDecoder {
@@ -29,7 +30,8 @@ final class SourceDecoder {
         parser = try FrameParser(
             ffmpeg, coded.parameters, timeBase: SourceDecoder.timeBase, isImmediate: true)
         // Each further thread delays the pictures by one frame.
-        decoder = try Decoder(ffmpeg, coded, threadCount: codec == AV_CODEC_ID_HEVC ? 4 : 1)
+        let threadCount = codec == AV_CODEC_ID_HEVC ? min(4, Processors.available.count) : 1
+        decoder = try Decoder(ffmpeg, coded, threadCount: Int32(threadCount))
     }
 
     /// Decodes the payload of a PES packet with `times`, or with `nil` what is still held.

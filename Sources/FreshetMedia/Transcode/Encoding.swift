@@ -153,7 +153,8 @@ struct Encoding: Equatable {
         guard isVideo else { return settings }
         settings += [
             ("g", isRendition ? "100000" : "600"), ("bf", "0"), ("maxrate", String(bitRate)),
-            ("bufsize", String(isRendition ? bitRate / 2 : bitRate)), ("threads", "auto"),
+            ("bufsize", String(isRendition ? bitRate / 2 : bitRate)),
+            ("threads", String(CodecThreads.count())),
         ]
         if isRendition, encoder == "libx264" { settings += [("forced-idr", "1"), ("sc_threshold", "0")] }
         switch encoder {

@@ -91,7 +91,8 @@ final class Transcoder: FrameWriter {
             }
             next[index] = Job(
                 source: source,
-                decoder: try Decoder(source.ffmpeg, source, threadCount: source.isVideo ? 0 : 1),
+                decoder: try Decoder(
+                    source.ffmpeg, source, threadCount: source.isVideo ? CodecThreads.count() : 1),
                 encoder: encoder)
         }
         for (index, job) in jobs.enumerated() {

@@ -53,7 +53,6 @@ public final class ControlServer: Sendable {
     public init(
         listen address: SocketAddress, certificate: ControlCertificate, limits: ControlServerLimits = .init()
     ) throws(ControlError) {
-        ProcessUsage.allow(connectionCount: limits.connectionCount)
         let identity: TLSIdentity
         do {
             identity = try TLSIdentity(

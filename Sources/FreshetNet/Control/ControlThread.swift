@@ -10,7 +10,7 @@ public final class ControlThread: Sendable {
 
     /// A thread for about `connectionLimit` connections; messages are at most `messageLimit` bytes long.
     public convenience init(connectionLimit: Int = 4, messageLimit: Int = 65_536) throws(ControlError) {
-        ProcessUsage.allow(connectionCount: connectionLimit)
+        if connectionLimit >= 128 { ProcessUsage.raiseDescriptorLimit() }
         try self.init(.control, messageLimit: messageLimit)
     }
 

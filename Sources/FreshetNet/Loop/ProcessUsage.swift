@@ -34,16 +34,17 @@ package struct ProcessUsage: Sendable {
         let machine = sysconf(Int32(_SC_PHYS_PAGES)) * pageSize
         return ProcessUsage(
             descriptors: (0, limit(RLIMIT_NOFILE)),
-            memory: (anonymous, min(machine, groupLimit(read: KernelFile.text))),
+            memory: (anonymous, min(machine, ControlGroups().memoryLimit ?? .max)),
             addressSpace: (mapped, limit(RLIMIT_AS)))
     }
 
-    /// Raises the limit of open files, as far as the system lets it, where so many connections may not fit the usual one.
-    static func allow(connectionCount: Int) {
+    /// Raises the soft limit of open files to the hard limit. The usual soft limit of 1,024 is only for programs that
+    /// call `select`.
+    package static func raiseDescriptorLimit() {
         let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
         var limit = rlimit()
-        guard connectionCount >= 128, getrlimit(resource, &limit) == 0 else { return }
-        limit.rlim_cur = max(limit.rlim_cur, min(limit.rlim_max, rlim_t(connectionCount) + 4096))
+        guard getrlimit(resource, &limit) == 0 else { return }
+        limit.rlim_cur = limit.rlim_max
         setrlimit(resource, &limit)
     }
 
@@ -65,23 +66,5 @@ package struct ProcessUsage: Sendable {
         while readdir(directory) != nil { count += 1 }
         // Without ".", ".." and its own.
         return count - 3
-    }
-
-    /// The least memory limit of the process's control group and of those above it, by the files that `read` gives.
-    package static func groupLimit(read: (String) -> String) -> Int {
-        var least = Int.max
-        for line in read("/proc/self/cgroup").split(separator: "\n") {
-            let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
-            guard fields.count == 3, fields[1].isEmpty || fields[1] == "memory" else { continue }
-            // Version 2 names no controller.
-            let (root, file) = fields[1].isEmpty ? ("", "memory.max") : ("/memory", "memory.limit_in_bytes")
-            let names = fields[2].split(separator: "/")
-            for depth in 0...names.count {
-                let folder = (["/sys/fs/cgroup" + root] + names[..<depth].map(String.init)).joined(
-                    separator: "/")
-                least = min(least, Int(read("\(folder)/\(file)").prefix(while: \.isNumber)) ?? .max)
-            }
-        }
-        return least
     }
 }

@@ -4,8 +4,10 @@ import CLinux
 package final class TCPListener: Sendable {
     private let descriptor: Descriptor
 
-    /// Listens at `address`, or without one at `port` of all addresses of IPv4 and IPv6.
+    /// Listens at `address`, or without one at `port` of all addresses of IPv4 and IPv6. Each connection
+    /// will need a descriptor, so this raises the process's limit of open files.
     package init(_ address: SocketAddress?, port: UInt16) throws(SystemCallError) {
+        ProcessUsage.raiseDescriptorLimit()
         var raw = (address ?? .any(.ipv6, port: port)).raw
         var result = clinux_tcp_listen(&raw)
         if result < 0, address == nil, Errno(-result) != .addressInUse {

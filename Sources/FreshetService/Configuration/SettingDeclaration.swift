@@ -39,7 +39,8 @@ extension [SettingDeclaration] {
         Element(
             "threads",
             "The maximum number of threads for the channels' network work. HTTP clients get as many "
-                + "again. The default is one for each processor, up to 8."),
+                + "again. The default is one for each processor that the CPU affinity and quota allow, "
+                + "up to 8."),
         Element(
             "browser-transcodes", default: "1",
             "The maximum number of channels whose video is transcoded for browsers at once."),

@@ -5,9 +5,9 @@
 #include <fcntl.h>
 #include <malloc.h>
 #include <pthread.h>
+#include <sched.h>
 #include <sys/prctl.h>
 #include <sys/random.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 int clinux_pipe(int ends[2]) { return pipe2(ends, O_CLOEXEC) == 0 ? 0 : -errno; }
@@ -28,12 +28,14 @@ size_t clinux_heap_byte_count(void) {
     return heap.uordblks + heap.hblkhd;
 }
 
+int clinux_affinity_count(void) {
+    // The kernel refuses a set with fewer bits than the machine could have processors, and supports up to 8,192.
+    cpu_set_t sets[8192 / CPU_SETSIZE];
+    if (sched_getaffinity(getpid(), sizeof sets, sets) != 0) return (int)sysconf(_SC_NPROCESSORS_ONLN);
+    return CPU_COUNT_S(sizeof sets, sets);
+}
+
 void clinux_prepare_service(void) {
-    struct rlimit limit;
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-        limit.rlim_cur = limit.rlim_max;
-        setrlimit(RLIMIT_NOFILE, &limit);
-    }
     // A huge page would make 2 MB of each packet pool resident with its first packet.
     prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
     // A fixed threshold keeps pools and rings in mappings of their own, which go back to the system when a channel stops.

@@ -71,21 +71,6 @@ import Testing
         #expect(process.claims.count > 20 && process.usage.addressSpace.used <= (2048 - 128) << 20)
     }
 
-    @Test func `the least limit of the control groups above the process counts`() {
-        let files = [
-            "/proc/self/cgroup": "0::/system.slice/freshet.service\n",
-            "/sys/fs/cgroup/system.slice/memory.max": "5000\n",
-            "/sys/fs/cgroup/system.slice/freshet.service/memory.max": "max\n",
-        ]
-        #expect(ProcessUsage.groupLimit { files[$0] ?? "" } == 5000)
-        let older = [
-            "/proc/self/cgroup": "5:cpu:/a\n4:memory:/b\n",
-            "/sys/fs/cgroup/memory/b/memory.limit_in_bytes": "7000\n",
-        ]
-        #expect(ProcessUsage.groupLimit { older[$0] ?? "" } == 7000)
-        #expect(ProcessUsage.groupLimit { _ in "" } == .max)
-    }
-
     @Test func `remuxers and channels share the memory, until a remuxer ends`() throws {
         let process = Process()
         process.usage.memory.limit = 256 << 20

@@ -17,7 +17,10 @@ int clinux_random(uint64_t *value);
 // Gives instead how many bytes malloc has handed out and not got back.
 size_t clinux_heap_byte_count(void);
 
-// Sets a process up for many pipelines: as many descriptors as allowed, and memory that is resident only where it is used.
+// Gives instead how many processors the affinity of the main thread has.
+int clinux_affinity_count(void);
+
+// Sets a process up for many pipelines, with memory that is resident only where it is used.
 void clinux_prepare_service(void);
 
 // Names the calling thread; the system shows 15 bytes.

@@ -1,9 +1,9 @@
 import Glibc
 
 /// The small files of /proc and /sys.
-enum KernelFile {
+package enum KernelFile {
     /// The text of the file at `path`; empty if it cannot be read.
-    static func text(of path: String) -> String {
+    package static func text(of path: String) -> String {
         let number = open(path, O_RDONLY | O_CLOEXEC)
         if number < 0 { return "" }
         defer { close(number) }
