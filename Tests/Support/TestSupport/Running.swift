@@ -23,6 +23,8 @@ public struct Outcome: Sendable, CustomStringConvertible {
 
     /// The lines of standard error.
     public var errorLines: [Substring] { errors.split(separator: "\n") }
+    /// Those lines, without the notice of a small receive buffer that a receiver gives on an ordinary host.
+    public var messages: [Substring] { errorLines.filter { !$0.contains("raise net.core.rmem_max") } }
 }
 
 /// A program at work as a process of its own. It is killed when the test lets go of it.
@@ -62,6 +64,7 @@ public final class Running: Sendable {
         outputPath = output ?? scratch.file("output")
         errorPath = scratch.file("errors")
         var variables = ProcessInfo.processInfo.environment
+        for (name, value) in TunedHost.environment { variables[name] = value }
         for (name, value) in environment { variables[name] = value }
         identifier = try Spawn.start(
             [program] + arguments, variables: variables, input: input ?? "/dev/null", output: outputPath,

@@ -51,16 +51,21 @@ struct CommandTests {
             let input = try await TestMedia.generated("single.ts")
             let place = Place.group()
             let scratch = try Scratch()
-            let sender = try Freshet.start(
-                "send", input, "--loop", "--to", place.url(), "--sdp", scratch.file("show.sdp"))
+            // FFmpeg joins the group where the routing table says.
+            let network = try await Namespace()
+            let sender = try network.start(
+                Freshet.path,
+                ["send", input, "--loop", "--to", place.url(), "--sdp", scratch.file("show.sdp")])
             try await wait(for: "the description") { !scratch.bytes("show.sdp").isEmpty }
             let text = scratch.text("show.sdp")
             #expect(text.hasPrefix("v=0\r\n") || text.hasPrefix("v=0\n"))
             #expect(text.contains("m=video \(place.port) RTP/AVP 33"))
             #expect(text.contains("a=rtpmap:33 MP2T/90000"))
             #expect(text.contains("c=IN IP4 \(place.address)"))
-            let recorded = try await Freshet.run(
-                "record", scratch.file("show.sdp"), scratch.file("out.mkv"), "--duration", "1")
+            let recorded = try await network.start(
+                Freshet.path,
+                ["record", scratch.file("show.sdp"), scratch.file("out.mkv"), "--duration", "1"]
+            ).end()
             #expect(recorded.status == 0, "\(recorded)")
             #expect(scratch.bytes("out.mkv").count > 10_000)
             try await sender.stop()

@@ -37,7 +37,9 @@ struct DoctorTests {
         }
     }
 
-    @Test("In a group, the interface, the source, the port, a firewall and rp_filter are named")
+    @Test(
+        "In a group, the interface, the source, the port, a firewall and rp_filter are named",
+        .needsTunedHost(.capabilities, "the doctor sees packets for other ports only with CAP_NET_RAW"))
     func group() async throws {
         try await Turnstile.shared.pass {
             let network = try await HostNetwork(

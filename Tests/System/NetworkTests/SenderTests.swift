@@ -73,7 +73,8 @@ struct SenderTests {
         expectOnlyLoss(
             Data(([packets[9], packets[9], packets[9]] + packets).joined()), Data(contents(output)))
         timing {
-            #expect(ended.errors.contains("3 stray packets") && !ended.errors.contains("lost"), "\(ended)")
+            #expect(ended.errors.contains("3 stray packets"), "\(ended)")
+            #expect(!ended.messages.contains { $0.contains("lost") }, "\(ended)")
         }
     }
 

@@ -39,7 +39,7 @@ struct ServeFaultTests {
         }
         let served = try await Served(
             "api: { token: 'api' }, channels: { \(channels.joined()) }", in: scratch,
-            launcher: ["env", "LD_PRELOAD=\(scratch.file("disk.so"))"])
+            launcher: ["sh", "-c", #"LD_PRELOAD="$0:$LD_PRELOAD" exec "$@""#, scratch.file("disk.so")])
         try await wait(for: "the files", within: 30) {
             names.allSatisfy { fileSize(scratch.file("slow/show.\($0)")) > 0 }
         }
