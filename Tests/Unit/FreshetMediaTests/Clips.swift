@@ -22,7 +22,17 @@ final class Clips {
     /// Makes a clip: `arguments` are ffmpeg's, its output the file `name`.
     func make(_ name: String, _ arguments: String) throws -> String {
         let output = path(name)
-        try Clips.run("ffmpeg", "-v error -y \(arguments)".split(separator: " ").map(String.init) + [output])
+        let words = "-v error -y \(arguments)".split(separator: " ").map(String.init)
+        let file = URL(fileURLWithPath: output)
+        guard ToolCache.isSelfContained(name) else {
+            _ = try Clips.execute("ffmpeg", words + [output])
+            return output
+        }
+        let clip = try ToolCache.result(for: ["make", file.pathExtension] + words) {
+            _ = try Clips.execute("ffmpeg", words + [output])
+            return try Data(contentsOf: file)
+        }
+        try clip.write(to: file)
         return output
     }
 
@@ -34,9 +44,13 @@ final class Clips {
         return try make(name, "\(sources)\(sounds) \(coding) \(arguments)")
     }
 
-    /// Runs a program, and gives what it printed; fails with what it complained of.
-    @discardableResult
+    /// Runs a program that only reads files, and gives what it printed; fails with what it complained of.
     static func run(_ program: String, _ arguments: [String]) throws -> String {
+        let output = try ToolCache.result(for: [program] + arguments) { try execute(program, arguments) }
+        return String(decoding: output, as: UTF8.self)
+    }
+
+    private static func execute(_ program: String, _ arguments: [String]) throws -> Data {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
         process.arguments = [program] + arguments
@@ -57,7 +71,7 @@ final class Clips {
             let complaint = (try? String(contentsOf: errors, encoding: .utf8)) ?? ""
             throw ToolFailure(text: "\(program) \(arguments.joined(separator: " ")): \(complaint)")
         }
-        return String(decoding: data, as: UTF8.self)
+        return data
     }
 
     struct ToolFailure: Error { var text: String }
