@@ -24,6 +24,8 @@ class Checks:
         self.source = decoding.read(path)
         self.all_tracks = list(range(len(recipe.sounds)))
         self.is_late = bool(recipe.late_sound or recipe.late_video or recipe.sound_lag)
+        # True if the program has dropped frames of the rendition, which then cannot be compared.
+        self.skips_renditions = False
 
     def faults(self):
         if bool(self.source.pictures) != bool(self.recipe.video) or len(self.source.tracks) != len(self.all_tracks):
@@ -130,7 +132,10 @@ class Checks:
         latest = live["start"] + 1 + self.longest_gop + self.recipe.video_pause
         if latest < min(start, live["end"]) and not self.has_told("serve", "rendition .* is left out while"):
             yield "rendition", "it begins too late"
-        if not reading.pictures or self.has_told("serve", "too slow to encode"):
+        if self.has_told("serve", "too slow to encode"):
+            self.skips_renditions = True
+            return
+        if not reading.pictures:
             return
         ahead = max(0, -self.recipe.sound_lag)
         yield from self.compare(

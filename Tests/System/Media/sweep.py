@@ -28,6 +28,9 @@ ISOLATION = [
     'ip link set lo up multicast on && ip route add 224.0.0.0/4 dev lo && "$@"',
     "sh",
 ]
+SKIP_LINE = "  the renditions are not compared: the program was too slow to encode them\n"
+# The share of the seeds that may skip that comparison. With more, the sweep would say little about renditions.
+SKIP_LIMIT = 0.1
 
 
 def seed_range(text):
@@ -41,12 +44,15 @@ def check(program, seed, folder):
     """Prints the faults of `seed`. It must run in a network namespace of its own."""
     chosen = recipe.choose(seed)
     with Processes(folder) as processes:
-        for output, sentence in Checks(program, chosen, inputs.make(chosen, folder), processes).faults():
+        checks = Checks(program, chosen, inputs.make(chosen, folder), processes)
+        for output, sentence in checks.faults():
             print(f"  {output}: {sentence}", flush=True)
+        if checks.skips_renditions:
+            print(SKIP_LINE, end="")
 
 
 def run(arguments, seed):
-    """Runs `seed`, and reports it if it fails; True when it passes."""
+    """Runs `seed`, and reports it if it fails; returns "passed", "skipped" or "failed"."""
     with tempfile.TemporaryDirectory() as scratch:
         folder = tempfile.mkdtemp(prefix=f"seed-{seed}-", dir=arguments.keep) if arguments.keep else scratch
         command = [sys.argv[0], arguments.program, str(seed)]
@@ -58,10 +64,23 @@ def run(arguments, seed):
             stderr=subprocess.STDOUT,
             text=True,
         )
-    if done.returncode == 0 and not done.stdout:
-        return True
+    if done.returncode == 0 and done.stdout in ("", SKIP_LINE):
+        return "skipped" if done.stdout else "passed"
     print(f"seed {seed} FAILED: {recipe.choose(seed)}\n{done.stdout}  repeat: {shlex.join(command)} --keep .", flush=True)
-    return False
+    return "failed"
+
+
+def report(outcomes):
+    """Prints the verdict on the outcome of each seed, and returns the exit status."""
+    passed = [seed for seed, outcome in outcomes.items() if outcome != "failed"]
+    skipped = [seed for seed, outcome in outcomes.items() if outcome == "skipped"]
+    print(f"media sweep: {len(passed)} of {len(outcomes)} seeds passed")
+    if skipped:
+        print(f"media sweep: the program was too slow to encode the renditions of the seeds {skipped}")
+    skips_too_many = len(skipped) > SKIP_LIMIT * len(outcomes)
+    if skips_too_many:
+        print(f"media sweep: FAILED, since over {SKIP_LIMIT:.0%} of the seeds have not compared their renditions")
+    return int(skips_too_many or len(passed) < len(outcomes))
 
 
 def main():
@@ -80,9 +99,7 @@ def main():
         return check(os.path.abspath(arguments.program), seeds[0], pathlib.Path(arguments.inside).absolute())
     # A seed spends about half of its time waiting.
     with concurrent.futures.ThreadPoolExecutor(2 * len(os.sched_getaffinity(0))) as pool:
-        passed = sum(pool.map(lambda seed: run(arguments, seed), seeds))
-    print(f"media sweep: {passed} of {len(seeds)} seeds passed")
-    return int(passed < len(seeds))
+        return report(dict(zip(seeds, pool.map(lambda seed: run(arguments, seed), seeds), strict=True)))
 
 
 if __name__ == "__main__":

@@ -4,6 +4,8 @@ import { time } from "./time.js";
 /** All must hold for so many seconds, in which a page plays for this share at least. */
 const WINDOW = 5, PLAYED_SHARE = 0.97;
 const STEP = 0.25;
+/** A page that plays steadily stands for so many seconds at most. */
+const STEADY_PAUSE = 1.5;
 /** A page's clock requests and reports cost the uplink so many bytes a second. */
 const CONTROL_RATE = 120;
 /** Copies fit if they need no more than this share of the uplink. */
@@ -22,6 +24,15 @@ function partition({ tabs }) {
   return { sharing, alone, treeCount: Math.min(sharing.length, 1) };
 }
 
+/** How many copies of `rate` fit the uplink. */
+const fitting = (office, rate) => Math.max(1, Math.floor(FITTING_SHARE * capacity(office) / rate));
+
+/** How many of the tabs that need their own copy must play. */
+function expectedAlone(office) {
+  const { alone, treeCount } = partition(office);
+  return Math.min(alone.length, fitting(office, office.plan.renditions.at(-1).rate) - treeCount);
+}
+
 function sample({ watching, gateway }) {
   return { time: time.now, size: gateway.chunkSize, played: new Map(watching.map((tab) => [tab, tab.video.playedTime])) };
 }
@@ -32,10 +43,9 @@ function problem(office, first, needsSource) {
   const span = time.now - first.time;
   const { sharing, alone, treeCount } = partition(office);
   const stands = (tab) => !tab.isHidden && tab.video.playedTime - first.played.get(tab) < PLAYED_SHARE * span;
-  const fitting = (rate) => Math.max(1, Math.floor(FITTING_SHARE * capacity(office) / rate));
   const standing = sharing.filter(stands).map(({ number }) => number);
   if (standing.length > 0) return `${standing.length} of ${sharing.length} sharing pages stand: ${standing.slice(0, 5)}`;
-  const expected = Math.min(alone.length, fitting(plan.renditions.at(-1).rate) - treeCount);
+  const expected = expectedAlone(office);
   const waiting = alone.filter(stands);
   if (alone.length - waiting.length < expected) return `${alone.length - waiting.length} pages play alone, not ${expected}`;
   const untold = waiting.find((tab) => tab.video.playedTime === first.played.get(tab) && !/is full/.test(tab.sentence));
@@ -46,7 +56,7 @@ function problem(office, first, needsSource) {
   if (copies > 1.1 * needed + 0.15) return `the uplink carries ${copies.toFixed(1)} copies, not ${needed}`;
   if (rate * 8 > plan.limit * 1.1) return "the stated limit is exceeded";
   const lower = [...sharing, ...alone].find((tab) => tab.session?.run?.name !== "source");
-  if (needsSource && needed <= fitting(plan.rate) && lower) return `page ${lower.number} stays on a lower rendition`;
+  if (needsSource && needed <= fitting(office, plan.rate) && lower) return `page ${lower.number} stays on a lower rendition`;
 }
 
 /** How many seconds an office may take to recover, when `size` bytes must pass beside the stream. */
@@ -76,11 +86,20 @@ export async function recovery(office, limit, { needsSource = false } = {}) {
   }
 }
 
-/** Throws unless the pages that play go on playing for `seconds`, through the gateway's probes. */
+/**
+ * Throws unless the sharing pages that play go on playing for `seconds`, through the gateway's probes. So must as many
+ * of the other pages as the uplink carries, and at least one page.
+ */
 export async function expectSteady(office, seconds) {
   const { played } = sample(office);
-  const playing = partition(office).sharing.filter((tab) => !tab.isHidden && tab.video.readyState === 4);
+  const { sharing, alone } = partition(office);
+  const playing = sharing.filter((tab) => !tab.isHidden && tab.video.readyState === 4);
+  const expected = expectedAlone(office);
   await time.pass(seconds);
-  const worst = Math.min(...playing.map((tab) => tab.video.playedTime - played.get(tab)));
-  if (worst < seconds - 1.5) throw new Error(`a page stands for ${(seconds - worst).toFixed(1)} s without a fault`);
+  const stood = (tab) => seconds - (tab.video.playedTime - played.get(tab));
+  const longest = Math.max(0, ...playing.map(stood));
+  if (longest > STEADY_PAUSE) throw new Error(`a page stands for ${longest.toFixed(1)} s without a fault`);
+  const steady = alone.filter((tab) => tab.isHidden || stood(tab) <= STEADY_PAUSE);
+  if (steady.length < expected) throw new Error(`${steady.length} pages go on playing alone, not ${expected}`);
+  if (playing.length === 0 && steady.every((tab) => tab.isHidden)) throw new Error("no page plays");
 }
