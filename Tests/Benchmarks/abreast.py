@@ -22,7 +22,7 @@ from harness.build import c_program
 from harness.options import parse_options
 from harness.processes import Process, cpu_seconds, on_core
 from harness.report import conditions, print_conditions
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 from harness.systems import record_commands, relay_commands, send_commands
 from harness.testbed import GROUP, PORT, Testbed
 
@@ -108,7 +108,7 @@ def main(words):
     chosen = parse_options("abreast", DEFAULTS, words, __doc__.strip())
     if chosen["role"] not in SYSTEMS:
         raise SystemExit(f"bench abreast: there is no role {chosen['role']}; see scripts/bench abreast --help")
-    prepare_as_root()
+    prepare()
     systems = (chosen["systems"] or SYSTEMS[chosen["role"]]).split(",") + (["other"] if chosen["other"] else [])
     bench = Testbed()
     try:

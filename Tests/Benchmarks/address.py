@@ -19,7 +19,7 @@ from harness.build import freshet_program
 from harness.media import FFMPEG
 from harness.network import Host
 from harness.options import parse_options
-from harness.startup import prepare_isolated
+from harness.startup import prepare
 
 MOST = 10.0
 QUARTER_SECOND = 1_000_000 // 8 // 4
@@ -83,10 +83,10 @@ def measure(source: Host, folder: str, viewers: int, repeats: int) -> list[float
 
 def main(words: list[str]) -> int:
     options = parse_options("address", {"viewers": 12, "repeats": 5}, words, __doc__)
-    prepare_isolated()
+    prepare()
     source = Host()
     try:
-        for command in ["link set lo up", f"link add e0 up type veth peer name e1 netns {source.keeper.pid}",
+        for command in [f"link add e0 up type veth peer name e1 netns {source.keeper.pid}",
                         "addr add 10.77.0.1/24 dev e0"]:
             subprocess.run(["ip"] + command.split(), check=True)
         source.run("ip", "addr", "add", "10.77.0.2/24", "dev", "e1")

@@ -19,7 +19,7 @@ import tempfile
 import time
 
 from harness.build import freshet_program
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 from lanes import FAR, FAR_PORT, IN_PORT, OUT_PORT, Lane, last_figures
 
 POINTS = [(50, 2.5, 1), (50, 2.5, 5), (50, 3, 10), (50, 4, 20), (20, 3, 10), (100, 3, 10), (50, 1.5, 10)]
@@ -121,7 +121,7 @@ def options(words):
 
 def main(words):
     chosen = options(words)
-    prepare_as_root()
+    prepare()
     work = tempfile.mkdtemp(prefix="freshet-agreement-")
     lane = Lane(work, "lane")
     try:

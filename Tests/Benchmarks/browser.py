@@ -33,7 +33,7 @@ from harness.encoder import HEIGHT, RATE, WIDTH, Encoder
 from harness.options import Options, parse_options
 from harness.processes import cpu_seconds, on_core, raise_file_limit
 from harness.report import describe_delays
-from harness.startup import prepare_isolated
+from harness.startup import prepare
 
 
 @contextmanager
@@ -188,9 +188,9 @@ def main(words: list[str]) -> int:
     cases = options["cases"].split(",")
     if not set(cases) <= set(str(defaults["cases"]).split(",")) or options["protocol"] not in ("rtmp", "udp"):
         raise SystemExit("bench browser: no such case or protocol; see scripts/bench browser --help")
-    prepare_isolated()
+    prepare()
     # WebRTC does not use the loopback, and wants a default route.
-    for line in ("link set lo up", "link add v0 type veth peer name v1", "addr add 10.77.0.1/24 dev v0", "link set v0 up",
+    for line in ("link add v0 type veth peer name v1", "addr add 10.77.0.1/24 dev v0", "link set v0 up",
                  "link set v1 up", "route add default dev v0"):
         subprocess.run(["ip", *line.split()], check=True)
     commands = {"freshet": [freshet_program(), "serve"]}

@@ -18,7 +18,7 @@ from harness.media import FFMPEG
 from harness.network import Host
 from harness.options import parse_options
 from harness.processes import peak_kilobytes
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 from lanes import last_figures
 
 VIDEO_START = b"\x00\x00\x01\xe0"
@@ -85,7 +85,7 @@ def fetch(holder: Host, viewer: Host, cache: str, rtt: float) -> tuple[float, fl
 
 def main(words: list[str]) -> int:
     chosen = parse_options("cache", {"rate": 2.0, "rtt": 50.0, "minutes": 60.0}, words, __doc__)
-    prepare_as_root()
+    prepare()
     sizes = [max(1.2, chosen["minutes"] / 10), chosen["minutes"]]
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)

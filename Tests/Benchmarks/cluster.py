@@ -22,7 +22,7 @@ from harness.build import ROOT, build_product, freshet_program
 from harness.network import Host
 from harness.options import parse_options
 from harness.processes import poll
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 
 ETCD = "http://127.0.0.1:2379"
 
@@ -121,7 +121,7 @@ def writes(program: str, viewers: int) -> int:
 
 def main(words: list[str]) -> int:
     options = parse_options("cluster", {"repeats": 3, "streams": 30, "viewers": 1000}, words, __doc__)
-    prepare_as_root()
+    prepare()
     program = os.environ.get("CONTROL_LOAD") or build_product("control-load")
     for fault in (signal.SIGKILL, signal.SIGSTOP):
         times = [takeover(fault) for _ in range(options["repeats"])]

@@ -18,21 +18,15 @@ from harness.media import DATAGRAM_SIZE, datagram_count
 from harness.options import usage_error
 from harness.processes import Process, on_core
 from harness.report import Results, Row, conditions, print_conditions, print_tables, progress, rounded
-from harness.startup import prepare_as_root
-from harness.systems import (
-    GROUP_URL,
-    floor_sender,
-    other_systems,
-    playout_commands,
-    record_commands,
-    relay_commands,
-    send_commands,
-)
+from harness.startup import prepare
+from harness.systems import GROUP_URL, floor_sender, playout_commands, record_commands, relay_commands, send_commands
 from harness.testbed import JOIN_GROUP, PORT, SINK_PORT, Testbed
-from harness.thresholds import check_thresholds
+from harness.thresholds import Limit, check_thresholds, in_turns, read_limits, repeat_until_settled
 
-SYSTEMS = ["floor-sendto", "floor-recv", "floor-sendmmsg", "floor-recvmmsg", "floor-gso", "floor-gro", "floor-gso-5ms",
-           "freshet", "freshet-5ms", "multicat", "gstreamer", "ffmpeg"]
+# Each variant of Freshet runs next to its baseline.
+QUICK_SYSTEMS = ["floor-sendto", "floor-recv", "floor-sendmmsg", "multicat", "freshet", "freshet-other", "freshet-5ms",
+                 "freshet-other-5ms"]
+SYSTEMS = [*QUICK_SYSTEMS, "floor-recvmmsg", "floor-gso", "floor-gro", "floor-gso-5ms", "gstreamer", "ffmpeg"]
 COLUMNS = [("cpu", "CPU-s/Gbit", 3), ("rss", "MB", 1), ("p50", "evenness p50 ms", 3), ("p99", "p99 ms", 3),
            ("delay50", "delay p50 ms", 3), ("delay99", "p99 ms", 3)]
 GIGABITS_PER_BYTE = 8e-9
@@ -201,7 +195,8 @@ class Plan:
 
 def parse(words: list[str]) -> Plan:
     """Parses the command line. Exits after --list."""
-    plan = Plan(list(CASES), SYSTEMS + other_systems())
+    plan = Plan(list(CASES), [])
+    default_systems = SYSTEMS
     remaining = list(words)
     while remaining:
         word = remaining.pop(0)
@@ -211,6 +206,7 @@ def parse(words: list[str]) -> Plan:
         elif word == "--quick":
             plan.cases = QUICK_CASES
             plan.repeats = 3
+            default_systems = QUICK_SYSTEMS
         elif word == "--only" and remaining:
             plan.cases = remaining.pop(0).split(",")
         elif word == "--systems" and remaining:
@@ -224,20 +220,25 @@ def parse(words: list[str]) -> Plan:
     for case in plan.cases:
         if case not in CASES:
             usage_error(f"bench: there is no case '{case}'; see scripts/bench --list")
+    plan.systems = plan.systems or default_systems
+    for system in plan.systems:
+        if system not in SYSTEMS:
+            usage_error(f"bench: there is no system '{system}'; the systems are {', '.join(SYSTEMS)}")
     return plan
 
 
-def measure(testbed: Testbed, plan: Plan) -> Results:
-    """Runs the interleaved repeats. After SIGINT or SIGTERM, returns what it has."""
+def measure(testbed: Testbed, plan: Plan, limits: list[Limit]) -> Results:
+    """Runs the interleaved repeats, and more for limits that are close. After SIGINT or SIGTERM, returns what it has."""
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     results: Results = {case: {} for case in plan.cases}
     try:
         for repeat in range(plan.repeats):
             for case in plan.cases:
-                for system in plan.systems:
+                for system in in_turns(plan.systems, repeat):
                     if row := CASES[case](testbed, system):
                         results[case].setdefault(system, []).append(row)
                         progress(f"{repeat + 1}/{plan.repeats} {case} {system} {rounded(row)}")
+        repeat_until_settled(limits, results, lambda case, system: CASES[case](testbed, system))
     except KeyboardInterrupt:
         progress("bench: ended early")
     return results
@@ -246,17 +247,18 @@ def measure(testbed: Testbed, plan: Plan) -> Results:
 def main(words: list[str]) -> int:
     """Measures and reports. Returns 1 if a threshold is missed."""
     plan = parse(words)
-    prepare_as_root()
+    limits = read_limits()
+    prepare(needs_baseline=any("other" in system for system in plan.systems))
     testbed = Testbed()
     try:
         about = conditions(plan.repeats)
-        results = measure(testbed, plan)
+        results = measure(testbed, plan, limits)
     finally:
         testbed.close()
     about["load at end"] = os.getloadavg()[0]
     print_conditions(about)
     print_tables(results, COLUMNS)
-    missed = check_thresholds(results)
+    missed = check_thresholds(limits, results, plan.systems)
     if plan.json_path:
         Path(plan.json_path).write_text(json.dumps({"conditions": about, "results": results}, indent=1))
     return 1 if missed else 0

@@ -18,7 +18,7 @@ import time
 from harness.build import freshet_program
 from harness.media import FFMPEG
 from harness.options import parse_options
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 from lanes import FAR, FAR_PORT, OUT_PORT, Lane, last_figures
 from repair import IN_PORT, commands
 
@@ -97,7 +97,7 @@ def slow_uplinks(work: str, viewers: int) -> None:
 
 def main(words: list[str]) -> int:
     options = parse_options("congestion", {"rate": 4.0, "seconds": 20, "viewers": 8, "only": ""}, words, __doc__)
-    prepare_as_root()
+    prepare()
     with tempfile.TemporaryDirectory(prefix="freshet-congestion-") as work:
         os.environ["XDG_STATE_HOME"] = work
         if options["only"] != "tree":

@@ -22,7 +22,7 @@ from harness.network import Host
 from harness.options import parse_options
 from harness.processes import Process, on_core
 from harness.report import conditions, print_conditions, progress
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 from lanes import last_figures
 
 GROUP, PORT, IN_PORT = "239.77.9.5", 5004, 6100
@@ -68,7 +68,7 @@ def report(title, latency, pair, chosen):
 def main(words):
     chosen = parse_options("cost", {"ways": ",".join(WAYS), "rate": 40.0, "seconds": 4.0, "repeats": 9, "latency": "200,2000",
                                     "json": ""}, words, __doc__.strip())
-    prepare_as_root()
+    prepare()
     about = conditions(chosen["repeats"])
     latencies = [int(text) for text in chosen["latency"].split(",")]
     work = tempfile.mkdtemp(prefix="freshet-cost-")

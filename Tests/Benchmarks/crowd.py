@@ -30,7 +30,7 @@ import time
 from harness.build import freshet_program
 from harness.options import parse_options
 from harness.processes import Process
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 from lanes import IN_PORT, Lane, last_figures
 
 GROUP, PORT = "239.77.9.9", 5004
@@ -233,7 +233,7 @@ def judge(own, heard, totals, prompt, late):
 def main(words):
     chosen = parse_options("crowd", {"receivers": 200, "seconds": 90, "rate": 0.4, "loss": "0,1", "shared": 3.0, "seed": 1,
                                      "seeds": 10}, words, __doc__.strip())
-    prepare_as_root()
+    prepare()
     Process.sample_interval = 1
     work = tempfile.mkdtemp(prefix="freshet-crowd-")
     missed = []

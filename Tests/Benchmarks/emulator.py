@@ -11,7 +11,7 @@ import tempfile
 import time
 
 from harness.build import freshet_program
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 from lanes import FAR, FAR_PORT, OUT_PORT, Lane
 
 # Name, link to the receiver, Mbit/s, datagrams, what must hold: (figure, least, most).
@@ -104,7 +104,7 @@ def main(words):
     if words not in ([], ["--quick"]):
         print(f"bench: unknown option '{words[0]}'; see scripts/bench emulator --help", file=sys.stderr)
         return 2
-    prepare_as_root()
+    prepare()
     work = tempfile.mkdtemp(prefix="freshet-emulator-")
     lane = Lane(work, "pair")
     missed = 0

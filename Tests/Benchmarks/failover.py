@@ -42,7 +42,7 @@ from harness.network import Host
 from harness.options import Options, parse_options
 from harness.processes import cpu_seconds, poll
 from harness.report import progress
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 
 ARGUMENTS = {"members": 1000, "packets": 27, "signal": "STOP", "join": 100, "settle": 45, "after": 15, "seeds": 9,
              "seed": 1, "keep": ""}
@@ -339,7 +339,7 @@ def main(words: list[str]) -> int:
         raise SystemExit("bench failover: --signal is STOP or KILL")
     if options["settle"] < 2 * BEFORE:
         raise SystemExit(f"bench failover: --settle is at least {2 * BEFORE}")
-    prepare_as_root()
+    prepare()
     folder = Path(options["keep"] or tempfile.mkdtemp(prefix="freshet-failover-"))
     folder.mkdir(parents=True, exist_ok=True)
     real = RealTree(options, folder)

@@ -26,15 +26,16 @@ from harness.build import build_product, c_program, freshet_program, other_progr
 from harness.media import FFMPEG
 from harness.network import Host
 from harness.options import parse_options
-from harness.processes import Process, on_core
+from harness.processes import TUNED, Process, on_core
 from harness.report import conditions, print_tables, progress, rounded
-from harness.startup import prepare_as_root
-from harness.systems import GSTREAMER, other_systems
+from harness.startup import prepare
+from harness.systems import GSTREAMER
 from harness.testbed import GROUP, PORT, Testbed
-from harness.thresholds import check_thresholds
+from harness.thresholds import check_thresholds, in_turns, read_limits, repeat_until_settled
 
 ARGUMENTS = {"children": "1,4,16,64", "rate": 8.0, "seconds": 4, "repeats": 3, "systems": "", "most": "", "half": "", "json": "", "wire": 0.0}
-SYSTEMS = ["c-sendmmsg", "c-gso", "c-gso-5ms", "freshet", "freshet-5ms", "gstreamer", "ffmpeg", "srt"]
+SYSTEMS = ["c-sendmmsg", "c-gso", "c-gso-5ms", "freshet", "freshet-other", "freshet-5ms", "freshet-other-5ms",
+           "gstreamer", "ffmpeg", "srt"]
 # The system that decides, and the one it is held against.
 OWN, PLAIN = "freshet", "c-sendmmsg"
 LOAD = None
@@ -58,9 +59,6 @@ class Fanout:
         self.bench = None
         self.folder = "/dev/shm" if os.path.isdir("/dev/shm") else "/tmp"
         self.out = os.path.join(self.folder, f"freshet-fanout-{os.getpid()}")
-        # As many sockets with a deep buffer as there are children.
-        for host in (self.relay, self.load):
-            subprocess.run(host.enter + ["sysctl", "-qw", "net.core.rmem_max=33554432"], stderr=subprocess.DEVNULL, check=False)
 
     def close(self):
         for host in (self.relay, self.load):
@@ -71,8 +69,8 @@ class Fanout:
     def commands(self, system, children, url):
         group = f"{GROUP}:{PORT}"
         if system.startswith("freshet"):
-            words = [other_program() if system == "freshet-other" else freshet_program(), "relay", url, "--children", str(max(children, 1)), "--quiet"]
-            return [words + (["--batch", "5ms"] if system == "freshet-5ms" else [])]
+            words = [other_program() if "other" in system else freshet_program(), "relay", url, "--children", str(max(children, 1)), "--quiet"]
+            return [words + (["--batch", "5ms"] if system.endswith("-5ms") else [])]
         if system.startswith("c-"):
             mode, _, rest = system[2:].partition("-")
             return [[c_program("relay"), "-m", mode, "-a", rest.removesuffix("ms") or 0, "-g", GROUP, "-i", "10.77.1.1", "-p", PORT, "-d",
@@ -110,7 +108,7 @@ class Fanout:
     def run(self, system, children, rate):
         seconds = self.options["seconds"]
         own = system.startswith("freshet")
-        words = [LOAD, "--address", "10.77.1.2", "--children", children, "--rate", rate, "--seconds", seconds]
+        words = [*TUNED, LOAD, "--address", "10.77.1.2", "--children", children, "--rate", rate, "--seconds", seconds]
         if not own:
             # tree-load sends to the group, and its children are ports.
             words += ["--to", f"{GROUP}:{PORT}", "--interface", "10.77.1.2", "--first-port", 6000]
@@ -207,7 +205,7 @@ def watch_wire(fan, systems, results):
 def compare(fan, options, counts, systems, results):
     for repeat in range(options["repeats"]):
         for count in counts:
-            for system in systems:
+            for system in in_turns(systems, repeat):
                 # A process and a handshake a child: more of them than the other core can feed.
                 if system == "srt" and count > 16:
                     continue
@@ -220,10 +218,11 @@ def main(words):
     global LOAD
     given = list(words)
     options = parse_options("fanout", ARGUMENTS, words, __doc__)
-    prepare_as_root()
+    systems = options["systems"].split(",") if options["systems"] else SYSTEMS
+    limits = read_limits()
+    prepare(needs_baseline=any("other" in system for system in systems))
     LOAD = build()
     fan = Fanout(options)
-    systems = options["systems"].split(",") if options["systems"] else SYSTEMS + other_systems()
     results, most = {}, {}
     if os.cpu_count() > 1:
         # The first core is the relay's alone: who looks at its figures now and then would be in its way.
@@ -239,7 +238,8 @@ def main(words):
                 search(fan, int(word), [system for system in systems if system in (OWN, PLAIN)], most, results)
         for word in (options["half"] or ("16,64" if is_whole else "")).split(","):
             if word:
-                halve(fan, int(word), most, results)
+                halve(fan, int(word), systems, most, results)
+        repeat_until_settled(limits, results, lambda case, system: run_case(fan, case, system, most))
     except KeyboardInterrupt:
         progress("bench: ended early")
     finally:
@@ -250,7 +250,7 @@ def main(words):
                ("first50", "first child p50 ms", 3), ("first99", "p99 ms", 3), ("p50", "all p50 ms", 3),
                ("p99", "p99 ms", 3)]
     print_tables(results, columns)
-    missed = check_thresholds(results)
+    missed = check_thresholds(limits, results, systems)
     if options["json"]:
         with open(options["json"], "w") as file:
             json.dump({"conditions": conditions(options["repeats"]), "results": results, "most": most}, file, indent=1)
@@ -270,12 +270,20 @@ def search(fan, children, systems, most, results):
         results.setdefault(f"most-{children}", {})[system] = [row]
 
 
-def halve(fan, children, most, results):
+def run_case(fan, case, system, most):
+    """One repeat of a case fanout-N, or of half-N at half of the plain loop's highest rate."""
+    kind, children = case.split("-")
+    rate = round(most[f"{PLAIN}-{children}"] / 2, 3) if kind == "half" else fan.options["rate"]
+    return fan.run(system, int(children), rate)
+
+
+def halve(fan, children, systems, most, results):
     """Delays at half of the plain loop's highest rate."""
     if f"{PLAIN}-{children}" not in most:
         search(fan, children, [PLAIN], most, results)
     rate = most.get(f"{PLAIN}-{children}", 0) / 2
-    for system in (PLAIN, OWN) if rate else ():
-        row = fan.run(system, children, round(rate, 3))
+    baseline = ["freshet-other"] if "freshet-other" in systems else []
+    for system in (PLAIN, OWN, *baseline) if rate else ():
+        row = run_case(fan, f"half-{children}", system, most)
         results.setdefault(f"half-{children}", {})[system] = [row]
         progress(f"half load, {children} children at {rate:.1f} Mbit/s, {system}: {rounded(row)}")

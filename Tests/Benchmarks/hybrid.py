@@ -25,7 +25,7 @@ import tree
 from harness.build import freshet_program
 from harness.options import Options, parse_options
 from harness.processes import poll, thread_seconds
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 
 GROUP, ISLAND = "239.77.9.1", "239.255.9.1"
 # Prints the longest pause between two datagrams of the island's group within three seconds.
@@ -132,7 +132,7 @@ def main(words: list[str]) -> int:
     options = parse_options("hybrid", defaults, words, __doc__)
     if options["nodes"] < 3:
         raise SystemExit("bench hybrid: --nodes must be 3 or more: a bridge, a standby and a viewer without children")
-    prepare_as_root()
+    prepare()
     with tempfile.TemporaryDirectory() as folder:
         hosts = tree.Tree({**options, "nodes": options["nodes"] + 1, "seed": 1, "loss": 0}, folder)
         try:

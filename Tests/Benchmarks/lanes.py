@@ -6,7 +6,7 @@ import time
 
 from harness.build import c_program, freshet_program
 from harness.network import Host
-from harness.processes import Process
+from harness.processes import TUNED, Process
 
 IN_PORT, OUT_PORT, FAR_PORT = 5000, 6000, 7000
 NEAR, FAR = "10.7.0.1", "10.7.0.2"
@@ -64,10 +64,10 @@ class Lane:
 
     def account(self, host=1, output="account.json", group=None):
         joined = ["-g", group, "-i", f"10.7.0.{host + 1}"] if group else []
-        return self.start(host, [[c_program("account"), "-p", OUT_PORT, *joined]], output)
+        return self.start(host, [[*TUNED, c_program("account"), "-p", OUT_PORT, *joined]], output)
 
     def stamp(self, to, port, rate, count, warm=2, cool=1.5, rtp=False):
-        words = [c_program("stamp"), "-d", to, "-p", port, "-b", rate, "-n", count, "-w", warm, "-c", cool]
+        words = [*TUNED, c_program("stamp"), "-d", to, "-p", port, "-b", rate, "-n", count, "-w", warm, "-c", cool]
         return self.start(0, [words + (["-r"] if rtp else [])], "stamp.json")
 
     def figures(self):

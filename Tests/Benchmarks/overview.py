@@ -10,15 +10,13 @@ import time
 
 from dashboard import BROKEN, URL, Dashboard, set_up_network
 from harness.build import freshet_program
-from harness.network import unshare_network
 from harness.options import parse_options
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 
 
 def main(words: list[str]) -> int:
     options = parse_options("overview", {"repeats": 5}, words, __doc__)
-    prepare_as_root()
-    unshare_network()
+    prepare()
     set_up_network()
     times = []
     with Dashboard(freshet_program()) as page:

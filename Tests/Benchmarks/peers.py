@@ -21,7 +21,7 @@ from harness.build import freshet_program
 from harness.encoder import HEIGHT, WIDTH, Encoder
 from harness.options import Options, parse_options, usage_error
 from harness.report import describe_delays
-from harness.startup import prepare_isolated
+from harness.startup import prepare
 
 # The page's own modules without its player. Each notes how long after the gateway's time its chunks come.
 LIGHT = """import("/assets/delivery.js").then(({ Delivery }) => {
@@ -105,7 +105,7 @@ def main(words: list[str]) -> int:
     options = parse_options("peers", defaults, words, __doc__)
     if options["seconds"] < 20:
         usage_error("bench peers: --seconds must be 20 or more, so that a parent can fail")
-    prepare_isolated(private_mounts=True)
+    prepare(private_mounts=True)
     with Company(freshet_program(), 1) as company:
         channel = {"source": "publish", "publish-key": "bench-key", "peers": True}
         company.serve({"publish": {"rtmp": 1935}, "channels": {"show": channel}})

@@ -28,7 +28,7 @@ from harness.network import Host
 from harness.options import parse_options
 from harness.processes import Process, on_core
 from harness.report import describe_delays
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 from publishers import HOST, HTTP_PORT, KEY, RTMP_PORT, SRT_PORT
 
 Plan = dict[str, Any]
@@ -104,7 +104,7 @@ def main(words: list[str]) -> int:
     protocols = options["protocols"].split(",")
     if options["publishers"] < 2 or options["warm"] < 4 or options["seconds"] < 1 or not set(protocols) <= {"rtmp", "srt"}:
         raise SystemExit("bench publish: the least is --publishers 2 --warm 4 --seconds 1; the protocols are rtmp and srt")
-    prepare_as_root()
+    prepare()
     commands = {"freshet": [freshet_program(), "serve"]}
     if mediamtx := mediamtx_program():
         commands["mediamtx"] = [mediamtx]

@@ -22,7 +22,7 @@ from company import Company, shell
 from harness.build import ROOT, freshet_program
 from harness.options import Options, parse_options
 from harness.processes import run_measured
-from harness.startup import prepare_isolated
+from harness.startup import prepare
 
 LADDER = {540: 2000, 360: 600}
 RENDITIONS = ",".join(f"{height}p:{rate}k" for height, rate in LADDER.items())
@@ -118,7 +118,7 @@ def switches(company: Company, clip: str, options: Options) -> bool:
 
 def main(words: list[str]) -> int:
     options = parse_options("renditions", {"rounds": 3, "steady": 600.0}, words, __doc__)
-    prepare_isolated(private_mounts=True)
+    prepare(private_mounts=True)
     with Company(freshet_program(), 1) as company:
         shell(system_test()["SWITCH"] + "ip route add 239.77.2.0/24 dev switch")
         os.environ["XDG_STATE_HOME"] = company.folder

@@ -31,7 +31,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness.build import freshet_program
 from harness.report import conditions, package_version, print_conditions, progress
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 from lanes import FAR, FAR_PORT, IN_PORT, OUT_PORT, Lane
 from standstills import Standstills
 
@@ -291,7 +291,7 @@ def options(words):
 
 def main(words):
     chosen = options(words)
-    prepare_as_root()
+    prepare()
     about = conditions(1)
     for package in ("srt-tools", "rist-tools"):
         about[package] = package_version(package)

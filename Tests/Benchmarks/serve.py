@@ -35,7 +35,7 @@ from harness.media import FFMPEG
 from harness.network import Host
 from harness.options import parse_options
 from harness.processes import Process, on_core, raise_file_limit
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 
 SYSTEMS = ["serve", "watch", "serve-hls", "mediamtx-hls"]
 PORT, HTTP_PORT = 5004, 8000
@@ -196,7 +196,7 @@ def measure(system: str, servers: list[Words], urls: Words, sources: list[Words]
 def main(words: Words) -> int:
     defaults = {"channels": "10,100,1000", "seconds": 6.0, "systems": "", "sources": "plain", "rate": 8.0}
     options = parse_options("serve", defaults, words, __doc__)
-    prepare_as_root()
+    prepare()
     raise_file_limit()
     mediamtx = mediamtx_program()
     missed = False

@@ -20,9 +20,8 @@ from collections.abc import Iterator
 
 from harness.build import freshet_program, other_program
 from harness.media import FFMPEG
-from harness.network import unshare_network
 from harness.options import parse_options
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 
 # x264 writes this into its first keyframe alone.
 MARK = b"x264 - "
@@ -99,9 +98,7 @@ def reload_time(program: str) -> float:
 
 def main(words: list[str]) -> int:
     options = parse_options("show", {"repeats": 5}, words, __doc__)
-    prepare_as_root()
-    unshare_network()
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    prepare()
     programs = [os.path.abspath(path) for path in (freshet_program(), other_program()) if path]
     with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
         media = "-f lavfi -i testsrc2=d=4 -f lavfi -i sine=d=4 talk.mp4 -an -bsf:v filter_units=remove_types=6 slate.mp4"

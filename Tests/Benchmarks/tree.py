@@ -33,7 +33,7 @@ from harness.media import FFMPEG
 from harness.network import Host
 from harness.options import parse_options
 from harness.report import progress
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 
 ARGUMENTS = {"nodes": 100, "children": 4, "rate": 5.0, "seconds": 30, "latency": 800, "stripes": 1, "seed": 1, "failures": 0, "late": 0,
              "rtt": 0.0, "loss": 0.0,
@@ -314,7 +314,7 @@ def fail(tree, kind):
 
 def main(words):
     options = parse_options("tree", ARGUMENTS, words, __doc__)
-    prepare_as_root()
+    prepare()
     folder = options["keep"] or tempfile.mkdtemp(prefix="freshet-tree-")
     os.makedirs(folder, exist_ok=True)
     if options["failures"]:

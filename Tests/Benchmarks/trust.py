@@ -18,7 +18,7 @@ from harness.media import FFMPEG
 from harness.network import Host
 from harness.options import parse_options
 from harness.processes import Process, on_core
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 from lanes import last_figures
 
 GROUP, PORT, OUT_PORT = "239.77.9.7", 5004, 6200
@@ -63,7 +63,7 @@ def seconds_per_megabit(host: Host, stages: str) -> float:
 
 def main(words: list[str]) -> int:
     chosen = parse_options("trust", {"rate": 5.0, "seconds": 6, "repeats": 3}, words, __doc__)
-    prepare_as_root()
+    prepare()
     runs: dict[str, list[list[float]]] = {mode: [] for mode in HEADERS}
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)

@@ -24,14 +24,14 @@ from harness.media import FFMPEG
 from harness.network import Host
 from harness.options import Options, parse_options
 from harness.processes import raise_file_limit, thread_seconds
-from harness.startup import prepare_as_root
+from harness.startup import prepare
 
 PORT = 8443
 # From the last arrival to the measurement.
 SETTLE_SECONDS = 5
 
 
-def prepare(folder: Path, options: Options) -> dict[str, list[str]]:
+def write_files(folder: Path, options: Options) -> dict[str, list[str]]:
     """Writes the media, the certificate and the service file, and returns each system's command."""
     media = str(folder / "show.ts")
     pem = str(folder / "tls.pem")
@@ -93,7 +93,7 @@ def main(words: list[str]) -> int:
     systems = options["systems"].split(",")
     if not set(systems) <= set(str(defaults["systems"]).split(",")):
         raise SystemExit("bench viewers: no such system; see scripts/bench viewers --help")
-    prepare_as_root()
+    prepare()
     for name in ("viewers", "tls-write"):
         compile_c(name, "-lssl")
     raise_file_limit()
@@ -101,7 +101,7 @@ def main(words: list[str]) -> int:
     print("|---" * 8 + "|")
     missed = False
     with tempfile.TemporaryDirectory() as folder:
-        commands = prepare(Path(folder), options)
+        commands = write_files(Path(folder), options)
         for system in systems:
             row = measure(commands[system], folder, options)
             print(f"| {system} | {row['viewers']} | {row['refused']} | {row['rate']:.0f} | {row['cpu']:.2f} | "

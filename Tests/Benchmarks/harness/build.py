@@ -37,6 +37,16 @@ def other_program() -> str:
     return os.environ.get("FRESHET_OTHER", "")
 
 
+def last_release_program() -> str:
+    """The path of an optimised build of the last release. The first call in a checkout builds it."""
+    version = Path(ROOT, "scripts", "releases.txt").read_text().splitlines()[-1].split()[0]
+    command = [os.path.join(ROOT, "scripts", "test-releases"), "--build", "--optimised", version]
+    built = subprocess.run(command, stdout=subprocess.PIPE, text=True)
+    if built.returncode != 0:
+        raise SystemExit(f"bench: the release {version} cannot be built; name another program in FRESHET_OTHER")
+    return built.stdout.strip()
+
+
 def mediamtx_program() -> str:
     """The path of MediaMTX; empty without one."""
     return os.environ.get("MEDIAMTX") or shutil.which("mediamtx") or ""

@@ -1,12 +1,9 @@
 """Hosts, which are network namespaces, and the links between them."""
-import ctypes
 import os
 import subprocess
 import time
 from pathlib import Path
 from typing import ClassVar
-
-CLONE_NEWNET = 0x40000000
 
 
 class Host:
@@ -64,9 +61,3 @@ class Host:
         """Releases the namespace."""
         self.keeper.kill()
         self.keeper.wait()
-
-
-def unshare_network() -> None:
-    """Moves this process, which must be root, to an empty network namespace."""
-    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET):
-        raise OSError(ctypes.get_errno(), "unshare")

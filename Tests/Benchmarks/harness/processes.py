@@ -16,6 +16,8 @@ from .network import Host
 
 Command = Sequence[str | float]
 Value = TypeVar("Value")
+# The prefix that gives a command large socket buffers, which an ordinary host refuses. Instruments must lose nothing.
+TUNED = ["env", "FRESHET_TUNED=buffers"]
 
 
 def on_core(number: int) -> list[str]:

@@ -6,11 +6,10 @@ import subprocess
 import sys
 import time
 from collections.abc import Sequence
-from pathlib import Path
 from typing import Any
 
 from .analysis import percentile
-from .build import ROOT
+from .build import ROOT, other_program
 from .network import Host
 
 # One measurement: figures by metric, and under "out" a few words on what arrived.
@@ -69,7 +68,7 @@ def conditions(repeats: int) -> dict[str, object]:
         "cpu": model,
         "cores": os.cpu_count(),
         "kernel": platform.release(),
-        "rmem_max": int(Path("/proc/sys/net/core/rmem_max").read_text()),
+        "host": "as scripts/ordinary-host makes it",
         "what receivers cost": "is theirs" if Host.has_packet_steering else "is the sender's",
         "processors": "kept awake" if os.environ.get("FRESHET_BENCH_AWAKE") else "as they like",
         "load at start": os.getloadavg()[0],
@@ -80,6 +79,7 @@ def conditions(repeats: int) -> dict[str, object]:
         "gstreamer": _first_line("gst-launch-1.0", "--version"),
         "multicat": package_version("multicat"),
         "freshet": _first_line("git", "-C", ROOT, "rev-parse", "--short", "HEAD"),
+        "freshet-other": other_program() or "none",
     }
 
 

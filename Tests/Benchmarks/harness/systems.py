@@ -11,11 +11,6 @@ _GSTREAMER_RTP = [*_GSTREAMER_UDP, "caps=application/x-rtp,media=video,clock-rat
 _FFMPEG_RTP = [*FFMPEG, "-i", f"{GROUP_URL}?localaddr={RELAY_ADDRESS}&buffer_size=4194304", "-map", "0", "-c", "copy"]
 
 
-def other_systems() -> list[str]:
-    """The name of the second build's system, if there is such a build."""
-    return ["freshet-other"] if other_program() else []
-
-
 def floor_sender(mode: str, path: str, *options: str | float) -> list[str]:
     """The C loop that sends a file to the group."""
     return [c_program("send"), "-m", mode, "-f", path, "-d", GROUP, "-p", str(PORT), *map(str, options)]
@@ -34,6 +29,7 @@ def send_commands(path: str, rate: float | None) -> dict[str, list[str]]:
         parser = [f"blocksize={DATAGRAM_SIZE}", "!", "video/mpegts,systemstream=true,packetsize=188"]
         systems = _freshet_commands([*send, "--pace", "off"])
         del systems["freshet-5ms"]
+        del systems["freshet-other-5ms"]
         systems["floor-gso"] = floor_sender("gso", path)
     return systems | {
         "floor-sendto": floor_sender("sendto", path, *pace),
@@ -61,9 +57,10 @@ def record_commands(output: str) -> dict[str, list[str]]:
 
 def playout_commands() -> dict[str, list[str]]:
     """Play the group's stream to the sink through a jitter buffer."""
+    watch = ["watch", f"{GROUP_URL}?interface=v1", "--out", f"udp://{SINK_ADDRESS}:{SINK_PORT}?control=off", "--quiet"]
     return {
-        "freshet": [freshet_program(), "watch", f"{GROUP_URL}?interface=v1",
-                    "--out", f"udp://{SINK_ADDRESS}:{SINK_PORT}?control=off", "--quiet"],
+        "freshet": [freshet_program(), *watch],
+        "freshet-other": [other_program(), *watch],
         "gstreamer": [*_GSTREAMER_RTP, "!", "udpsink", f"host={SINK_ADDRESS}", f"port={SINK_PORT}", "sync=true"],
     }
 
@@ -91,4 +88,5 @@ def _freshet_commands(words: list[str]) -> dict[str, list[str]]:
         "freshet": [freshet_program(), *words],
         "freshet-5ms": [freshet_program(), *words, "--batch", "5ms"],
         "freshet-other": [other_program(), *words],
+        "freshet-other-5ms": [other_program(), *words, "--batch", "5ms"],
     }

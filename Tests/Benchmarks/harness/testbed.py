@@ -6,7 +6,7 @@ import tempfile
 from .build import BUILD_FOLDER, c_program
 from .media import write_stream
 from .network import Host
-from .processes import Process, on_core
+from .processes import TUNED, Process, on_core
 
 # The source sends to this group.
 GROUP = "239.77.9.1"
@@ -48,7 +48,7 @@ class Testbed:
 
     def receive(self, host: Host, name: str, *options: str | float) -> Process:
         """Starts c/receive.c on the second core, and returns when it listens."""
-        process = Process(host, [[*on_core(1), c_program("receive"), *options]], self.file(name + ".json"))
+        process = Process(host, [[*TUNED, *on_core(1), c_program("receive"), *options]], self.file(name + ".json"))
         host.wait_for_udp(PORT if "-g" in options else SINK_PORT)
         return process
 
