@@ -182,6 +182,10 @@ package.targets += [
     .executableTarget(
         name: "office-gateway", dependencies: ["FreshetCore", "FreshetWire", "FreshetCoordinator"],
         path: "Tests/Support/OfficeGateway", swiftSettings: common),
+    // The example stage sees only the public API, as it does in its own package.
+    .target(
+        name: "ExampleStage", dependencies: ["FreshetCore"], path: "docs/examples/NullDrop/Sources/NullDrop",
+        packageAccess: false, swiftSettings: warnings),
     // Virtual time for code with real sockets. The linker puts it between the test program and the host's clocks.
     .target(
         name: "VirtualTime", dependencies: ["FreshetCore", "FreshetNet", "CLinux"],

@@ -1,13 +1,17 @@
 # shellcheck shell=bash
-# What each step of scripts/test runs, from the top folder. scripts/test sets `scratch` to a temporary folder.
+# What each step of scripts/test runs, from the top folder. scripts/test sets `scratch` to a temporary folder, and
+# `suites` to the suites of the step of that name.
 
-source scripts/whole-module.sh
+source scripts/test-build.sh
 
 # shellcheck disable=SC2034 # scripts/test reads it.
 declare -A builds_of=(
     [unit]=build [repository]=build [reference]=build [clip]=build [host]=system-build [races]=races-build
-    [sweep]=release-build [allocations]=release-build [package]=release-build [readme]=release-build
-    [media]=release-build [office]=release-build [network]="system-build release-build"
+    [allocations]=release-build [package]=release-build [releases]=release-build [bench]=release-build
+    [sweep]=release-build [office]=release-build [media]=release-build [readme]=release-build
+    [sweep-core]=release-build [office-core]=release-build [media-core]=release-build [readme-core]=release-build
+    [untimed]="system-build release-build" [network]="system-build release-build"
+    [network-core]="system-build release-build" [suites]="system-build release-build"
 )
 export FRESHET_STRICT=1 NO_COLOR=1
 # Swift Testing otherwise starts all test cases at once, and those in real time then miss whole streams.
@@ -17,69 +21,124 @@ ulimit -Sn 8192 2>/dev/null || ulimit -Sn hard
 
 # The names of the unit tests that need more of the host end with these words.
 host_tests=', (on the IPv6 loopback|as root|with extended attributes)`'
+# The batches of the step network-core: sending, relaying and recording; a tree; the service; and a browser.
+core_batches=(
+    'NetworkTests\.(BitExact|Repair)Tests/'
+    'NetworkTests\.SiteUplinkTests/'
+    'NetworkTests\.(Installation|OrdinaryHost|ServeAccess)Tests/|InteropTests\.RTMPPublisherTests/'
+    'InteropTests\.ViewerPageTests/`a link plays in Chromium'
+)
+# These seeds have rare combinations: two renditions on one uplink, isolated viewers, slow entries, and returns from TCP.
+fault_seeds=(232 596 613 697 840 1127 1300 1427 1717 1875 1938)
+# These have frozen pages that return, slow roots in a row, 300 pages without UDP, and probes that collide.
+office_seeds=(109 118 414 785 856)
+# These have rare timing: pauses within a fragment, lagging audio, and changes between two keyframes.
+media_seeds=(251 267 282 444 695 967)
 
-build_tests() { FRESHET_OPTIMIZE_PURE=1 swift build --build-tests --scratch-path .build/tests "${whole_module[@]}"; }
+release_program=$PWD/.build/release/freshet
+test_program=(.build/tests/debug/freshetPackageTests.xctest --testing-library swift-testing)
 
 # Fails if no test matches. With a proxy, curl and FFmpeg would not reach the tests' servers.
 run_tests() {
     env -u http_proxy -u https_proxy -u all_proxy -u HTTP_PROXY -u HTTPS_PROXY -u ALL_PROXY TMPDIR="${scratch:?}" \
-        .build/tests/debug/freshetPackageTests.xctest --testing-library swift-testing "$@" </dev/null
+        XDG_STATE_HOME="$scratch/state" "${test_program[@]}" "$@" </dev/null
+}
+
+# run_batches FILTER...: runs the tests of one filter after the other, with the optimised program on an ordinary host.
+run_batches() {
+    local filter status=0
+    for filter in "$@"; do
+        TMPDIR=${scratch:?} FRESHET_PROGRAM=$release_program \
+            scripts/ordinary-host "${test_program[@]}" --filter "$filter" </dev/null || status=1
+    done
+    return $status
+}
+
+run_suites() {
+    local filters
+    mapfile -t filters < <(batches "$@")
+    run_batches "${filters[@]}"
+}
+
+# simulate_seeds FAULTS SLOW: runs the first seeds of fault-sweep and of slow-uplink, and the single seeds.
+simulate_seeds() {
+    local seed
+    scripts/soak fault-sweep --seeds "1..$1" || return
+    scripts/soak slow-uplink --seeds "1..$2" || return
+    for seed in "${fault_seeds[@]}"; do scripts/soak fault-sweep --seeds "$seed..$seed" || return; done
+}
+
+# install_from_conda FOLDER PACKAGE...: installs from conda-forge into FOLDER.
+install_from_conda() {
+    micromamba create --yes --quiet --prefix "$PWD/$1" --override-channels --channel conda-forge "${@:2}"
 }
 
 step-format() { swift format lint --strict --recursive --parallel Package.swift Sources Tests Pipelines docs/examples; }
 step-lint() { scripts/lint; }
+step-workflows() {
+    [ -x .build/actionlint/bin/actionlint ] || install_from_conda .build/actionlint actionlint || return
+    .build/actionlint/bin/actionlint
+}
 
-step-build() { FRESHET_ONLY_TARGETS=$(basename -a Tests/Unit/*/ | xargs) build_tests; }
+step-build() { FRESHET_ONLY_TARGETS=$(basename -a Tests/Unit/*/ | xargs) test_build --build-tests; }
 step-unit() { run_tests --skip "^(Repository|Reference|Network|Interop)Tests|MainJobTests|$host_tests"; }
 step-repository() { run_tests --filter ^RepositoryTests; }
 step-reference() { run_tests --filter ^ReferenceTests; }
 step-clip() { run_tests --filter MainJobTests; }
 
-step-release-build() { scripts/build && scripts/build allocation-check && scripts/build coding-bench; }
-step-system-build() { build_tests; }
+step-release-build() {
+    local product
+    for product in freshet allocation-check coding-bench office-gateway; do scripts/build "$product" || return; done
+}
+step-system-build() { test_build --build-tests; }
 step-races-build() { Tests/System/Scripts/races --build; }
 step-example() { Tests/System/Scripts/example; }
 step-fuzz() { scripts/fuzz --seconds 5; }
 step-parsers() { Tests/System/Scripts/parsers; }
+step-ffmpeg() {
+    local newest=8
+    local prefix=.build/ffmpeg-$newest
+    # Compiling needs the headers alone, so none of FFmpeg's dependencies are installed.
+    [ -e "$prefix/include/libavformat/avformat.h" ] || install_from_conda "$prefix" --no-deps "ffmpeg=$newest" || return
+    scripts/test-ffmpeg --compile-only "$PWD/$prefix"
+}
 
 step-api() { Tests/System/Scripts/api; }
-# The single seeds have rare combinations: two renditions on one uplink, isolated viewers, slow entries, and returns from TCP.
-step-sweep() {
-    local seed
-    scripts/soak fault-sweep --seeds 1..140 || return
-    scripts/soak slow-uplink --seeds 1..10 || return
-    for seed in 232 596 613 697 840 1127 1300 1427 1717 1875 1938; do
-        scripts/soak fault-sweep --seeds "$seed..$seed" || return
-    done
-}
 step-web() {
     DENO_NO_UPDATE_CHECK=1 DENO_DIR=$PWD/.build/deno .build/tools/bin/deno test --no-check --no-config Tests/System/Web
 }
-# The single seeds have frozen pages that return, slow roots in a row, 300 pages without UDP, and probes that collide.
-step-office() { Tests/System/Office/sweep 1..40 109 118 414 785 856; }
+step-harness() {
+    python3 -B -m unittest discover --start-directory Tests/Benchmarks --pattern 'test_*.py' &&
+        python3 -B -m unittest discover --start-directory Tests/System/Media --pattern 'test_*.py'
+}
 step-host() { run_tests --filter "$host_tests"; }
 step-races() { Tests/System/Scripts/races; }
 step-allocations() { .build/release/allocation-check && .build/release/coding-bench; }
-step-package() { Tests/System/Scripts/package; }
-step-readme() { scripts/demo && Tests/System/Scripts/readme.py .build/release/freshet; }
-# The single seeds have rare timing: pauses within a fragment, lagging audio, and changes between two keyframes.
-step-media() { Tests/System/Media/sweep.py .build/release/freshet 1..60 251 267 282 444 695 967; }
+step-package() { scripts/ordinary-host Tests/System/Scripts/package; }
 
-step-network() {
-    local -x FRESHET_PROGRAM
-    local status=0 suite
-    # These suites each start many processes at once. Together with the others, they delay every test by seconds.
-    local crowds=('NetworkTests\.(Cluster|Hybrid|Rejoin|SiteUplink|TreeCongestion)Tests'
-        'NetworkTests\.(Cache|ChannelPart|Chat|Program|Sender|Serve(Fault|File|Import|Output|SRT[A-Za-z]+)?)Tests')
-    # This suite measures a rate from gaps of a millisecond between packets, which other processes distort.
-    local sensitive=TreeUplinkTests
-    FRESHET_PROGRAM=$(realpath .build/release/freshet)
+step-sweep() { simulate_seeds 140 10; }
+step-sweep-core() { simulate_seeds 10 2; }
+step-office() { Tests/System/Office/sweep 1..40 "${office_seeds[@]}"; }
+step-office-core() { Tests/System/Office/sweep 1..10 "${office_seeds[@]}"; }
+step-media() { scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" 1..60 "${media_seeds[@]}"; }
+step-media-core() { scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" 1..10 "${media_seeds[@]}"; }
+step-readme() {
+    scripts/ordinary-host scripts/demo && scripts/ordinary-host Tests/System/Scripts/readme.py "$release_program"
+}
+step-readme-core() {
+    scripts/ordinary-host scripts/demo && scripts/ordinary-host Tests/System/Scripts/readme.py "$release_program" README.md
+}
+
+step-untimed() {
+    local status=0
     # The step unit has run these on the debug program. Some faults show only in an optimised one.
-    run_tests --filter ^CommandLineTests || status=1
-    run_tests --filter ^NetworkTests --skip "${crowds[0]}|${crowds[1]}|$sensitive" || status=1
-    run_tests --filter ^InteropTests --skip PageTests || status=1
-    for suite in "${crowds[@]}" "$sensitive" ViewerPageTests ForwardingPageTests OfficePageTests RenditionPageTests; do
-        run_tests --filter "$suite" || status=1
-    done
+    run_batches ^CommandLineTests || status=1
+    run_suites "$(untimed_suites | xargs)" || status=1
     return $status
 }
+step-network() { run_suites "$(timed_suites | xargs)"; }
+step-network-core() { run_batches "${core_batches[@]}"; }
+step-suites() { run_suites "${suites[@]:?}"; }
+
+step-releases() { FRESHET_PROGRAM=$release_program scripts/test-releases; }
+step-bench() { scripts/bench --quick; }

@@ -1,4 +1,5 @@
 # A tag such as v0.4.0 makes a draft release with a Debian 12 package and a container image for each architecture.
+# If arm64 fails, the draft has only amd64, and says so.
 name: Release
 
 on:
@@ -12,18 +13,28 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
 
+  system:
+    uses: ./.github/workflows/system.yml
+
   build:
     strategy:
+      fail-fast: false
       matrix:
         include:
           - { architecture: amd64, runner: ubuntu-24.04 }
           - { architecture: arm64, runner: ubuntu-24.04-arm }
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 60
+    continue-on-error: ${{ matrix.architecture == 'arm64' }}
+    timeout-minutes: 120
     env:
       ARCHITECTURE: ${{ matrix.architecture }}
     steps:
       - uses: actions/checkout@v5
+      - name: Run the unit tests, which the gate runs only on amd64
+        if: matrix.architecture == 'arm64'
+        run: |
+          docker run --rm --init --volume "$PWD:/checkout:ro" swift:6.3-bookworm \
+            sh -c 'cp -R /checkout /freshet && /freshet/scripts/test'
       - name: Build the package and the image
         run: |
           docker build --target package --output "$RUNNER_TEMP/release" .
@@ -43,7 +54,7 @@ jobs:
           path: ${{ runner.temp }}/release
 
   draft:
-    needs: [test, build]
+    needs: [test, system, build]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
@@ -56,4 +67,8 @@ jobs:
           pattern: release-*
           merge-multiple: true
       - run: sha256sum freshet_* >SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." freshet_* SHA256SUMS
+      - name: Make the draft
+        run: |
+          notes="See CHANGELOG.md."
+          grep -q arm64 SHA256SUMS || notes="$notes There is no build for arm64, because its job has failed."
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "$notes" freshet_* SHA256SUMS

@@ -60,12 +60,12 @@ struct ViewerPageTests {
         #expect(seen.status == 0, "\(seen.output) \(seen) \(service.errors)")
     }
 
-    @Test(arguments: ["chromium", "firefox"])
-    func `a link plays B-frames and AAC over HTTPS, also after a restart of the source and of the service`(
-        name: String
-    )
-        async throws
-    {
+    @Test func `a link plays in Chromium`() async throws { try await expectLinkPlays(in: "chromium") }
+
+    @Test func `a link plays in Firefox`() async throws { try await expectLinkPlays(in: "firefox") }
+
+    /// Plays B-frames and AAC over HTTPS, also after a restart of the source and of the service.
+    private func expectLinkPlays(in name: String) async throws {
         let network = try await Namespace()
         let pem = scratch.file("tls.pem")
         let request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost"
