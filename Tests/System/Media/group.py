@@ -10,8 +10,10 @@ from processes import TIMEOUT, wait_for_port
 
 GROUP = "rtp://239.77.1.1:5004"
 CONTAINERS = ["ts", "mkv", "mp4"]
-# Without any pacing, the recorders' socket buffers would overflow.
-SPEED = 20
+# An input is sent up to so many times faster than real time, but not above this rate in bit/s. An ordinary host's socket
+# buffer holds half a second of that, which the recorders need when they load FFmpeg while other seeds keep the host busy.
+SPEED_LIMIT = 20
+RATE_LIMIT = 4_000_000
 
 
 class Files(http.server.SimpleHTTPRequestHandler):
@@ -36,7 +38,8 @@ def send(program, recipe, path, processes):
         source = f"http://127.0.0.1:9000/{path.name}"
     elif recipe.way == "rtmp":
         source = "rtmp://127.0.0.1:1935/live/key?listen=1"
-    speed = 1 if recipe.way == "rtmp" else SPEED
+    rate = 8 * path.stat().st_size / recipe.seconds
+    speed = 1 if recipe.way == "rtmp" else max(1, min(SPEED_LIMIT, int(RATE_LIMIT / rate)))
     sender = processes.start("send", program, f"send {source} --to {GROUP} --speed {speed} --stats send.json", stdin)
     if recipe.way == "rtmp":
         wait_for_port("tcp", 1935)
