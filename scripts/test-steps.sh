@@ -23,7 +23,7 @@ ulimit -Sn 8192 2>/dev/null || ulimit -Sn hard
 host_tests=', (on the IPv6 loopback|as root|with extended attributes)`'
 # The batches of the step network-core: sending, relaying and recording; a tree; the service; and a browser.
 core_batches=(
-    'NetworkTests\.(BitExact|Repair)Tests/'
+    'NetworkTests\.(BitExact|Recording|Repair|Tree)Tests/'
     'NetworkTests\.SiteUplinkTests/'
     'NetworkTests\.(Installation|OrdinaryHost|ServeAccess)Tests/|InteropTests\.RTMPPublisherTests/'
     'InteropTests\.ViewerPageTests/`a link plays in Chromium'
