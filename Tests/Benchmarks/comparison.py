@@ -16,7 +16,7 @@ from harness.analysis import compare_recording, pcr_jitter, transit_delay
 from harness.build import freshet_program
 from harness.media import DATAGRAM_SIZE, datagram_count
 from harness.options import usage_error
-from harness.processes import Process, on_core
+from harness.processes import TUNED, Process, on_core
 from harness.report import Results, Row, conditions, print_conditions, print_tables, progress, rounded
 from harness.startup import prepare
 from harness.systems import GROUP_URL, floor_sender, playout_commands, record_commands, relay_commands, send_commands
@@ -35,6 +35,11 @@ GIGABITS_PER_BYTE = 8e-9
 def stream_for(testbed: Testbed, rate: int) -> str:
     """The path of the stream that is sent at this rate."""
     return testbed.stream("bench-8.ts" if rate < 50 else "bench-50.ts")
+
+
+def tuning_for(rate: int) -> list[str]:
+    """The prefix for a receiver of this rate. From 100 Mbit/s, an ordinary host's buffer holds under 20 ms."""
+    return TUNED if rate >= 100 else []
 
 
 def received_bytes(sink: Process) -> int:
@@ -103,7 +108,7 @@ def record(testbed: Testbed, system: str, rate: int, seconds: int) -> Row | None
     testbed.relay.receive_on("v1", None)
     count = datagram_count(rate, seconds)
     Path(output).unlink(missing_ok=True)
-    recorder = Process(testbed.relay, [command])
+    recorder = Process(testbed.relay, [tuning_for(rate) + command])
     testbed.relay.wait_for_udp(PORT)
     time.sleep(0.5)
     start, end = feed(testbed, floor_sender("sendto", path, "-b", rate, "-n", count))
@@ -128,7 +133,7 @@ def relay(testbed: Testbed, system: str, rate: int, children: int, seconds: int)
     sink = testbed.receive(testbed.sink, "sink", "-p", SINK_PORT, "-n", children, "-s", 2, "-o", testbed.file("out"),
                            "-x", testbed.file("after"))
     tap = testbed.receive(testbed.relay, "tap", *JOIN_GROUP, "-x", testbed.file("before"))
-    forwarder = Process(testbed.relay, [on_core(0) + command for command in commands])
+    forwarder = Process(testbed.relay, [tuning_for(rate) + on_core(0) + command for command in commands])
     testbed.relay.wait_for_udp(PORT, 1 + len(commands))
     time.sleep(0.5)
     start, end = feed(testbed, on_core(1) + floor_sender("sendto", path, "-b", rate, "-n", count))
