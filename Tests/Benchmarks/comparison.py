@@ -13,7 +13,7 @@ from functools import partial
 from pathlib import Path
 
 from harness.analysis import compare_recording, pcr_jitter, transit_delay
-from harness.build import freshet_program
+from harness.build import freshet_program, uses_other_program
 from harness.media import DATAGRAM_SIZE, datagram_count
 from harness.options import usage_error
 from harness.processes import TUNED, Process, on_core
@@ -253,7 +253,7 @@ def main(words: list[str]) -> int:
     """Measures and reports. Returns 1 if a threshold is missed."""
     plan = parse(words)
     limits = read_limits()
-    prepare(needs_baseline=any("other" in system for system in plan.systems))
+    prepare(needs_baseline=any(map(uses_other_program, plan.systems)))
     testbed = Testbed()
     try:
         about = conditions(plan.repeats)

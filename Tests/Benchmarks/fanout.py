@@ -22,7 +22,7 @@ import subprocess
 import sys
 import time
 
-from harness.build import build_product, c_program, freshet_program, other_program
+from harness.build import build_product, c_program, freshet_program, other_program, uses_other_program
 from harness.media import FFMPEG
 from harness.network import Host
 from harness.options import parse_options
@@ -69,7 +69,8 @@ class Fanout:
     def commands(self, system, children, url):
         group = f"{GROUP}:{PORT}"
         if system.startswith("freshet"):
-            words = [other_program() if "other" in system else freshet_program(), "relay", url, "--children", str(max(children, 1)), "--quiet"]
+            program = other_program() if uses_other_program(system) else freshet_program()
+            words = [program, "relay", url, "--children", str(max(children, 1)), "--quiet"]
             return [words + (["--batch", "5ms"] if system.endswith("-5ms") else [])]
         if system.startswith("c-"):
             mode, _, rest = system[2:].partition("-")
@@ -220,7 +221,7 @@ def main(words):
     options = parse_options("fanout", ARGUMENTS, words, __doc__)
     systems = options["systems"].split(",") if options["systems"] else SYSTEMS
     limits = read_limits()
-    prepare(needs_baseline=any("other" in system for system in systems))
+    prepare(needs_baseline=any(map(uses_other_program, systems)))
     LOAD = build()
     fan = Fanout(options)
     results, most = {}, {}

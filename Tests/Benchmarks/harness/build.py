@@ -37,6 +37,11 @@ def other_program() -> str:
     return os.environ.get("FRESHET_OTHER", "")
 
 
+def uses_other_program(system: str) -> bool:
+    """True if a system of this name, such as freshet-other-5ms, runs the second build."""
+    return "other" in system
+
+
 def last_release_program() -> str:
     """The path of an optimised build of the last release. The first call in a checkout builds it."""
     version = Path(ROOT, "scripts", "releases.txt").read_text().splitlines()[-1].split()[0]
