@@ -4,6 +4,7 @@ import io
 import itertools
 import unittest
 
+import bursts
 import comparison
 import fanout
 from harness.thresholds import REPEAT_LIMIT, Limit, check_thresholds, read_limits, repeat_until_settled
@@ -55,6 +56,9 @@ class ThresholdTests(unittest.TestCase):
         for limit in read_limits():
             if limit.case in ("fanout-16", "half-16"):
                 self.assertLessEqual(set(limit.systems), set(fanout.SYSTEMS), limit)
+            elif limit.case == "bursts":
+                self.assertLessEqual(set(limit.systems), set(bursts.SYSTEMS), limit)
+                self.assertIn(limit.metric, [metric for metric, _, _ in bursts.COLUMNS])
             else:
                 self.assertTrue(any(map(limit.applies_to, comparison.QUICK_CASES)), limit)
                 self.assertLessEqual(set(limit.systems), set(comparison.QUICK_SYSTEMS), limit)

@@ -28,8 +28,8 @@ def pcr_jitter(recording: str, index: str) -> Percentiles:
 
 def transit_delay(index_before: str, index_after: str) -> Percentiles:
     """How long datagrams take from one receiver to another; unknown unless both have equally many."""
-    before = _read_index(index_before)
-    after = _read_index(index_after)
+    before = read_index(index_before)
+    after = read_index(index_after)
     if not before or len(before) != len(after):
         return None, None
     delays = [(end - start) / 1e6 for (start, _), (end, _) in zip(before, after, strict=True)]
@@ -50,7 +50,7 @@ def compare_recording(sent: bytes, recording: str) -> str:
     return f"altered, {100 * len(received) / len(sent):.1f} % of the bytes"
 
 
-def _read_index(path: str) -> list[tuple[int, int]]:
+def read_index(path: str) -> list[tuple[int, int]]:
     """The arrival time in nanoseconds and the length of each datagram."""
     try:
         fields = array.array("q", Path(path).read_bytes())
@@ -64,7 +64,7 @@ def _clock_references(recording: str, index: str) -> Iterator[tuple[int, float]]
     data = Path(recording).read_bytes()
     offset = 0
     clock_pid = None
-    for arrival, length in _read_index(index):
+    for arrival, length in read_index(index):
         for start in range(offset, min(offset + length, len(data) - PACKET_SIZE + 1), PACKET_SIZE):
             has_pcr = data[start + 3] & 0x20 and data[start + 4] >= 7 and data[start + 5] & 0x10
             if not has_pcr:
