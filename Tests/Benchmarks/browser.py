@@ -3,6 +3,8 @@
   scripts/bench browser
   --cases NAME,... (default delay,start,step,clients)   --seconds S (of the delay case, default 600)
   --clients N (default 2000)   --protocol rtmp|udp (from the encoder, default rtmp)   --browser chromium|firefox
+  --tree on|off (the channel also has a relay tree, default off)
+  --other on|off (delay and start also measure the last release, or else $FRESHET_OTHER; default off)
 
 FFmpeg encodes 640x360 at 30 frames a second and 2 Mbit/s (x264, zerolatency), with AAC. Each picture shows its number.
   delay     from a picture's entry into the encoder to its display, ten times a second; and stalls. MediaMTX is measured
@@ -28,7 +30,7 @@ from contextlib import contextmanager
 from typing import Any
 
 import browsers
-from harness.build import freshet_program, mediamtx_program
+from harness.build import freshet_program, mediamtx_program, other_program
 from harness.encoder import HEIGHT, RATE, WIDTH, Encoder
 from harness.options import Options, parse_options
 from harness.processes import cpu_seconds, on_core, raise_file_limit
@@ -40,9 +42,12 @@ from harness.startup import prepare
 def broadcast(command: list[str], system: str, options: Options, kilobits: int = 2000) -> Iterator[tuple[int, Encoder]]:
     """A server with the channel `show`, and its encoder. Gives the server's process number."""
     is_rtmp = options["protocol"] == "rtmp"
-    settings: dict[str, object] = {
-        "clients": 50_000, "publish": {"rtmp": 1935},
-        "channels": {"show": {"source": "publish", "publish-key": "bench-key"} if is_rtmp else "udp://127.0.0.1:5004"}}
+    channel: dict[str, object] = {"source": "udp://127.0.0.1:5004"}
+    if is_rtmp:
+        channel = {"source": "publish", "publish-key": "bench-key"}
+    if options["tree"] == "on":
+        channel["tree"] = True
+    settings: dict[str, object] = {"clients": 50_000, "publish": {"rtmp": 1935}, "channels": {"show": channel}}
     if system == "mediamtx":
         settings = {"rtsp": False, "hls": False, "srt": False, "webrtcLocalUDPAddress": ":8189",
                     "paths": {"all_others": {}} if is_rtmp else {"show": {"source": "udp+mpegts://127.0.0.1:5004"}}}
@@ -72,13 +77,13 @@ def browser(name: str = "chromium") -> Iterator[Any]:
 
 
 def page_url(system: str, options: Options) -> str:
-    if system == "freshet":
+    if system != "mediamtx":
         return "http://127.0.0.1:8080/show/"
     return "http://127.0.0.1:8889/show/" + ("bench-key/" if options["protocol"] == "rtmp" else "")
 
 
 def delay(command: list[str], system: str, options: Options) -> bool:
-    seconds = options["seconds"] if system == "freshet" else min(options["seconds"], 60)
+    seconds = options["seconds"] if system != "mediamtx" else min(options["seconds"], 60)
     with browser(options["browser"]) as page, broadcast(command, system, options) as (_, encoder):
         page.open(page_url(system, options))
         time.sleep(10)
@@ -183,17 +188,21 @@ def clients(command: list[str], options: Options) -> bool:
 
 def main(words: list[str]) -> int:
     defaults = {"cases": "delay,start,step,clients", "seconds": 600.0, "clients": 2000, "protocol": "rtmp",
-                "browser": "chromium"}
+                "browser": "chromium", "tree": "off", "other": "off"}
     options = parse_options("browser", defaults, words, __doc__)
     cases = options["cases"].split(",")
     if not set(cases) <= set(str(defaults["cases"]).split(",")) or options["protocol"] not in ("rtmp", "udp"):
         raise SystemExit("bench browser: no such case or protocol; see scripts/bench browser --help")
-    prepare()
+    if not {options["tree"], options["other"]} <= {"on", "off"}:
+        raise SystemExit("bench browser: --tree and --other are on or off")
+    prepare(needs_baseline=options["other"] == "on")
     # WebRTC does not use the loopback, and wants a default route.
     for line in ("link add v0 type veth peer name v1", "addr add 10.77.0.1/24 dev v0", "link set v0 up",
                  "link set v1 up", "route add default dev v0"):
         subprocess.run(["ip", *line.split()], check=True)
     commands = {"freshet": [freshet_program(), "serve"]}
+    if options["other"] == "on":
+        commands["freshet-other"] = [other_program(), "serve"]
     if mediamtx := mediamtx_program():
         commands["mediamtx"] = [mediamtx]
     misses = [case(command, system, options) for case in (delay, start) if case.__name__ in cases
