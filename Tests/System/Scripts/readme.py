@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs every command in the README and in docs/guides; the step "readme" of scripts/test.
 
-  Tests/System/Scripts/readme.py PROGRAM [PAGE]
+  scripts/ordinary-host Tests/System/Scripts/readme.py PROGRAM [PAGE]
 
 Each fenced block marked `sh` runs in a network and a directory of its own. The modules in Tests/System/Manual say how a
 page is read (markdown_blocks), which machines there are (machines), what replaces the reader's own equipment
@@ -32,8 +32,8 @@ def run_isolated(program: str, block: Block) -> str | None:
     with tempfile.TemporaryDirectory() as directory:
         os.mkdir(f"{directory}/bin")
         os.symlink(program, f"{directory}/bin/freshet")
-        environment = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
-        environment.update(
+        environment = dict(
+            os.environ,
             PATH=f"{directory}/bin:{os.environ['PATH']}:/usr/sbin:/sbin", HOME=directory, XDG_STATE_HOME=directory,
             SDL_VIDEODRIVER="dummy", SDL_AUDIODRIVER="dummy")
         ended = subprocess.run(
