@@ -1,6 +1,9 @@
 # shellcheck shell=bash
 # Which suites there are, and which steps and suites a change needs. scripts/test uses this, from the top folder.
 
+# The unit tests of the modules with threads. Tests/System/Scripts/races runs them.
+race_targets=(Freshet{Threads,Net,Engine,Media,Service,Gateway}Tests)
+
 # Prints the lines of a table of Tests/System without its comments.
 table() { grep -vE '^(#|$)' "Tests/System/$1.txt"; }
 
@@ -43,7 +46,9 @@ needs_of() {
     esac
     case "$path" in
         Sources/*.swift) if has_threads "$commit" "$path"; then echo races; fi ;;
-        Tests/Unit/Freshet@(Threads|Net|Engine|Media|Service|Gateway)Tests/*) echo races ;;
+        Tests/Unit/*/*)
+            module=${path#Tests/Unit/}
+            if [[ " ${race_targets[*]} " == *" ${module%%/*} "* ]]; then echo races; fi ;;
         Tests/System/*Tests.swift)
             module=${path#Tests/System/}
             suite=$(suites_named "${module%%/*}.$(basename "$path" .swift)")
