@@ -144,7 +144,9 @@ export class Quality {
     const index = this.offers.findIndex(({ name }) => name === this.current);
     if (index < 0) return;
     if (hasLinks) this.#linkTime = now;
-    if (now - this.#linkTime < RELINK_TIME) this.#arrivals = [];
+    // A large keyframe can make the queue longer than `RELINK_TIME`. New links come after the chunks that were in it.
+    const wasQueued = gatewayTime + Math.min(this.#base.least, this.#base.former) < this.#linkTime;
+    if (wasQueued || now - this.#linkTime < RELINK_TIME) this.#arrivals = [];
     const rate = this.#overload(now - gatewayTime, size, now);
     const isChanging = this.wanted !== this.current && this.offers.some(({ name }) => name === this.wanted);
     if (this.choice !== "auto") return;
