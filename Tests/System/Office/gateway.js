@@ -157,7 +157,7 @@ export class Gateway {
 
   startEncoder() {
     this.isEncoding = true;
-    this.runs = this.plan.renditions.map(({ name, rate }) => new Run(name, rate, this.plan.gop, this.key));
+    this.runs = this.plan.renditions.map(({ name, rate }) => new Run(name, rate, this.plan, this.key));
   }
 
   accept(socket) {

@@ -84,6 +84,15 @@ export const FAULTS = {
   },
 };
 
+/**
+ * The seconds of the stream's bytes that a keyframe holds, or 0 for an even stream. The other chunks keep half of the GOP's
+ * bytes. It has random numbers of its own, so that the seeds that are named for a rare office keep that office.
+ */
+function drawBurst(seed, gop) {
+  const random = randomOf(seed + 1e9);
+  return Math.min(random.pick([0, 0, 0, 0, 0.6, 1]), gop / 2);
+}
+
 /** The plan of `seed`, with the values of `fixed`. Rates are in bytes a second, and `limit` in bits. */
 export function drawPlan(seed, fixed = {}) {
   const random = randomOf(seed);
@@ -105,6 +114,7 @@ export function drawPlan(seed, fixed = {}) {
     faults: Array.from({ length: 3 }, () => random.pick(Object.keys(FAULTS))),
     ...fixed,
   };
+  drawn.burst ??= drawBurst(seed, drawn.gop);
   const names = ["source", "480p", "240p"].slice(0, drawn.renditionCount);
   return {
     ...drawn,

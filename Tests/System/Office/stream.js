@@ -6,7 +6,7 @@ export const CHUNK_SECONDS = 0.1;
 export const SCALE = 32;
 /** A client that is so far behind skips to a newer keyframe. */
 const LAG_LIMIT = 3;
-/** A keyframe is as large as so many other chunks. */
+/** In an even stream, a keyframe is as large as so many other chunks. */
 const KEYFRAME_WEIGHT = 3;
 
 export class Run {
@@ -16,9 +16,10 @@ export class Run {
   rate;
   #level = 1;
 
-  /** `key` is the byte that signs its chunks. */
-  constructor(name, nominalRate, gop, key) {
+  /** A keyframe holds the bytes of `burst` seconds, unless that is 0. `key` is the byte that signs its chunks. */
+  constructor(name, nominalRate, { gop, burst }, key) {
     Object.assign(this, { name, nominalRate, key, gopCount: Math.round(gop / CHUNK_SECONDS) });
+    this.keyframeWeight = burst ? burst * (this.gopCount - 1) / (gop - burst) : KEYFRAME_WEIGHT;
     this.id = Math.floor(Math.random() * 2 ** 32);
     this.initialization = this.#message([2, 0], 1400);
   }
@@ -29,7 +30,7 @@ export class Run {
     if (isKeyframe || number === 10) this.rate = number > 0 ? Math.round(this.nominalRate * this.#level) : undefined;
     if (isKeyframe) this.keyframe = number;
     if (isKeyframe) this.#level = 0.95 + 0.1 * Math.random();
-    const weight = (isKeyframe ? KEYFRAME_WEIGHT : 1) * this.gopCount / (this.gopCount - 1 + KEYFRAME_WEIGHT);
+    const weight = (isKeyframe ? this.keyframeWeight : 1) * this.gopCount / (this.gopCount - 1 + this.keyframeWeight);
     const data = this.#message([1, isKeyframe ? 5 : 4], this.nominalRate * CHUNK_SECONDS * this.#level * weight);
     new Uint8Array(data).fill(this.key, -64);
     this.chunks.push({ data, arrival: time.now });

@@ -69,6 +69,7 @@ const CHURN = {
   pages: 300,
   copies: 1.5,
   gop: 2,
+  burst: 0,
   delay: 0.01,
   renditionCount: 1,
   blocked: 0,
