@@ -4,12 +4,13 @@ import json
 import math
 import re
 
+import buffer_model
 import channel
 import decoding
 import group
 import transport
 from comparison import Expectation, differences
-from recipe import TRANSPORT_STREAMS
+from recipe import TRANSPORT_STREAMS, WINDOWS
 
 
 class Checks:
@@ -52,22 +53,37 @@ class Checks:
     def read(self, name):
         return decoding.read(self.folder / name)
 
+    def given_stream(self):
+        return transport.plain(self.path.read_bytes(), self.recipe.container)
+
+    def buffer_limits(self):
+        limits = buffer_model.Limits(is_remuxed=self.recipe.container not in TRANSPORT_STREAMS)
+        if self.recipe.way in ("file", "http"):
+            limits.window = WINDOWS[self.recipe.smoothing]
+        if self.recipe.way == "rtmp" and self.is_late and self.has_told("send", "after they are due"):
+            limits.may_video_be_late = True
+            limits.may_audio_be_late = True
+        if not limits.is_remuxed:
+            # The audio of MPEG-TS keeps its own lead, also where that is negative.
+            limits.may_audio_be_late = bool(buffer_model.Arrivals(self.given_stream()).delays(is_video=False))
+        return limits
+
     def of_group(self):
         stream = (self.folder / "group.ts").read_bytes()
-        if self.recipe.container in TRANSPORT_STREAMS:
-            given = self.path.read_bytes()
-            size = 192 if self.recipe.container == "m2ts" else 188
-            if stream != b"".join(given[end - 188 : end] for end in range(size, len(given) + 1, size)):
+        if self.recipe.container in TRANSPORT_STREAMS and self.recipe.smoothing in ("", "0"):
+            if stream != self.given_stream():
                 yield "group", f"MPEG-TS has not passed bit for bit; the recorder says: {self.processes.log('ts')!r}"
             return
         yield from self.compare("group", [self.read("group.ts")], self.all_tracks, has_languages=True)
-        steps_back, late = transport.timing_faults(stream)
-        is_excused = self.recipe.way == "rtmp" and self.is_late and self.has_told("send", "after they are due")
-        if steps_back or (late and not is_excused):
-            yield "group", f"the PCR steps back {steps_back} times, and {late} PES packets come after they are due"
+        for sentence in buffer_model.faults(stream, self.buffer_limits()):
+            yield "group", sentence
         health = json.loads((self.folder / "send.json").read_text().splitlines()[-1])["health"]
         has_gap = self.recipe.video_pause or self.recipe.sound_pause or self.recipe.late_sound or self.recipe.late_video
-        if errors := [key for key, count in health.items() if count and not (has_gap and key in ("pts", "pid"))]:
+        excused = ["pts", "pid"] if has_gap else []
+        if self.recipe.container in TRANSPORT_STREAMS and self.recipe.sound_lag > 0:
+            # The input itself ends with audio alone, without tables or pictures.
+            excused += ["pat", "pmt", "pts"]
+        if errors := [key for key, count in health.items() if count and key not in excused]:
             yield "group", f"it has health errors: {errors}"
 
     def of_recordings(self):

@@ -40,7 +40,9 @@ def send(program, recipe, path, processes):
         source = "rtmp://127.0.0.1:1935/live/key?listen=1"
     rate = 8 * path.stat().st_size / recipe.seconds
     speed = 1 if recipe.way == "rtmp" else max(1, min(SPEED_LIMIT, int(RATE_LIMIT / rate)))
-    sender = processes.start("send", program, f"send {source} --to {GROUP} --speed {speed} --stats send.json", stdin)
+    smoothing = f"--smoothing {recipe.smoothing}" if recipe.smoothing else ""
+    words = f"send {source} --to {GROUP} --speed {speed} --stats send.json {smoothing}"
+    sender = processes.start("send", program, words, stdin)
     if recipe.way == "rtmp":
         wait_for_port("tcp", 1935)
         flv.publish(path.read_bytes(), 1935, recipe.sound_lag)

@@ -28,6 +28,8 @@ ENCODERS = {
     "opus": "libopus -compression_level 0",
     "vorbis": "libvorbis",
 }
+# Bursty video has a fixed quantiser, since rate control would spread the still detail over many pictures.
+QUANTISERS = {"h264": "-qp 22", "hevc": "-qp 22", "vp8": "-crf 16 -qmin 16 -qmax 16", "vp9": "-crf 16 -qmin 16 -qmax 16"}
 # The file's name and the muxer's options.
 MUXERS = {
     "mp4": ("in.mp4", "-movflags +faststart"),
@@ -47,12 +49,24 @@ def ffmpeg(words, folder):
     subprocess.run(["ffmpeg", "-nostdin", "-v", "fatal", "-y", *words.split()], cwd=folder, check=True, timeout=300)
 
 
+def bars(number, width):
+    return b"".join(bytes([255 * (number >> bit & 1)]) * (width // BAR_COUNT) for bit in range(BAR_COUNT))
+
+
 def pictures(count):
     noise = random.Random(0)
     for number in range(count):
-        bars = b"".join(bytes([255 * (number >> bit & 1)]) * 16 for bit in range(BAR_COUNT))
         # The noise gives the video a higher rate than its rendition.
-        yield bars * (HEIGHT - 8) + noise.randbytes(WIDTH * 8)
+        yield bars(number, WIDTH) * (HEIGHT - 8) + noise.randbytes(WIDTH * 8)
+
+
+def bursty_pictures(count, still_rows):
+    """Pictures of twice the width and height. The lower half has noise that stands still, and a little that moves."""
+    noise = random.Random(0)
+    still = noise.randbytes(2 * WIDTH * still_rows)
+    for number in range(count):
+        moving = b"".join(noise.randbytes(48).ljust(2 * WIDTH, b"\0") for _ in range(8))
+        yield bars(number, 2 * WIDTH) * (2 * HEIGHT - still_rows - 8) + still + moving
 
 
 def beeps(seconds, pitch):
@@ -74,13 +88,22 @@ def make(recipe, folder):
     options = []
     if recipe.video:
         rate = fractions.Fraction(recipe.frame_rate)
-        (folder / "pictures").write_bytes(b"".join(pictures(int(recipe.seconds * rate))))
-        sources.append(f"-f rawvideo -pix_fmt gray -s {WIDTH}x{HEIGHT} -framerate {rate} -i pictures")
+        count = int(recipe.seconds * rate)
+        if recipe.still_rows:
+            frames = bursty_pictures(count, recipe.still_rows)
+            size = f"{2 * WIDTH}x{2 * HEIGHT}"
+            quality = QUANTISERS.get(recipe.video, "-q:v 5")
+        else:
+            frames = pictures(count)
+            size = f"{WIDTH}x{HEIGHT}"
+            quality = "-b:v 200k"
+        (folder / "pictures").write_bytes(b"".join(frames))
+        sources.append(f"-f rawvideo -pix_fmt gray -s {size} -framerate {rate} -i pictures")
         kept = selection(recipe.late_video, recipe.video_pause) + ("*lt(mod(n*n,23),12)" if recipe.is_variable else "")
         # FFmpeg gives a wrong time to the keyframe of an open GOP that begins an fMP4 segment.
         closed = ":open-gop=0" if (recipe.video, recipe.container) == ("hevc", "hls-fmp4") else ""
         options.append(
-            f"-vf select='{kept}' -vsync passthrough -pix_fmt yuv420p -c:v {ENCODERS[recipe.video]}{closed} -b:v 200k"
+            f"-vf select='{kept}' -vsync passthrough -pix_fmt yuv420p -c:v {ENCODERS[recipe.video]}{closed} {quality}"
             f" -g {round(recipe.gop * rate)} -bf {recipe.b_frames}"
         )
     for index, sound in enumerate(recipe.sounds):

@@ -25,6 +25,8 @@ AUDIO = {
     "hls-fmp4": ["aac"],
 }
 TRANSPORT_STREAMS = ("ts", "m2ts")
+# The seconds of each value of --smoothing. Without the option, a file has the default.
+WINDOWS = {"": 0.7, "0": 0, "300ms": 0.3, "1s": 1}
 
 
 @dataclasses.dataclass
@@ -48,6 +50,9 @@ class Recipe:
     b_frames: int = 0
     gop: float = 0
     is_variable: bool = False
+    # The rows of detail that never changes, and so makes the keyframes large.
+    still_rows: int = 0
+    smoothing: str = ""
     sounds: list[Sound] = dataclasses.field(default_factory=list)
     sample_rate: int = 0
     main_sound: int = 0
@@ -92,7 +97,15 @@ def choose(seed):
         recipe.subtitle_count = chance.choice([0, 1, 2])
     recipe.has_data = container in ("ts", "hls", "mp4") and chance.random() < 0.4
     choose_timing(recipe, chance)
+    # These have random numbers of their own, so that the seeds that are named for a rare timing keep it.
+    choose_bursts(recipe, random.Random(f"bursts {seed}"))
     return recipe
+
+
+def choose_bursts(recipe, chance):
+    recipe.smoothing = chance.choice(["", "", "", "", "", "0", "300ms", "1s"])
+    if recipe.video and chance.random() < 1 / 3:
+        recipe.still_rows = chance.choice([32, 56, 56])
 
 
 def choose_video(recipe, chance):

@@ -17,31 +17,46 @@ def clock(packet):
     return int.from_bytes(packet[6:11], "big") >> 7 if has_clock else None
 
 
+def clock_fraction(packet):
+    """The extension of the packet's PCR, as a fraction of a tick of 90 kHz."""
+    return ((packet[10] & 1) << 8 | packet[11]) / 300
+
+
+def payload(packet):
+    return packet[5 + packet[4] :] if packet[3] & 32 else packet[4:]
+
+
+def listed_pids(packet):
+    """The PIDs of the tracks in a PMT, or None for another packet."""
+    if pid(packet) != 0x1000 or not packet[1] & 64:
+        return None
+    section = payload(packet)[1:]
+    pids = []
+    start = 12 + section[11]
+    # The section's length counts from its fourth byte, and includes a checksum of four.
+    while start < section[2] - 1:
+        pids.append(pid(section[start:]))
+        start += 5 + section[start + 4]
+    return pids
+
+
 def decoding_time(packet):
     """The DTS, or else the PTS, of the PES packet that begins here, or None."""
-    pes = packet[5 + packet[4] :] if packet[3] & 32 else packet[4:]
+    pes = payload(packet)
     if not (packet[1] & 64 and pes[:3] == b"\0\0\1" and len(pes) >= 19 and pes[7] & 128):
         return None
     field = pes[14:19] if pes[7] & 64 else pes[9:14]
     return (field[0] & 14) << 29 | field[1] << 22 | field[2] >> 1 << 15 | field[3] << 7 | field[4] >> 1
 
 
+def plain(data, container):
+    """The stream without the four bytes that M2TS has before each packet."""
+    size = 192 if container == "m2ts" else 188
+    return b"".join(data[end - 188 : end] for end in range(size, len(data) + 1, size))
+
+
 def step(earlier, later):
     return (later - earlier + (1 << 32)) % (1 << 33) - (1 << 32)
-
-
-def timing_faults(stream):
-    """How often the PCR steps back, and how many PES packets come after they are due."""
-    now = None
-    steps_back = 0
-    late = 0
-    for packet in packets(stream):
-        if (reference := clock(packet)) is not None:
-            steps_back += now is not None and step(now, reference) < 0
-            now = reference
-        if now is not None and (due := decoding_time(packet)) is not None:
-            late += step(now, due) < 0
-    return steps_back, late
 
 
 def checksum(section):

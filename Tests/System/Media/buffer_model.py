@@ -1,0 +1,165 @@
+"""A model of a decoder's buffers: nothing may come late, too early, or in a burst that its frames do not need.
+
+Bytes arrive evenly between two PCRs (ISO/IEC 13818-1 §2.4.2.2). Times are in seconds, and rates in bytes a second."""
+
+import bisect
+import dataclasses
+import itertools
+import math
+
+import transport
+
+PACKET_SIZE = 188
+TICKS_PER_SECOND = 90000
+CLOCK_INTERVAL = 0.04
+# A DTS is rounded to 90 kHz.
+ROUNDING = 2 / TICKS_PER_SECOND
+# Without smoothing, a frame leaves so long before it is due.
+MUX_DELAY = 0.1
+VIDEO_LEAD_LIMIT = 1
+AUDIO_LEAD_LIMIT = 0.2
+# One frame takes no longer than this, whatever the window: timestamps must come every 700 ms (ETSI TR 101 290 §5.2.2).
+FRAME_TIME_LIMIT = 0.68
+# The peak is measured over this time. It may exceed the lower bound by a factor, and by packets for PCRs and tables.
+PEAK_SPAN = 0.1
+PEAK_FACTOR = 1.3
+SPARE_PACKET_COUNT = 6
+
+
+@dataclasses.dataclass
+class Frame:
+    """A PES packet with a timestamp. `first` and `last` are indexes of TS packets, and `size` counts whole ones."""
+
+    is_video: bool
+    due: float
+    first: int
+    last: int = 0
+    size: int = 0
+
+
+class Arrivals:
+    """When the frames of a transport stream arrive. The sweep has no timed data, so what is not video is audio."""
+
+    def __init__(self, stream):
+        # The packet's index and the time of each PCR.
+        self.clock_indexes = []
+        self.clock_times = []
+        # The frames of each PID.
+        self.tracks = {}
+        # The indexes of the PMTs that change the list of tracks.
+        self.changes = []
+        self.origin = None
+        listed = None
+        for index, packet in enumerate(transport.packets(stream)):
+            if (base := transport.clock(packet)) is not None:
+                self.clock_indexes.append(index)
+                self.clock_times.append(self.seconds(base) + transport.clock_fraction(packet) / TICKS_PER_SECOND)
+            if (pids := transport.listed_pids(packet)) is not None:
+                if listed not in (None, pids):
+                    self.changes.append(index)
+                listed = pids
+            self.add_to_frame(index, packet)
+
+    def seconds(self, ticks):
+        """The time since the stream's first timestamp, also across a wrap of the clock."""
+        if self.origin is None:
+            self.origin = ticks
+        return transport.step(self.origin, ticks) / TICKS_PER_SECOND
+
+    def add_to_frame(self, index, packet):
+        pid = transport.pid(packet)
+        payload = transport.payload(packet)
+        if (due := transport.decoding_time(packet)) is not None:
+            self.tracks.setdefault(pid, []).append(Frame(payload[3] >> 4 == 14, self.seconds(due), index))
+        if payload and pid in self.tracks:
+            self.tracks[pid][-1].last = index
+            self.tracks[pid][-1].size += PACKET_SIZE
+
+    def frames(self, is_video):
+        return [frame for track in self.tracks.values() for frame in track if frame.is_video == is_video]
+
+    def time(self, index, tail=0):
+        """When the packet at `index` begins. Those after the last PCR are taken to come `tail` after it."""
+        after = bisect.bisect(self.clock_indexes, index)
+        if after == 0:
+            return self.clock_times[0]
+        if after == len(self.clock_indexes):
+            return self.clock_times[-1] + tail * (index > self.clock_indexes[-1])
+        first, last = self.clock_indexes[after - 1 : after + 1]
+        start, end = self.clock_times[after - 1 : after + 1]
+        return start + (end - start) * (index - first) / (last - first)
+
+    def delays(self, is_video):
+        """By how much each late frame is late."""
+        delays = [self.time(frame.last + 1) - frame.due for frame in self.frames(is_video)]
+        return [delay for delay in delays if delay > ROUNDING]
+
+    def longest_lead(self, is_video):
+        return max((frame.due - self.time(frame.first, CLOCK_INTERVAL) for frame in self.frames(is_video)), default=0)
+
+    def peak(self):
+        """The highest rate between two PCRs that are PEAK_SPAN apart, and its time.
+
+        No frame can be sent ahead of a change of the tracks, so the time around one does not count."""
+        changes = [self.time(index) for index in self.changes]
+        rates = [(0, 0)]
+        for first, start in zip(self.clock_indexes, self.clock_times, strict=True):
+            after = bisect.bisect_left(self.clock_times, start + PEAK_SPAN - ROUNDING)
+            if after < len(self.clock_times) and all(abs(start - change) > VIDEO_LEAD_LIMIT for change in changes):
+                size = (self.clock_indexes[after] - first) * PACKET_SIZE
+                rates.append((size / (self.clock_times[after] - start), start - self.clock_times[0]))
+        return max(rates)
+
+
+def lowest_peak(frames, window):
+    """No schedule of one track's `frames` has a lower peak: each run of them has its own duration and one window."""
+    peak = max(frame.size for frame in frames) / min(window, FRAME_TIME_LIMIT)
+    for start, first in enumerate(frames):
+        size = 0
+        for last in frames[start:]:
+            size += last.size
+            peak = max(peak, size / (max(0, last.due - first.due) + window))
+    return peak
+
+
+@dataclasses.dataclass
+class Limits:
+    """What a stream must keep to."""
+
+    # The smoothing window of a file. A live source has only the limit of a second.
+    window: float = math.inf
+    is_remuxed: bool = True
+    may_video_be_late: bool = False
+    may_audio_be_late: bool = False
+
+
+def faults(stream, limits):
+    """Sentences on what is wrong with the timing of `stream`."""
+    arrivals = Arrivals(stream)
+    steps = [later - earlier for earlier, later in itertools.pairwise(arrivals.clock_times)]
+    if not steps:
+        yield "it has fewer than two PCRs"
+        return
+    if min(steps) <= 0:
+        yield f"the PCR does not rise {sum(step <= 0 for step in steps)} times"
+        return
+    if max(steps) > CLOCK_INTERVAL + ROUNDING:
+        yield f"PCRs are up to {1000 * max(steps):.1f} ms apart"
+    video_lead = min(limits.window + MUX_DELAY, VIDEO_LEAD_LIMIT)
+    audio_lead = AUDIO_LEAD_LIMIT if limits.is_remuxed else math.inf
+    kinds = [("video", video_lead, limits.may_video_be_late), ("audio", audio_lead, limits.may_audio_be_late)]
+    for kind, lead_limit, may_be_late in kinds:
+        if (delays := arrivals.delays(kind == "video")) and not may_be_late:
+            yield f"{len(delays)} PES packets of {kind} are late, by up to {1000 * max(delays):.1f} ms"
+        if (lead := arrivals.longest_lead(kind == "video")) > lead_limit + CLOCK_INTERVAL + ROUNDING:
+            yield f"{kind} is too early: it leads by {1000 * lead:.0f} ms, and the limit is {1000 * lead_limit:.0f} ms"
+    if limits.is_remuxed and 0 < limits.window < math.inf:
+        yield from burst_faults(arrivals, limits.window)
+
+
+def burst_faults(arrivals, window):
+    audio_window = AUDIO_LEAD_LIMIT - MUX_DELAY
+    bound = sum(lowest_peak(track, window if track[0].is_video else audio_window) for track in arrivals.tracks.values())
+    peak, time = arrivals.peak()
+    if peak > PEAK_FACTOR * bound + SPARE_PACKET_COUNT * PACKET_SIZE / PEAK_SPAN:
+        yield f"it has a burst of {peak / 125:.0f} kbit/s after {time:.2f} s, but its frames need {bound / 125:.0f} kbit/s"
