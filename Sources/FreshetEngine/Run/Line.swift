@@ -259,7 +259,10 @@ package final class Line {
             if lingering.isEmpty { end() }
         } else {
             table[index].deadline = steps[index].stage.nextDeadline
-            nextDeadline = earliest(nextDeadline, table[index].deadline)
+            // As in a pass, a stage with a full output waits for the next one.
+            if !table[index].output.pointee.isFull {
+                nextDeadline = earliest(nextDeadline, table[index].deadline)
+            }
         }
         return index != first
     }

@@ -72,6 +72,31 @@ private struct SlowSink: Stage, ~Copyable {
     var nextDeadline: Instant? { milliseconds(900) }
 }
 
+/// A source that has ended, and has more to give than its output takes.
+private struct FullSource: Stage, ~Copyable {
+    init(arguments: StageArguments) throws(StageError) {}
+
+    static var descriptor: StageDescriptor {
+        StageDescriptor(
+            name: "test-full", summary: "drains", takes: .none, gives: .bytes, parameters: [], example: "")
+    }
+
+    mutating func process(
+        _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
+    ) throws(StageError) {
+        context.finishSource()
+    }
+
+    mutating func finish(into output: inout PacketBatch, context: inout StageContext) throws(StageError)
+        -> Bool
+    {
+        while !output.isFull, let packet = context.allocate() { output.append(packet) }
+        return false
+    }
+
+    var nextDeadline: Instant? { .zero }
+}
+
 private func milliseconds(_ count: Int64) -> Instant { .zero + .milliseconds(count) }
 
 @Suite struct LineTests {
@@ -95,6 +120,17 @@ private func milliseconds(_ count: Int64) -> Instant { .zero + .milliseconds(cou
         #expect(line.nextDeadline == milliseconds(900))
         _ = line.turn(now: milliseconds(900))
         #expect(line.isDone)
+    }
+
+    @Test func `a stage that finishes into a full output waits for the stage behind it`() throws {
+        let pool = PacketPool(slotCount: 16)
+        let line = Line(
+            [try step(FullSource.self, pool), try step(SlowSink.self, pool)], hasOwnSource: true,
+            isBranch: false,
+            release: {})
+        try line.start(now: milliseconds(1))
+        for time: Int64 in [2, 3] { _ = line.turn(now: milliseconds(time)) }
+        #expect(line.nextDeadline == milliseconds(900))
     }
 
     @Test func `a source that breaks off ends its line when the rest has drained, not before`() throws {
