@@ -6,7 +6,8 @@ import FreshetWire
 /// The first PID that carries a PCR is the clock, until the program tables name the first program's PCR
 /// PID and that one carries some. When the clock falls silent while another PID's references go on for a
 /// second of stream, the other takes over. Without any PCR the decoding times of the video (else of the first
-/// elementary stream that has any) serve as the clock; a PCR that comes later outranks them.
+/// elementary stream that has any) serve as the clock; a PCR that comes later outranks them. Between rare PCRs,
+/// ``SparseClock`` supplies references of the same clock.
 struct ClockFinder: Sendable {
     /// What a packet has to say.
     enum Finding: Sendable, Equatable {
@@ -42,12 +43,16 @@ struct ClockFinder: Sendable {
     private var isDiscontinuous = false
     private var otherReference: Candidate?
     private var decodingTimes: Candidate?
+    private var sparse = SparseClock()
     private var tables = ProgramClock()
     private var hasVideo = false
 
     /// True when the packet examined last begins a picture (or, without video, a frame) that decoding can
     /// start at.
     private(set) var isRandomAccess = false
+
+    /// True while all since the last reference belongs to the video frame that began with it.
+    private(set) var isWithinFrame = false
 
     /// A silent clock is replaced after this many ticks of another.
     static let silenceLimit = MediaTime.ticksPerSecond
@@ -68,6 +73,12 @@ struct ClockFinder: Sendable {
         if control & 0x20 == 0, marks & 0x40 == 0 { return .none }
         if marks & 0x80 != 0 { return .none }
         return examineHead(packet, at: position, marks: marks, control: control)
+    }
+
+    /// Looks at the 188 bytes of `packet` from `offset` on, which stand at `position` in the stream.
+    @inline(__always)
+    mutating func examine(_ packet: borrowing Packet, from offset: Int, at position: Int64) -> Finding {
+        examine(packet.bytes.extracting(offset..<(offset &+ TSPacket.byteCount)), at: position)
     }
 
     private mutating func examineHead(
@@ -95,19 +106,25 @@ struct ClockFinder: Sendable {
             isRandomAccess = hasRandomAccessMark && pid == clockPID
             return finding
         }
+        isWithinFrame = false
         if tables.take(packet, pid: pid, payload: payload) { return finding }
         let unit = PESHeader(parsing: packet.extracting(payload..<TSPacket.byteCount))
-        if let unit, unit.isVideo { hasVideo = true }
-        isRandomAccess = hasRandomAccessMark && (unit.map { $0.isVideo || !hasVideo } ?? (pid == clockPID))
-        if let time = unit?.decodingTime ?? unit?.presentationTime,
-            kind != .clockReference || finding == .none
-        {
-            let isVideo = unit?.isVideo ?? false
-            let other = decodingTime(
-                Sample(position: position, value: time &* 300), of: pid, isVideo: isVideo)
-            if finding == .none { finding = other }
+        if let unit, unit.isVideo {
+            hasVideo = true
+            isWithinFrame = finding != .none
         }
-        return finding
+        isRandomAccess = hasRandomAccessMark && (unit.map { $0.isVideo || !hasVideo } ?? (pid == clockPID))
+        guard let unit, let time = unit.decodingTime ?? unit.presentationTime else { return finding }
+        guard kind == .clockReference else {
+            return decodingTime(
+                Sample(position: position, value: time &* 300), of: pid, isVideo: unit.isVideo)
+        }
+        // The frames of another program are on another clock, which takes over by its own PCR.
+        guard otherReference == nil, unit.isVideo || unit.isAudio || pid == clockPID,
+            let value = sparse.take(decodingTime: time &* 300, of: pid, isVideo: unit.isVideo),
+            finding == .none
+        else { return finding }
+        return .reference(value: value, isDiscontinuity: false)
     }
 
     /// No reference came where one had to: the decoding times gathered so far, from now on the clock. `nil`
@@ -126,6 +143,8 @@ struct ClockFinder: Sendable {
         isClockVideo = candidate.isVideo
         lastValue = candidate.last.value
         isDiscontinuous = false
+        sparse = SparseClock()
+        if kind == .clockReference { _ = sparse.take(reference: lastValue, isDiscontinuity: false) }
         otherReference = nil
         decodingTimes = nil
     }
@@ -139,6 +158,7 @@ struct ClockFinder: Sendable {
             otherReference = nil
             decodingTimes = nil
             defer { isDiscontinuous = false }
+            guard sparse.take(reference: value, isDiscontinuity: isDiscontinuous) else { return .none }
             return .reference(value: value, isDiscontinuity: isDiscontinuous)
         }
         let isWanted = tables.isClockNew && pid == tables.clockPID

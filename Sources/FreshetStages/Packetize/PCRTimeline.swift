@@ -17,7 +17,8 @@ import FreshetWire
 ///
 /// Wraps at 33 bits are unwrapped. A reference that goes back, stands under a discontinuity indicator, leaps
 /// by more than a second and four times what the rate lets expect, or implies more than 1 Gbit/s is a jump:
-/// the timeline goes on at the last rate and the new clock counts from there.
+/// the timeline goes on at the last rate and the new clock counts from there. In a stream of variable rate, only a leap of
+/// over ten seconds is one, since a still picture needs no bytes.
 struct PCRTimeline: Sendable {
     /// One reference: where it stands, what it says (wrapped), and where on the timeline that is.
     private struct Reference {
@@ -33,12 +34,19 @@ struct PCRTimeline: Sendable {
     private var hasLine = false
     private var last: Reference?
     private var rate = ByteRate()
+    /// Some stretch has been long, or has taken less than half or more than twice the time that the rate let expect.
+    private var isVariable = false
+    /// A frame that was too large to hold has come since the last reference.
+    private var hasLargeFrame = false
     private let fallback: ByteRate
 
     /// A step longer than this needs the rate to bear it out.
     static let longStep = MediaTime.ticksPerSecond
-    /// A step longer than this is a jump while no rate is known.
-    static let longestFirstStep = 10 * MediaTime.ticksPerSecond
+    /// A step longer than this needs it too while no rate is known, and at a variable rate.
+    static let longestPause = 10 * MediaTime.ticksPerSecond
+
+    /// The time that each part of a large frame takes: 10 ms.
+    private static let largeFrameStep = MediaTime.ticksPerSecond / 100
 
     /// A timeline that runs at `fallbackBitRate` bits per second where nothing can be measured.
     init(fallbackBitRate: Int) { fallback = ByteRate(bitsPerSecond: fallbackBitRate) }
@@ -68,12 +76,17 @@ struct PCRTimeline: Sendable {
             if hasLine { extend(to: position, time: time) }
             return false
         }
+        defer { hasLargeFrame = false }
         let step = ClockReference.step(from: last.value, to: value)
         let byteCount = position &- last.position
         if step == 0, !isDiscontinuity { return false }
         if isDiscontinuity || !isPlausible(step: step, byteCount: byteCount) {
             return jump(to: value, at: position)
         }
+        if !isVariable, rate.isKnown, case let expected = rate.ticks(for: byteCount) {
+            isVariable = step > 2 &* expected || expected > 2 &* step
+        }
+        if step > PCRTimeline.longStep { isVariable = true }
         rate.add(byteCount: byteCount, ticks: step)
         let time = last.time &+ step
         extend(to: position, time: time)
@@ -91,13 +104,20 @@ struct PCRTimeline: Sendable {
         extend(to: position, time: extrapolated(to: position))
     }
 
+    /// Makes the times up to `position` known within a frame that is too large to wait for its end. The frame takes no
+    /// longer than others, so the mean rate says nothing about it.
+    mutating func extendWithinFrame(to position: Int64) {
+        hasLargeFrame = true
+        extend(to: position, time: (hasLine ? end.time : last?.time ?? 0) &+ PCRTimeline.largeFrameStep)
+    }
+
     private func isPlausible(step: Int64, byteCount: Int64) -> Bool {
         if step <= 0 { return false }
         // More than 1 Gbit/s: 8 bits a byte × 27 MHz / 10⁹ = 27/125.
-        if byteCount &* 27 > step &* 125 { return false }
+        if byteCount &* 27 > step &* 125, !hasLargeFrame { return false }
         if step <= PCRTimeline.longStep { return true }
-        if !rate.isKnown { return step <= PCRTimeline.longestFirstStep }
-        return step <= 4 &* rate.ticks(for: byteCount)
+        if step <= PCRTimeline.longestPause, !rate.isKnown || isVariable { return true }
+        return rate.isKnown && step <= 4 &* rate.ticks(for: byteCount)
     }
 
     private mutating func jump(to value: Int64, at position: Int64) -> Bool {

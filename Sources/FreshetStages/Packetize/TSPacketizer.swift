@@ -57,6 +57,9 @@ public struct TSPacketizer: ~Copyable {
     private var origin: (arrival: Instant, time: MediaTime)?
     private var lastArrival = Instant.zero
     private var isStarved = false
+    /// Its output was full at the last call. The wait for a reference counts only from when it had space again.
+    private var isHeldBack = false
+    private var resumedAt = Instant.zero
     private var hasReportedStray = false
 
     /// How often the stream's clock jumped.
@@ -89,6 +92,7 @@ public struct TSPacketizer: ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) {
+        noteResumption(now: context.now)
         release(into: &output)
         // What could go but finds no room is enough to hold: more would only take memory.
         while !input.isEmpty, !output.isFull || timedCount <= 1 {
@@ -121,11 +125,12 @@ public struct TSPacketizer: ~Copyable {
     /// given.
     public var nextDeadline: Instant? {
         guard !held.isEmpty, timedCount == 0 || (timedCount == 1 && isLastOpen) else { return nil }
-        return held[0].since + configuration.holdTimeout * (isStarved ? 9 : 1)
+        return max(held[0].since, resumedAt) + configuration.holdTimeout * (isStarved ? 9 : 1)
     }
 
     /// Gives what can be given; lets time go on without a reference when the wait was too long.
     public mutating func advance(into output: inout PacketBatch, context: inout StageContext) {
+        noteResumption(now: context.now)
         if let deadline = nextDeadline, deadline <= context.now {
             // With the pool empty and most of it elsewhere, others will give packets back and input will
             // come: wait longer, but not for ever.
@@ -306,10 +311,17 @@ public struct TSPacketizer: ~Copyable {
     /// made up.
     private mutating func makeProgress(context: inout StageContext) {
         isLastOpen = false
-        if timedCount == 0 { guess(now: nil) }
+        guard timedCount == 0 else { return }
+        guard finder.isWithinFrame else { return guess(now: nil) }
+        timeline.extendWithinFrame(to: position)
+        setTimes()
     }
 
     // MARK: Time
+
+    private mutating func noteResumption(now: Instant) {
+        if exchange(&isHeldBack, with: false) { resumedAt = now }
+    }
 
     @inline(__always)
     private mutating func note(_ finding: ClockFinder.Finding, context: inout StageContext) {
@@ -389,6 +401,7 @@ public struct TSPacketizer: ~Copyable {
 
     /// Gives the datagrams that have their time.
     mutating func release(into output: inout PacketBatch) {
+        defer { if output.isFull { isHeldBack = true } }
         while timedCount > 0, !output.isFull {
             if isLastOpen, held.count == 1 { return }
             guard let first = held.popFirst() else { return }
@@ -480,13 +493,5 @@ extension Packet {
     /// Appends the first `byteCount` bytes of `other`.
     mutating func append(first byteCount: Int, of other: borrowing Packet) {
         append(other.bytes.extracting(0..<byteCount))
-    }
-}
-
-extension ClockFinder {
-    /// Looks at the 188 bytes of `packet` from `offset` on, which stand at `position` in the stream.
-    @inline(__always)
-    mutating func examine(_ packet: borrowing Packet, from offset: Int, at position: Int64) -> Finding {
-        examine(packet.bytes.extracting(offset..<(offset &+ TSPacket.byteCount)), at: position)
     }
 }

@@ -166,6 +166,24 @@ import Testing
         #expect(packetizer.guessCount > 5)
     }
 
+    @Test func `time that the output holds it back is no wait for a reference`() {
+        var stream = MadeStream(seed: 10)
+        stream.constant(29, bitRate: 2_000_000, spacing: 14)
+        for _ in 0..<60 { stream.payload(pid: 256) }
+        var packetizer = TSPacketizer(TSPacketizer.Configuration())
+        var context = StageContext(pool: PacketPool(slotCount: 64), random: PRNG(seed: 1))
+        var output = PacketBatch(capacity: 5)
+        _ = packetizer.take(stream.bytes.span.bytes, arrival: context.now, context: &context)
+        packetizer.advance(into: &output, context: &context)
+        #expect(output.count == 5)
+        output.removeAll()
+        context.now = context.now + .seconds(3)
+        packetizer.advance(into: &output, context: &context)
+        #expect(packetizer.guessCount == 0 && packetizer.nextDeadline == context.now + .milliseconds(250))
+        _ = consume packetizer
+        withExtendedLifetime(context.pool) {}
+    }
+
     @Test func liveInputIsNotHeldForAReferenceThatDoesNotCome() {
         var stream = MadeStream(seed: 10)
         stream.constant(141, bitRate: 2_000_000, spacing: 20)
