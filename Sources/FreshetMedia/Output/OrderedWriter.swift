@@ -64,7 +64,7 @@ struct OrderedWriter {
                 )
             }
             clock = max(clock ?? time, time)
-            if let oldestAudio, time - oldestAudio > delayMicroseconds * 3 / 4 {
+            if let oldestAudio, time - oldestAudio > delayMicroseconds / 2 {
                 try output.writeHeldFrames()
                 self.oldestAudio = nil
             }
