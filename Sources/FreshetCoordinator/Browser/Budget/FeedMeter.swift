@@ -27,6 +27,8 @@ struct FeedMeter {
     /// A shaper passes about so many bytes at any rate.
     private static let shaperByteCount = 32 << 10
     private static let entryLimit = 1024
+    /// A message of this multiple of the usual size is a large keyframe.
+    private static let burstFactor = 4
 
     private(set) var receivedByteCount = 0
     /// Since when the delay has been short; `nil` while it is not.
@@ -35,6 +37,10 @@ struct FeedMeter {
     /// Those of the last `span`, and one more.
     private var samples: [Sample] = []
     private var leastRoundTrip: Nanoseconds?
+    /// A moving average of the messages' sizes.
+    private var usualByteCount: Int?
+    /// The last large keyframe, until its queue has drained.
+    private var burst: Sent?
 
     var roundTrip: Nanoseconds { leastRoundTrip ?? .zero }
 
@@ -42,7 +48,11 @@ struct FeedMeter {
     mutating func noteSent(_ byteCount: Int, total: Int, dueAt: Instant, at now: Instant) {
         if unacknowledged.isEmpty { receivedByteCount = total - byteCount }
         if unacknowledged.count == Self.entryLimit { unacknowledged.removeLast() }
-        unacknowledged.append(Sent(total: total, dueAt: dueAt, sentAt: now))
+        let sent = Sent(total: total, dueAt: dueAt, sentAt: now)
+        unacknowledged.append(sent)
+        let usual = usualByteCount ?? byteCount
+        if byteCount > max(usual * Self.burstFactor, Self.shaperByteCount) { burst = sent }
+        usualByteCount = usual + (byteCount - usual) / 16
     }
 
     /// The page has `total` bytes. Returns a rate in bytes a second that its path must have had for that.
@@ -65,6 +75,7 @@ struct FeedMeter {
         }
         samples.append(Sample(time: now, delay: delay, total: last.total))
         while samples.count > 2, now - samples[1].time >= Self.span { samples.removeFirst() }
+        if let burst, last.total >= burst.total, delay < Self.queueDelay / 2 { self.burst = nil }
         onTimeSince = delay < Self.lateDelay ? onTimeSince ?? now : nil
         return rate
     }
@@ -102,6 +113,9 @@ struct FeedMeter {
         }
         return last.delay > max(Self.lateDelay, first.delay - .milliseconds(20))
     }
+
+    /// True while a large keyframe explains a queue.
+    func isInBurst(at now: Instant) -> Bool { burst.map { now - $0.sentAt < Self.lifetime } ?? false }
 
     /// An earlier and less certain sign than ``isFallingBehind(at:)``.
     func hasGrowingQueue(at now: Instant) -> Bool {

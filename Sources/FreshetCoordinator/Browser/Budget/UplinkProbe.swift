@@ -30,10 +30,14 @@ struct UplinkProbe {
     /// The bytes of padding that each receiver gets now; `nil` when the probe is over. It needs no more than `goal`.
     mutating func advance(_ table: FeedTable, goal: Int, at now: Instant) -> Int? {
         deliveryRate = max(deliveryRate, min(rate, table.deliveryRate(at: now)))
-        hasMetLimit = 3 * receivers.count { table.meter(of: $0).hasGrowingQueue(at: now) } >= receivers.count
+        // A large keyframe queues on any uplink, so the probe pauses for it.
+        let isPaused = receivers.contains { table.meter(of: $0).isInBurst(at: now) }
+        let queueCount = receivers.count { table.meter(of: $0).hasGrowingQueue(at: now) }
+        hasMetLimit = !isPaused && 3 * queueCount >= receivers.count
         if hasMetLimit || deliveryRate >= goal || now - start > Self.longestDuration { return nil }
         let milliseconds = min(200, Int((now - sentAt).count / 1_000_000))
         sentAt = now
+        if isPaused { return 0 }
         rate = min(goal * 11 / 10, rate + rate * Self.growthPercentPerSecond * milliseconds / 100_000)
         return max(0, rate - load) * milliseconds / 1000 / receivers.count
     }
