@@ -315,10 +315,12 @@ final class SweepChecker {
         let span = now - (plan.end - SweepChecker.finalSpan)
         guard span >= .seconds(2) else { return (.healing, -1, "too early to tell") }
         for record in viewers.map(\.record) {
+            // The span may begin just after a keyframe, and end just after the source has sent another.
+            let excess = plan.video.excessCount
             let count = record.outputCount - (finalCounts?[record.host] ?? 0)
             let lag = record.parts.last.flatMap { $0.run == runs.count - 1 ? run.last - $0.highest : nil }
-            if let lag, SweepPlan.interval * lag <= plan.latency + .seconds(1),
-                SweepPlan.interval * Int64(count) >= (span - .milliseconds(500)) * 9 / 10
+            if let lag, SweepPlan.interval * (lag - Int64(excess)) <= plan.latency + .seconds(1),
+                SweepPlan.interval * Int64(count + excess) >= (span - .milliseconds(500)) * 9 / 10
             {
                 continue
             }

@@ -46,7 +46,7 @@ struct SweepPlan {
     static let player: Int32 = 2
     static let scaler: Int32 = 3
     static let firstViewer: Int32 = 4
-    /// The time between two packets.
+    /// The mean time between two packets.
     static let interval = Nanoseconds.milliseconds(10)
     /// How long a viewer's token lasts.
     static let tokenLifetime = Nanoseconds.seconds(5)
@@ -65,6 +65,7 @@ struct SweepPlan {
     private(set) var hasFEC = false
     /// The campus and the island, which are segments 1 and 2.
     private(set) var sites: [SweepSite] = []
+    private(set) var video = SweepVideo()
     let sourceStartsAt: Instant
     private(set) var viewers: [Viewer] = []
     private(set) var faults: [Fault] = []
@@ -92,6 +93,8 @@ struct SweepPlan {
         if random.chance(1, in: 3) { addRenditions(within: scenario, &random) }
         hasFEC = stripeCount > 1 && random.chance(1, in: 3)
         addSites(&random)
+        var ofVideo = random.split(by: 1)
+        video = SweepVideo(hasWideLinks: sites.allSatisfy { $0.uplinkPercent == nil }, random: &ofVideo)
         let last = (faults.map(\.span.upperBound) + viewers.map(\.joinsAt)).reduce(sourceStartsAt, max)
         end = last + (faults.contains { $0.kind == .slow } ? SweepPlan.recovery : SweepPlan.recovery / 2)
         // The wait after steps up that have not lasted.
@@ -251,7 +254,7 @@ struct SweepPlan {
             + words(
                 (hasGroup, "group"), (hasIsland, "island"), (isSigned, "sign"), (hasTokens, "tokens"),
                 (sourceServes, "serve"), (hasRenditions, "renditions"), (hasFEC, "fec"),
-                (hasOwnCoordinator, "own-coordinator"))
+                (hasOwnCoordinator, "own-coordinator")) + video.words
         let members = viewers.enumerated().map { index, viewer in
             "viewer-\(index + 1) at \(Violation.seconds(viewer.joinsAt)): \(viewer.childCount) children, transport "
                 + viewer.fetch.transport.rawValue + ";"

@@ -2,7 +2,7 @@ import FreshetCore
 import FreshetOverlay
 import FreshetWire
 
-/// One run of the source: the shipping nodes and cache member, fed at a constant rate, and perhaps its own coordinator.
+/// One run of the source: the shipping nodes and cache member, fed by a ``SweepVideo``, and perhaps its own coordinator.
 final class SweepSource: SweepProcess {
     /// How long the stream waits for the coordinator to admit its source, as in `tree-send`.
     private static let admissionTimeout = Nanoseconds.seconds(3)
@@ -114,7 +114,9 @@ final class SweepSource: SweepProcess {
         }
         guard let due = sendDeadline, due <= now else { return }
         // What the encoder made during a freeze is not made up for.
-        sendDeadline = max(due + SweepPlan.interval, now - SweepPlan.interval)
+        let isPaused = place.sweep.plan.fault(of: place.host, at: place.sweep.tcp.now) == .pause
+        let interval = isPaused ? SweepPlan.interval : place.sweep.plan.video.interval(after: next)
+        sendDeadline = max(due + interval, now - SweepPlan.interval)
         if isStopping {
             let signed = place.sweep.plan.isSigned
             for _ in 0..<(signed ? SignatureExtension.endPacketCount : 1) { originate(isEnd: signed) }
@@ -122,7 +124,7 @@ final class SweepSource: SweepProcess {
             sender?.end()
             place.sweep.checker.endRun(run)
             sendDeadline = nil
-        } else if place.sweep.plan.fault(of: place.host, at: place.sweep.tcp.now) != .pause {
+        } else if !isPaused {
             originate(isEnd: false)
         }
     }

@@ -56,7 +56,7 @@ struct SweepUplinks {
             }
             let percent =
                 counts[index].reduce(0) { $0 + (isFinal ? $1.all : $1.originals) } * 100
-                / Self.packetsPerWindow
+                / (Self.packetsPerWindow + plan.video.excessCount)
             counts[index] = counts[index].suffix(Self.windowCount - 1) + [Count()]
             let faultPercent = min(
                 max(site.uplinkPercent ?? 0, Self.faultPercents.lowerBound), Self.faultPercents.upperBound)
