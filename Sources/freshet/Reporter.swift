@@ -13,6 +13,7 @@ struct Reporter {
     private var hasProgressLine = false
     private var lines: EventLines
     private var losses = LossLog()
+    private var latencyAdvice = LatencyAdvice()
 
     /// Opens what `--stats` names.
     init(options: RunOptions) throws(PipelineError) {
@@ -35,6 +36,10 @@ struct Reporter {
         let totals = RunTotals(engine.counters())
         let rate = bitRate(totals, now)
         writeStatistics(totals, elapsed: now - start, bitRate: rate, isFinal: false)
+        if !options.isQuiet, let line = latencyAdvice.line(totals.counters, now: now) {
+            endProgressLine()
+            Terminal.error("freshet: \(line)")
+        }
         if Terminal.hasPerson && !options.isQuiet {
             hasProgressLine = true
             Terminal.progress(ProgressText.line(totals, elapsed: now - start, bitRate: rate))

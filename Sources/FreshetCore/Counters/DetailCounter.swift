@@ -33,6 +33,10 @@ package enum DetailCounter: Int, CaseIterable, Sendable {
     case onBackup
     /// Gauge: the height of the rendition that is taken; -1 for the source of a stream that has renditions.
     case rendition
+    /// Gauges: the recent peak rate on the network, and the highest one, in bits per second. See ``PeakMeter``.
+    case peakBitRate, highestBitRate
+    /// Gauge: how long a receiver waits for a missing packet, unless it finds that out by itself.
+    case repairMilliseconds
 
     /// True for a value that is set rather than added to.
     package var isGauge: Bool { rawValue >= DetailCounter.feedPath.rawValue }

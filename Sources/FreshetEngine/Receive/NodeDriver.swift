@@ -33,8 +33,10 @@ final class NodeDriver: NodeRunner {
     private static let portion = 8
     /// So long a tree's member waits for room in the pipeline, before it goes on for its children's sake.
     private static let stallLimit = Nanoseconds.milliseconds(30)
+    /// While media is read when it comes, so often is it decided whether it may wait again.
+    private static let reviewInterval = Nanoseconds.milliseconds(250)
     /// Tags of the control poller beside the indexes of sockets.
-    private static let (monitorTag, channelTag) = (UInt64.max, UInt64.max - 1)
+    private static let (monitorTag, channelTag, mediaTag) = (UInt64.max, UInt64.max - 1, UInt64.max - 2)
     /// That of a socket beside the tree is this plus its descriptor.
     private static let multicastTag: UInt64 = 1 << 32
 
@@ -50,6 +52,10 @@ final class NodeDriver: NodeRunner {
     /// `nil` where the loop's monitor serves. That does not watch routes, which a tree's member needs.
     private var monitor: InterfaceMonitor?
     private var interfaceChangeCount: Int?
+    @exclusivity(unchecked) private var buffer: ReceiveBuffer
+    /// True while media that is read at intervals must be read when it comes. The control poller watches it then.
+    @exclusivity(unchecked) private var isMediaWatched = false
+    @exclusivity(unchecked) private var peak = PeakMeter()
     /// Set for a direct source without a `batch` of its own.
     @exclusivity(unchecked) private var batching: ReadBatching?
     @exclusivity(unchecked) private var batch: Nanoseconds
@@ -101,7 +107,15 @@ final class NodeDriver: NodeRunner {
             controlPoller = try Poller()
         } catch { throw .failure(error.message) }
         media = ObjectTable(sockets.all.filter(\.port.carriesMedia))
+        buffer = ReceiveBuffer(
+            byteCount: sockets.all.filter(\.port.carriesMedia).map { $0.listening.bufferByteCount }.min()
+                ?? 0,
+            wantedByteCount: plan.direct?.bufferByteCount ?? NodeSockets.treeBufferByteCount)
         plan.request?.adjust(&configuration)
+        if !configuration.hasAutomaticLatency {
+            let latency = plan.tree?.options.member.repair.latency ?? configuration.latency
+            context.counters[.repairMilliseconds] = Int(latency.count / 1_000_000)
+        }
         node = StreamNode(configuration, output: sockets, context: &context)
         sockets.tellAddresses(to: &node)
         do { try watch() } catch { throw .failure(error.message) }
@@ -114,13 +128,11 @@ final class NodeDriver: NodeRunner {
     }
 
     private func planBatches(_ options: ReceiveOptions, context: borrowing StageContext) {
-        let byteCount = media.indices.map { media[$0].listening.bufferByteCount }.min() ?? 0
         if options.choosesBatch, context.gatherInterval > .zero {
-            batching = ReadBatching(latency: options.latency, bufferByteCount: byteCount)
+            batching = ReadBatching(latency: options.latency)
         } else if options.longestBatch > .zero, options.repair != .designated {
             longerInterval = ReadInterval(
-                longest: options.longestBatch, latency: options.latency, bufferByteCount: byteCount,
-                now: context.now)
+                longest: options.longestBatch, latency: options.latency, now: context.now)
         }
     }
 
@@ -149,7 +161,7 @@ final class NodeDriver: NodeRunner {
     /// The descriptors that the loop waits on cannot change, so sockets that open later join the control poller.
     private func watchMulticast() throws(StageError) {
         while let socket = sockets.multicast.unwatched.popLast() {
-            if batch > .zero, socket.port.carriesMedia { continue }
+            if batch > .zero, socket.port.carriesMedia, buffer.headroom.holdsKeyframe { continue }
             do {
                 try controlPoller.add(socket.number, tag: NodeDriver.multicastTag + UInt64(socket.number))
             } catch { throw .failure(error.message) }
@@ -173,6 +185,12 @@ final class NodeDriver: NodeRunner {
     var timeoutAdvice: String { sockets.silence.timeoutAdvice }
 
     func withNode<Result>(_ body: (inout StreamNode) -> Result) -> Result { body(&node) }
+
+    /// Gives a tree's source its next packet.
+    func originate(_ packet: borrowing Packet, context: inout StageContext) {
+        peak.note(byteCount: packet.byteCount &- Int(packet.info.headerByteCount), at: context.now)
+        node.originate(packet, context: &context)
+    }
 
     // MARK: A turn
 
@@ -200,7 +218,10 @@ final class NodeDriver: NodeRunner {
         sockets.report(context: &context)
         deliver(into: &output)
         if longerInterval != nil { followLoss(context: context) }
-        if let interval = batching?.interval(after: context.counters, now: context.now) {
+        buffer.check(context: &context)
+        peak.write(to: &context.counters, now: context.now)
+        if let wanted = batching?.interval(after: context.counters, now: context.now) {
+            let interval = wanted > .zero ? buffer.interval(upTo: wanted, now: context.now) : .zero
             context.batchDeadline = interval > .zero && !context.isReadable ? context.now + interval : .zero
         }
         defer { node.hasNews = false }
@@ -227,7 +248,11 @@ final class NodeDriver: NodeRunner {
 
     @inline(__always)
     private func deliver(into output: inout PacketBatch) {
-        while output.freeCount > reserve, let packet = node.nextPacket() { output.append(packet) }
+        while output.freeCount > reserve, let packet = node.nextPacket() {
+            peak.note(
+                byteCount: packet.byteCount &- Int(packet.info.headerByteCount), at: packet.info.arrival)
+            output.append(packet)
+        }
     }
 
     /// How many more packets the pipeline takes now.
@@ -245,7 +270,12 @@ final class NodeDriver: NodeRunner {
         if isDue { context.isReadable = true }
         if batch > .zero, now >= readDeadline {
             context.isReadable = true
-            readDeadline = now + readInterval(context)
+            let interval = readInterval(context)
+            watchMedia(interval == .zero)
+            readDeadline =
+                now
+                + (interval > .zero
+                    ? interval : isMediaWatched ? NodeDriver.reviewInterval : .milliseconds(1))
         }
         guard context.isReadable else { return }
         if let count = try? mediaPoller?.wait(until: .zero) {
@@ -261,7 +291,8 @@ final class NodeDriver: NodeRunner {
                 if !socket.isDrained { context.isReadable = true }
             }
         }
-        backlogDeadline = context.isReadable ? now + batch : .distantFuture
+        backlogDeadline =
+            context.isReadable ? now + (isMediaWatched ? .milliseconds(1) : batch) : .distantFuture
         guard batch > .zero else { return }
         for socket in sockets.multicast.listening { socket.isReadable = true }
         readMulticast(into: &output, context: &context)
@@ -274,17 +305,28 @@ final class NodeDriver: NodeRunner {
         }
     }
 
-    /// The time between two reads of the media. Without repair, packets that the pipeline is in no hurry for may wait in
-    /// the socket, for as long as a gigabit link takes to fill half of it.
+    /// The time to the next read of the media; zero if it must be read when it comes. Without repair, packets that the
+    /// pipeline is in no hurry for may wait longer than `batch`.
     private func readInterval(_ context: borrowing StageContext) -> Nanoseconds {
-        guard media.count == 1, node.tree == nil else { return batch }
-        let longer = longerInterval?.next(context: context) ?? .zero
-        let isRare = longer > .zero && !repairNeedsReads
-        node.direct.paths[0].group?.isReadRarely = isRare
-        if isRare { return longer }
-        if node.direct.isRepairing { return batch }
-        let filling = Nanoseconds(Int64(media[0].listening.bufferByteCount / 2) * 8)
-        return max(batch, min(filling, context.gatherInterval))
+        guard media.count == 1, node.tree == nil else {
+            return buffer.interval(upTo: batch, now: context.now)
+        }
+        let longer = repairNeedsReads ? .zero : longerInterval?.next(context: context) ?? .zero
+        let usual = node.direct.isRepairing ? batch : max(batch, context.gatherInterval)
+        let interval = buffer.interval(upTo: longer > .zero ? longer : usual, now: context.now)
+        node.direct.paths[0].group?.isReadRarely = longer > .zero && (interval == longer || interval > batch)
+        return interval > .zero ? interval : buffer.interval(upTo: batch, now: context.now)
+    }
+
+    private func watchMedia(_ isWanted: Bool) {
+        guard isWanted != isMediaWatched else { return }
+        isMediaWatched = isWanted
+        for index in media.indices {
+            controlPoller.remove(media[index].number)
+            if isWanted, (try? controlPoller.add(media[index].number, tag: NodeDriver.mediaTag)) == nil {
+                isMediaWatched = false
+            }
+        }
     }
 
     private var repairNeedsReads: Bool { longerInterval?.allowsRepair != true && node.direct.isRepairing }
@@ -317,6 +359,7 @@ final class NodeDriver: NodeRunner {
             let limit = bound == .pipeline ? room(in: output) : bound == .nodeQueue ? node.freeCount : .max
             guard limit > 0, let packet = socket.next(limit: limit, callsLeft: &callsLeft, context: &context)
             else { return }
+            if socket.port.carriesMedia { buffer.headroom.note(arrival: packet.info.arrival) }
             node.receive(packet, on: socket.port, from: socket.takeSender(), context: &context)
             deliver(into: &output)
         }
@@ -330,6 +373,7 @@ final class NodeDriver: NodeRunner {
         for index in 0..<((try? controlPoller.wait(until: .zero)) ?? 0) {
             switch controlPoller[index].tag {
             case NodeDriver.channelTag: break
+            case NodeDriver.mediaTag: context.isReadable = true
             case NodeDriver.monitorTag:
                 if monitor.peek({ $0.drain() }) == true { followInterfaces(context: &context) }
             case let tag where tag >= NodeDriver.multicastTag:

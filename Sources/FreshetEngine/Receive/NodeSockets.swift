@@ -8,7 +8,7 @@ final class NodeSockets: NodeOutput {
     /// Routers that a group member's datagrams may pass, unless the URL says otherwise.
     private static let hopLimit = 16
     /// Bytes of receive and send buffer for a tree's socket.
-    private static let treeBufferByteCount = 4 << 20
+    static let treeBufferByteCount = 4 << 20
 
     // Unchecked exclusivity here and below: the sockets belong to one stage on one thread.
     /// All of them, in the order of opening.
@@ -42,7 +42,7 @@ final class NodeSockets: NodeOutput {
         silence.add(url, path: path, options) { [weak media] in media?.listening.membership }
         context.reportStatus(silence.place(of: path).map { ["waiting for \($0)"] } ?? [])
         let byteCount = media.listening.bufferByteCount
-        if byteCount < options.bufferByteCount {
+        if options.hasStatedBuffer, byteCount < options.bufferByteCount {
             context.report(
                 .notice(
                     "the receive buffer is \(byteCount) bytes, not \(options.bufferByteCount); "

@@ -2,27 +2,23 @@ internal import FreshetCore
 
 /// Decides how long a recorder's packets may wait in its socket, so that one wake-up reads many.
 ///
-/// They wait only while that can cost no packet: nothing was missing lately, retransmissions have ample time, and the
-/// socket's buffer has ample space.
+/// They wait only while nothing was missing lately and retransmissions have ample time. ``BufferHeadroom`` limits it
+/// further.
 struct ReadBatching {
     /// The rate is measured over this.
     private static let window = Nanoseconds.seconds(1)
-    /// What the kernel charges for a datagram, about.
-    static let datagramByteCount = 2304
 
-    /// A tenth of the latency, and no longer than a gigabit link takes to fill half of the buffer.
+    /// A tenth of the latency.
     private let limit: Nanoseconds
-    private let bufferByteCount: Int
     private var start: (time: Instant, packetCount: Int)?
     private var packetCount = 0
     private var margin: RepairMargin
     private var suitsRate = false
 
-    /// For a socket with a buffer of `bufferByteCount`, whose missing packets are awaited for `latency`.
-    init(latency: Nanoseconds, bufferByteCount: Int) {
-        self.bufferByteCount = bufferByteCount
+    /// For a socket whose missing packets are awaited for `latency`.
+    init(latency: Nanoseconds) {
         margin = RepairMargin(repairTime: latency)
-        limit = min(latency / 10, Nanoseconds(Int64(bufferByteCount / 2) * 8), .milliseconds(50))
+        limit = min(latency / 10, .milliseconds(50))
     }
 
     /// Takes the receiver's `counters` after a turn. Returns how long the next read may wait.
@@ -39,7 +35,7 @@ struct ReadBatching {
         guard let (time, former) = start else { return start = (now, packetCount) }
         guard now - time >= ReadBatching.window else { return }
         let count = Int(Int64(packetCount - former) * limit.count / (now - time).count)
-        suitsRate = count >= 2 && count * ReadBatching.datagramByteCount <= bufferByteCount / 4
+        suitsRate = count >= 2
         start = (now, packetCount)
     }
 }

@@ -1,11 +1,9 @@
 internal import FreshetCore
 
-/// Lengthens the time between the reads of a socket that is read at intervals, while that can cost no packet.
+/// Lengthens the time between the reads of a socket that is read at intervals, while no repair or reader is in a hurry.
 struct ReadInterval {
     /// Until then the first packets are awaited.
     private static let startInterval = Nanoseconds.seconds(2)
-    /// A smaller buffer may not hold a keyframe.
-    private static let leastBufferByteCount = 1 << 20
     /// So many loops of one thread read at the same instants, which saves wake-ups and cache misses.
     private static let groupSize = 64
     /// The groups are spread over this many phases of the interval, to limit bursts.
@@ -17,19 +15,13 @@ struct ReadInterval {
     private(set) var allowsRepair = false
     private let longest: Nanoseconds
     private let start: Instant
-    /// The packets that fill an eighth of the buffer.
-    private let packetLimit: Int
-    private var packetCount = 0
     /// `nil` where the interval would leave less than half of the latency for a repair.
     private var margin: RepairMargin?
 
-    /// One of up to `longest`, for a receiver that awaits missing packets for `latency`;
-    /// `nil` for a socket whose buffer is too small.
-    init?(longest: Nanoseconds, latency: Nanoseconds, bufferByteCount: Int, now: Instant) {
-        guard bufferByteCount >= ReadInterval.leastBufferByteCount else { return nil }
+    /// One of up to `longest`, for a receiver that awaits missing packets for `latency`.
+    init(longest: Nanoseconds, latency: Nanoseconds, now: Instant) {
         (self.longest, start) = (longest, now + ReadInterval.startInterval)
         margin = longest * 2 <= latency ? RepairMargin(repairTime: latency - longest) : nil
-        packetLimit = bufferByteCount / 8 / ReadBatching.datagramByteCount
     }
 
     /// Called after each turn, to update ``allowsRepair``.
@@ -38,11 +30,8 @@ struct ReadInterval {
     }
 
     /// Called before each read. Returns how long the next may wait; zero for no longer than usual.
-    mutating func next(context: borrowing StageContext) -> Nanoseconds {
-        let count = context.counters[.received] &- packetCount
-        packetCount = context.counters[.received]
-        let isSafe = count <= packetLimit && context.counters[.kernelDrops] == 0
-        guard isSafe, context.now >= start, !context.isUrgent else { return .zero }
+    func next(context: borrowing StageContext) -> Nanoseconds {
+        guard context.now >= start, !context.isUrgent else { return .zero }
         guard let index = context.sharedLoopIndex else { return longest }
         let phase = Int64(index / ReadInterval.groupSize) * ReadInterval.phaseStep
         let offset = longest.count / ReadInterval.phaseCount * (phase % ReadInterval.phaseCount)

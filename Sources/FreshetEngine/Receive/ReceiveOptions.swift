@@ -25,6 +25,8 @@ package struct ReceiveOptions {
     /// No `batch` is given, and the latency is fixed: see ``ReadBatching``.
     var choosesBatch: Bool
     var bufferByteCount: Int
+    /// The user has asked for that size.
+    var hasStatedBuffer: Bool
     var hasControl: Bool
     var fec: FECMode
     var repair: RepairMode
@@ -148,6 +150,7 @@ package struct ReceiveOptions {
             throw .usage("\(arguments.descriptor.name): batch-max needs a batch that is not longer")
         }
         bufferByteCount = max(arguments.integer("buffer") ?? 0, urls.compactMap(\.bufferByteCount).max() ?? 0)
+        hasStatedBuffer = arguments.isGiven("buffer") || urls.contains { $0.bufferByteCount != nil }
         hasControl = arguments.flag("control")
         fec = FECMode(rawValue: arguments.text("fec")) ?? .auto
         repair = RepairMode(rawValue: arguments.text("repair")) ?? .auto

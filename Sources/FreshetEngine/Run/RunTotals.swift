@@ -47,6 +47,11 @@ package struct RunTotals: Sendable {
                 counters[counter] = stage.counters[counter] + (counter.isGauge ? 0 : counters[counter])
             }
         }
+        // The peak belongs to the stream whose bytes are counted, not to one of its renditions.
+        for counter in [DetailCounter.peakBitRate, .highestBitRate] {
+            counters[counter] =
+                (receivers.isEmpty ? senders : receivers).map { $0.counters[counter] }.max() ?? 0
+        }
     }
 
     /// The rendition that is received; `nil` for a stream without renditions.
@@ -74,6 +79,7 @@ package struct RunTotals: Sendable {
         if isFinal { writer.member("final", true) }
         writer.member("bytes", byteCount)
         writer.member("bitsPerSecond", bitRate)
+        writer.member("peakBitsPerSecond", counters[isFinal ? .highestBitRate : .peakBitRate])
         for counter in RunTotals.listed { writer.member(named: "\(counter)", counters[counter]) }
         for counter in DetailCounter.allCases where !counter.isGauge {
             writer.member(named: "\(counter)", counters[counter])

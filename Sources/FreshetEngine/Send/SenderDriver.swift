@@ -15,6 +15,7 @@ final class SenderDriver {
     /// When the sockets are to follow this host's interfaces.
     @exclusivity(unchecked) private var followDeadline: Instant?
     @exclusivity(unchecked) private var node: SenderNode
+    @exclusivity(unchecked) private var peak = PeakMeter()
     private var followedAt = Instant.zero
     private var groups: [GroupControlPort] = []
     private let monitor: InterfaceMonitor
@@ -80,7 +81,10 @@ final class SenderDriver {
         }
         if let followDeadline, followDeadline <= context.now { follow(context: &context) }
         if context.isControlReadable, node.awaitsReceivers { read(context: &context) }
+        let sentByteCount = context.counters[.bytesOut]
         try node.send(&input, by: output, context: &context)
+        peak.note(byteCount: context.counters[.bytesOut] &- sentByteCount, at: context.now)
+        peak.write(to: &context.counters, now: context.now)
         if context.isControlReadable { read(context: &context) }
         node.advance(by: output, context: &context)
     }

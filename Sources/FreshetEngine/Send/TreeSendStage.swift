@@ -135,7 +135,7 @@ struct TreeSendStage: Stage, ~Copyable {
             guard packet.info.flags.contains(.hasSequence) else {
                 throw .usage("tree-send needs RTP packets; put packetize ! pace before it")
             }
-            driver?.node.originate(packet, context: &context)
+            driver?.originate(packet, context: &context)
             cache?.store(packet)
             context.counters.add(.packetsOut)
             context.counters.add(.bytesOut, packet.byteCount &- Int(packet.info.headerByteCount))

@@ -70,17 +70,6 @@ package struct DirectPath: ~Copyable {
     }
 }
 
-extension Optional where Wrapped: ~Copyable {
-    /// What `body` says of the value, if there is one. Optional chaining would consume a borrowed move-only value.
-    @inline(__always)
-    package func peek<Result>(_ body: (borrowing Wrapped) -> Result) -> Result? {
-        switch self {
-        case .some(let value): body(value)
-        case .none: nil
-        }
-    }
-}
-
 extension PeerAddress {
     /// A group: 224.0.0.0/4 or ff00::/8.
     var isMulticast: Bool { v4.map { $0 >> 28 == 0xE } ?? (high >> 56 == 0xFF) }

@@ -298,7 +298,7 @@ final class Channel {
         policy.routes.releaseIdle()
         noteClients(at: now)
         let sample = run?.hosted.sample()
-        if let line = statistics.sample(sample?.totals, into: &status, at: now) {
+        for line in statistics.sample(sample?.totals, into: &status, at: now) {
             reporter.log(.warning, line)
         }
         guard let sample, let hosted = run?.hosted, run?.isStopping == false else { return set(status.state) }

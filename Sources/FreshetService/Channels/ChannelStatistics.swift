@@ -8,14 +8,16 @@ struct ChannelStatistics {
     private var lastSample: (time: Instant, byteCount: Int)
     private var recentErrors = RecentErrors()
     private var losses = LossLog()
+    private var latencyAdvice = LatencyAdvice()
 
     init(at now: Instant) {
         start = now
         lastSample = (now, 0)
     }
 
-    /// Writes the `totals` of the present run, if there is one, into `status`. Returns a line about loss for the log.
-    mutating func sample(_ totals: RunTotals?, into status: inout ChannelStatus, at now: Instant) -> String? {
+    /// Writes the `totals` of the present run, if there is one, into `status`. Returns lines about loss for the log.
+    mutating func sample(_ totals: RunTotals?, into status: inout ChannelStatus, at now: Instant) -> [String]
+    {
         if let totals { status.totals = totals.adding(earlier) }
         let byteCount = status.totals.byteCount - lastSample.byteCount
         status.bitRate = Int(
@@ -23,7 +25,9 @@ struct ChannelStatistics {
         status.elapsed = now - start
         status.recent = recentErrors.update(RecentErrors.Counts(of: status), at: now)
         lastSample = (now, status.totals.byteCount)
-        return totals == nil ? nil : losses.line(status.totals.counters, now: now)
+        guard totals != nil else { return [] }
+        let counters = status.totals.counters
+        return [losses.line(counters, now: now), latencyAdvice.line(counters, now: now)].compactMap { $0 }
     }
 
     /// A run has ended with `totals`. Returns those of all runs.

@@ -56,6 +56,10 @@ enum CounterMetrics {
         "rendition": Family(
             name: "received_rendition_lines",
             help: "The height of the rendition that a member takes; -1 for the source, 0 without any."),
+        "peakBitRate": Family(
+            name: "peak_bits_per_second",
+            help: "The highest rate over 100 ms in the last 5 to 10 s, as it is received or else sent by UDP."
+        ),
         "repairBytesOut": Family(name: "repairs_out_bytes_total", help: "Bytes of retransmissions sent."),
     ]
 
@@ -94,7 +98,8 @@ enum CounterMetrics {
     private static let families: [Family] = {
         var counters: [(key: String, isGauge: Bool, read: @Sendable (Counters) -> Int)] = []
         for counter in RunTotals.listed { counters.append(("\(counter)", false, { $0[counter] })) }
-        for counter in DetailCounter.allCases {
+        for counter in DetailCounter.allCases where ![.highestBitRate, .repairMilliseconds].contains(counter)
+        {
             counters.append(("\(counter)", counter.isGauge, { $0[counter] }))
         }
         var families = labelled.map(\.family)

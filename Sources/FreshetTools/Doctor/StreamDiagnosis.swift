@@ -70,7 +70,8 @@ struct StreamDiagnosis {
         var found: [Finding] = [
             .ok(
                 "\(main.packetCount) packets of \(main.ssrc == nil ? "raw UDP" : "RTP") from \(main.address), "
-                    + "\(main.bitsPerSecond / 1000) kbit/s\(ttl)")
+                    + "\(main.bitsPerSecond / 1000) kbit/s with a peak of \(main.bursts.peak.highestBitRate / 1000) "
+                    + "over 100 ms\(ttl)")
         ]
         // One that ends before the other begins has restarted.
         let rivals = others.filter {
@@ -138,6 +139,12 @@ struct StreamDiagnosis {
     private func loss(of sender: SenderTally) -> Finding? {
         let (lost, sent) = (sender.lostCount - seen.overflowCount, sender.lostCount + sender.packetCount)
         guard lost > 0 else { return nil }
+        if sender.losesInBursts {
+            return .warning(
+                .bursts,
+                "the network lost \(lost) of \(sent) packets, in bursts of the sender that a link cannot queue",
+                "send with --smoothing 700ms, or use smaller keyframes or a faster link")
+        }
         return .warning(
             .loss, "the network lost \(lost) of \(sent) packets",
             "raise --latency to give retransmissions time, or send with --fec")

@@ -77,6 +77,7 @@ struct SenderTally {
     private(set) var largestByteCount = 0
     private(set) var first = Instant.zero
     private(set) var last = Instant.zero
+    private(set) var bursts = BurstTally()
     /// The highest sequence number, and how far that is from the first.
     private var highest: UInt16 = 0
     private var span = 0
@@ -87,10 +88,12 @@ struct SenderTally {
     }
 
     /// A datagram came.
-    mutating func note(byteCount: Int, sequence: UInt16, at arrival: Instant) {
+    mutating func note(byteCount: Int, sequence: UInt16, timestamp: UInt32 = 0, at arrival: Instant) {
         if packetCount == 0 { (first, highest) = (arrival, sequence) }
         let step = Int(Int16(truncatingIfNeeded: sequence &- highest))
         if step > 0 { (span, highest) = (span + step, sequence) }
+        bursts.note(
+            byteCount: byteCount, at: arrival, order: step > 0 || packetCount == 0 ? (span, timestamp) : nil)
         packetCount += 1
         self.byteCount += byteCount
         largestByteCount = max(largestByteCount, byteCount)
@@ -99,6 +102,13 @@ struct SenderTally {
 
     /// Gaps in its sequence numbers.
     var lostCount: Int { max(0, span + 1 - packetCount) }
+
+    /// True when nearly all of those gaps lie in bursts.
+    var losesInBursts: Bool {
+        guard last - first >= .seconds(1), lostCount >= 3 else { return false }
+        let packetRate = (span + 1) * 1000 / Int((last - first).count / 1_000_000)
+        return bursts.lostCount(above: packetRate) * 10 >= lostCount * 9
+    }
 
     /// Its bit rate; 0 if it sent too briefly to tell.
     var bitsPerSecond: Int {

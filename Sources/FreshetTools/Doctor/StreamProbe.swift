@@ -177,7 +177,8 @@ final class StreamProbe {
             return
         }
         seen.senders[index].note(
-            byteCount: bytes.byteCount, sequence: header?.sequenceNumber ?? 0, at: arrival)
+            byteCount: bytes.byteCount, sequence: header?.sequenceNumber ?? 0,
+            timestamp: header?.timestamp ?? 0, at: arrival)
         if index == 0 { check(bytes, header: header, at: arrival) }
     }
 

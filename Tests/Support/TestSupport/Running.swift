@@ -23,8 +23,6 @@ public struct Outcome: Sendable, CustomStringConvertible {
 
     /// The lines of standard error.
     public var errorLines: [Substring] { errors.split(separator: "\n") }
-    /// Those lines, without the notice of a small receive buffer that a receiver gives on an ordinary host.
-    public var messages: [Substring] { errorLines.filter { !$0.contains("raise net.core.rmem_max") } }
 }
 
 /// A program at work as a process of its own. It is killed when the test lets go of it.

@@ -74,7 +74,7 @@ struct SenderTests {
             Data(([packets[9], packets[9], packets[9]] + packets).joined()), Data(contents(output)))
         timing {
             #expect(ended.errors.contains("3 stray packets"), "\(ended)")
-            #expect(!ended.messages.contains { $0.contains("lost") }, "\(ended)")
+            #expect(!ended.errorLines.contains { $0.contains("lost") }, "\(ended)")
         }
     }
 

@@ -22,7 +22,7 @@ struct BadInputTests {
     private func expect(_ status: Int32, _ words: [String], from arguments: [String]) async throws {
         let ended = try await Running(Freshet.path, arguments).end()
         #expect(ended.status == status, "\(ended)")
-        #expect(ended.messages.count == 1, "\(ended)")
+        #expect(ended.errorLines.count == 1, "\(ended)")
         for word in words {
             #expect(ended.errors.lowercased().contains(word.lowercased()), "no '\(word)': \(ended)")
         }
@@ -96,7 +96,7 @@ struct BadInputTests {
         let ended = try await recorder.end()
         #expect(ended.status == 1, "\(ended)")
         // On a busy machine the sender takes more than a second to start, and the recorder says that nothing comes.
-        let complaints = ended.messages.filter {
+        let complaints = ended.errorLines.filter {
             !$0.contains("nothing has come") && $0 != "freshet: receiving"
         }
         #expect(complaints.count == 1, "\(ended)")

@@ -51,6 +51,30 @@ import Testing
         #expect(causes(seen) == [])
     }
 
+    @Test(arguments: [true, false])
+    func `the peak stands beside the mean, and loss is blamed on bursts only if it falls in them`(
+        isInBursts: Bool
+    )
+        throws
+    {
+        var tally = SenderTally(Self.sender, ssrc: 8)
+        for index in Int64(0)..<400 {
+            // Each second, 50 packets are sent in 25 ms and arrive in 100, and 50 more follow evenly.
+            let place = index % 100
+            let sent = index / 100 * 1_000_000 + (place < 50 ? place * 500 : 100_000 + (place - 50) * 18_000)
+            let arrival = place < 50 ? sent + place * 1500 : sent
+            if (isInBursts ? 30..<50 : 70..<73).contains(place) { continue }
+            tally.note(
+                byteCount: 1250, sequence: UInt16(index), timestamp: UInt32(sent * 9 / 100),
+                at: .zero + .microseconds(arrival))
+        }
+        var seen = try observations()
+        seen.senders = [tally]
+        #expect(causes(seen) == [isInBursts ? .bursts : .loss])
+        let peak = "peak of \(isInBursts ? 3200 : 5000) "
+        #expect(StreamDiagnosis(seen).findings.contains { $0.text.contains(peak) })
+    }
+
     @Test func `a second sender is a problem, and a restart or a neighbour's retransmissions are not`() throws
     {
         var seen = try observations()

@@ -28,7 +28,7 @@ extension Line {
 extension NodeDriverTests {
     /// A receiver whose pipeline is in no hurry. Its clock stands, and it has just read.
     private func gatherer(repair: String, batch: String) throws -> (bench: StreamBench, port: UInt16) {
-        let (bench, port) = try loopback([("repair", repair), ("batch", batch)])
+        let (bench, port) = try loopback([("repair", repair), ("batch", batch), ("buffer", "212992")])
         bench.gathers(for: .seconds(4))
         bench.hold()
         bench.skip(.milliseconds(1))
@@ -51,15 +51,13 @@ extension NodeDriverTests {
         #expect(bench.seen.map(\.sequence) == Array(0..<20))
     }
 
-    @Test func `without repair the interval is as long as the socket has room`() throws {
-        let (bench, port) = try gatherer(repair: "off", batch: "100us")
-        #expect(bench.nextDeadline == bench.now + .microseconds(800))
+    @Test func `media that a small buffer may not hold for the interval is read when it comes`() throws {
+        let (bench, port) = try gatherer(repair: "off", batch: "20ms")
         // More than a turn takes.
         let hand = try Hand("127.0.0.1", port)
         for number in 0..<70 { hand.send(rtp(number)) }
-        bench.skip(.milliseconds(1))
-        try bench.turn()
-        #expect(bench.nextDeadline == bench.now + .microseconds(100))
+        for _ in 0..<2 { try bench.turn() }
+        #expect(bench.seen.map(\.sequence) == Array(0..<70))
     }
 
     @Test func `with repair the interval is as it was given`() throws {

@@ -10,8 +10,8 @@ import Testing
         var counters = Counters()
         var now = Instant.zero
 
-        init(latency: Int64 = 200, bufferByteCount: Int = 8 << 20) {
-            batching = ReadBatching(latency: .milliseconds(latency), bufferByteCount: bufferByteCount)
+        init(latency: Int64 = 200) {
+            batching = ReadBatching(latency: .milliseconds(latency))
         }
 
         /// The last interval in milliseconds.
@@ -48,35 +48,18 @@ import Testing
         #expect(receiver.run(seconds: 2) == 0)
     }
 
-    @Test
-    func `a channel reads more rarely after its start, unless it is urgent or its buffer could overflow`()
-        throws
-    {
-        #expect(
-            ReadInterval(
-                longest: .milliseconds(60), latency: .seconds(1), bufferByteCount: 212_992, now: .zero) == nil
-        )
-        var interval = try #require(
-            ReadInterval(
-                longest: .milliseconds(60), latency: .seconds(1), bufferByteCount: 1 << 20, now: .zero))
+    @Test func `a channel reads more rarely after its start, unless it is urgent`() {
+        let interval = ReadInterval(longest: .milliseconds(60), latency: .seconds(1), now: .zero)
         var context = StageContext(pool: PacketPool(slotCount: 1), random: PRNG(seed: 0))
-        func isLonger(after count: Int) -> Bool {
-            context.counters.add(.received, count)
-            context.now = context.now + .seconds(1)
-            return interval.next(context: context) == .milliseconds(60)
-        }
-        var found = [1, 10, 0, 100, 10].map(isLonger)
+        #expect(interval.next(context: context) == .zero)
+        context.now = .zero + .seconds(2)
+        #expect(interval.next(context: context) == .milliseconds(60))
         context.isUrgent = true
-        found.append(isLonger(after: 10))
-        (context.isUrgent, context.counters[.kernelDrops]) = (false, 1)
-        found.append(isLonger(after: 10))
-        #expect(found == [false, true, true, false, true, false, false])
+        #expect(interval.next(context: context) == .zero)
     }
 
-    @Test func `channels on one thread read together in groups, and never later than alone`() throws {
-        var interval = try #require(
-            ReadInterval(
-                longest: .milliseconds(100), latency: .seconds(1), bufferByteCount: 1 << 20, now: .zero))
+    @Test func `channels on one thread read together in groups, and never later than alone`() {
+        let interval = ReadInterval(longest: .milliseconds(100), latency: .seconds(1), now: .zero)
         var context = StageContext(pool: PacketPool(slotCount: 1), random: PRNG(seed: 0))
         var countsByPhase: [Int64: Int] = [:]
         for index in 0..<1280 {
@@ -89,25 +72,22 @@ import Testing
         #expect(Array(countsByPhase.values) == Array(repeating: 64, count: 20))
     }
 
-    @Test func `a batch fits the buffer, and has more than one packet`() {
-        var (small, fast, slow) = (Receiver(bufferByteCount: 1 << 20), Receiver(), Receiver(latency: 100))
-        #expect(small.run(seconds: 2) == 4)
-        #expect(fast.run(seconds: 2, packetsPerTurn: 500) == 0)
+    @Test func `a batch has more than one packet`() {
+        var slow = Receiver(latency: 100)
         #expect(slow.run(seconds: 2, packetsPerTurn: 1) == 0)
     }
 
     @Test func `a channel with retransmission reads rarely until a loss shows, if repairs have the time`() {
-        func allowed(latency: Int64 = 200, roundTrip: Int = 1, groupRoundTrip: Int64 = 20) -> [Bool?] {
+        func allowed(latency: Int64 = 200, roundTrip: Int = 1, groupRoundTrip: Int64 = 20) -> [Bool] {
             var interval = ReadInterval(
-                longest: .milliseconds(100), latency: .milliseconds(latency), bufferByteCount: 1 << 20,
-                now: .zero)
+                longest: .milliseconds(100), latency: .milliseconds(latency), now: .zero)
             var context = StageContext(pool: PacketPool(slotCount: 1), random: PRNG(seed: 0))
             context.counters[.roundTripNanoseconds] = roundTrip * 1_000_000
             return [0, 1, 0, 0].map { nackCount in
                 context.counters.add(.requestsOut, nackCount)
                 context.now = context.now + .seconds(6)
-                interval?.noteTurn(group: .init(roundTrip: .milliseconds(groupRoundTrip)), context: context)
-                return interval?.allowsRepair
+                interval.noteTurn(group: .init(roundTrip: .milliseconds(groupRoundTrip)), context: context)
+                return interval.allowsRepair
             }
         }
         #expect(allowed() == [true, false, false, true])
