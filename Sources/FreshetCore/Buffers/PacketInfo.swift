@@ -27,6 +27,8 @@ public struct PacketInfo: Sendable {
     public var latencyMilliseconds: UInt16
     /// A `health` stage has found data missing or altered at this packet.
     @usableFromInline package var isDamaged: Bool
+    /// Freshet has muxed its transport stream, so nobody relies on it bit for bit.
+    @usableFromInline package var isRemuxed: Bool
     /// How often the source's sequence numbers had wrapped where `extendedSequence` began; `.min` while unknown.
     @usableFromInline package var sourceWraps: Int32
 
@@ -49,6 +51,7 @@ public struct PacketInfo: Sendable {
         headerByteCount = 0
         latencyMilliseconds = 0
         isDamaged = false
+        isRemuxed = false
         sourceWraps = .min
     }
 }

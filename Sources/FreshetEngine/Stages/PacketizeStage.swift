@@ -53,6 +53,7 @@ public struct PacketizeStage: Stage, ~Copyable {
     private let muxer: SampleMuxer
     private var isMuxerFinished = false
     private var delivery = Delivery.stored
+    private var isRemuxed = false
     private var isImmediate: Bool
     private var order = FrameOrder()
 
@@ -90,9 +91,12 @@ public struct PacketizeStage: Stage, ~Copyable {
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         if let changed = context.changedArguments.take() { isImmediate = changed.flag("immediate") }
-        if !input.isEmpty { delivery = input[0].info.flags.delivery }
+        if !input.isEmpty {
+            delivery = input[0].info.flags.delivery
+            isRemuxed = input[0].unsafeAttachment != nil || input[0].info.isRemuxed
+        }
         let given = output.count
-        defer { delivery.mark(output, from: given) }
+        defer { mark(output, from: given) }
         while true {
             guard giveMuxed(into: &output, context: &context) else { return }
             if padRate > 0, input.isEmpty || input[0].unsafeAttachment == nil {
@@ -122,7 +126,7 @@ public struct PacketizeStage: Stage, ~Copyable {
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         let given = output.count
-        defer { delivery.mark(output, from: given) }
+        defer { mark(output, from: given) }
         padder?.advance(through: &packetizer, into: &output, context: &context)
         packetizer.advance(into: &output, context: &context)
         if let time = drainTime, time <= context.now {
@@ -137,7 +141,7 @@ public struct PacketizeStage: Stage, ~Copyable {
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
         let given = output.count
-        defer { delivery.mark(output, from: given) }
+        defer { mark(output, from: given) }
         if !isMuxerFinished {
             isMuxerFinished = true
             try muxer.finish()
@@ -170,6 +174,12 @@ public struct PacketizeStage: Stage, ~Copyable {
         }
         if isFlushed { packetizer.flush(into: &output) }
         return true
+    }
+
+    /// Says of the datagrams from `first` on where their stream comes from.
+    private func mark(_ output: borrowing PacketBatch, from first: Int) {
+        delivery.mark(output, from: first)
+        for index in first..<output.count where isRemuxed { output[index].info.isRemuxed = true }
     }
 
     private var isFlushed: Bool { isImmediate && delivery == .realTime }

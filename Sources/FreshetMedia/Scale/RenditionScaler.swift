@@ -13,8 +13,8 @@ final class RenditionScaler {
     private(set) var skippedCount = 0
     /// How long the packets that are being taken have waited. Beyond a second, video is left out until it has caught up.
     private var lag = Nanoseconds.zero
-    /// When they came, and when the last frame began.
-    private var (arrival, frameArrival) = (Instant.zero, Instant.zero)
+    /// When they came, and when the last packet of video did.
+    private var (arrival, videoArrival) = (Instant.zero, Instant.zero)
     /// The packets that are being taken are those of the backup.
     var isOnBackup = false
     private var hasMeasuredSource = false
@@ -40,7 +40,7 @@ final class RenditionScaler {
     func note(arrival: Instant, lag: Nanoseconds) {
         (self.arrival, self.lag) = (arrival, lag)
         // The other streams do not wait for a video that has stopped.
-        guard arrival - frameArrival > .milliseconds(500) else { return }
+        guard arrival - videoArrival > .milliseconds(500) else { return }
         for encoder in encoders { encoder.muxer.skipAll() }
     }
 
@@ -55,6 +55,7 @@ final class RenditionScaler {
         guard finder.isVideo, packet.pid == finder.pid else {
             return encoders.isEmpty ? () : copy(bytes.withUnsafeBytes { Array($0) })
         }
+        if packet.flags.contains(.hasPayload) { videoArrival = arrival }
         var hasSlot = false
         if let header {
             if let last = assembler.finish(isWhole: true) { try decode(last) }
@@ -100,7 +101,6 @@ final class RenditionScaler {
     }
 
     private func begin(_ slot: RenditionMuxer.Slot) throws(StageError) {
-        frameArrival = arrival
         if decoder != nil, !encoders.isEmpty, lag > .seconds(1) {
             tell(
                 "this machine is too slow to encode the renditions, so they lack frames; make fewer or smaller ones"

@@ -129,6 +129,7 @@ package final class ScaleThread {
             (packet.info.arrival, packet.info.ssrc, packet.info.flags.delivery) = (
                 context.now, UInt32(height), .realTime
             )
+            packet.info.isRemuxed = true
             batch.append(packet)
             exchange.output[0].bytes = bytes.dropFirst(part.count)
             if part.count == bytes.count { exchange.output.removeFirst() }

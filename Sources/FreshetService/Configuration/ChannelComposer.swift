@@ -27,7 +27,7 @@ struct ChannelComposer {
         pushTargets = options.destinations.map(\.text).filter(URLParts.isPushed)
         targets = options.destinations.map(\.text).filter { !URLParts.isPushed($0) }
         let form = form
-        if let stray = options.others.first(where: { !form.has($0.name) }) {
+        if let stray = others.first(where: { !form.has($0.name) }) {
             throw .usage("\(stray.name) has no effect with this source and these outputs", at: stray.location)
         }
         let hasOwnOutput = !options.destinations.isEmpty || !options.recording.isEmpty || text("name") != nil
@@ -48,13 +48,21 @@ struct ChannelComposer {
 
     private func text(_ name: String) -> String? { options.others.last { $0.name == name }?.text }
 
+    /// The stated window of smoothing.
+    private var window: Nanoseconds? { text("smoothing").flatMap(ParameterReader.duration) }
+
+    /// The settings that ask for something of the channel's form. Every form can do without smoothing.
+    private var others: [Setting] {
+        options.others.filter { $0.name != "smoothing" || window != .zero }
+    }
+
     private var isMember: Bool { URLParts.scheme(of: options.sources[0].text) == "freshet" }
 
     private var form: ChannelForm {
         guard options.isStream else { return .media }
         // A new RTP stream is made for what cannot be done with the source's packets.
         let needsSender =
-            options.others.contains { ChannelForm.restream.has($0.name) && !ChannelForm.relay.has($0.name) }
+            others.contains { ChannelForm.restream.has($0.name) && !ChannelForm.relay.has($0.name) }
             || (isRemuxed || text("quality") == "auto") && !targets.isEmpty
             || text("streams") ?? "all" != "all" && !targets.isEmpty
             || targets.contains { URLParts.scheme(of: $0) == "freshet" }
@@ -68,6 +76,15 @@ struct ChannelComposer {
         isRemuxed || text("from") != nil && text("heal") == nil && options.servesHTTP
     }
 
+    /// True for a source that may be live and is smoothed. Only its senders wait for that.
+    private var smoothsLate: Bool {
+        guard text("pace") != "off", window != .zero, window != nil || text("mux-rate") == nil else {
+            return false
+        }
+        return options.isPublished || options.sources.contains { URLParts.scheme(of: $0.text) != nil }
+            || text("format") != nil || text("live") == "on"
+    }
+
     /// The source, and how a channel keeps it open. The channel's own settings replace these.
     private func source(of form: ChannelForm) -> [Value] {
         let urls = options.sources.map(\.text)
@@ -79,19 +96,20 @@ struct ChannelComposer {
             options.isPublished
             ? [("input", PublishPoint.channelLocation), ("reconnect", "true")] : urls.map { ("input", $0) }
         if text("pace") == "off" { values.append(("tee.policy", "wait")) }
-        // Only datagrams need even spacing.
-        if targets.isEmpty, text("name") == nil {
-            values += [("pace.smooth", "false"), ("packetize.immediate", "true")]
-        }
+        // Only datagrams need even spacing, which they get behind the smoother if that comes late.
+        let hasDatagrams = !targets.isEmpty || text("name") != nil
+        if !hasDatagrams { values.append(("packetize.immediate", "true")) }
+        if !hasDatagrams || smoothsLate { values.append(("pace.smooth", "false")) }
+        if smoothsLate { values.append(("smooth.late", "true")) }
         guard URLParts.scheme(of: urls[0]) != nil else { return values }
         // A server that has gone silent is opened again; receivers are not told that the stream has ended.
         if !urls.contains(where: URLParts.isListener) { values.append(("timeout", "10")) }
-        if !targets.isEmpty || text("name") != nil { values.append(("reconnect", "true")) }
+        if hasDatagrams { values.append(("reconnect", "true")) }
         return values
     }
 
     private func settings(of form: ChannelForm) -> [Value] {
-        options.others.flatMap { setting -> [Value] in
+        options.others.filter { form.has($0.name) }.flatMap { setting -> [Value] in
             let (name, text) = (setting.name, setting.text)
             // A receiver's fec says whether to use FEC; a sender's names a scheme.
             if name == "fec", ["auto", "on", "off"].contains(text) {

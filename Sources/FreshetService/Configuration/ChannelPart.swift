@@ -37,7 +37,8 @@ enum ChannelPart: CaseIterable {
         (
             senders.union([.source]),
             [
-                "latency", "interface", "fec", "history", "mux-rate", "ts-packets", "sign", "encrypt",
+                "latency", "interface", "fec", "history", "mux-rate", "smoothing", "ts-packets", "sign",
+                "encrypt",
                 "stripes",
             ]
         ),

@@ -15,11 +15,10 @@ package struct LiveSchedule: Sendable {
         case backlog(Nanoseconds)
     }
 
-    /// Lateness above this is a stall. No packet waits longer either, unless the source comes in bursts.
-    private static let jitterLimit = Nanoseconds.milliseconds(500)
+    package static let usualJitterLimit = Nanoseconds.milliseconds(500)
     /// Waiting that all packets of a window have in common is removed: at once above `standingLimit`, else by a
     /// thousandth of the time that passes, which receivers' clocks can follow.
-    private static let window = Nanoseconds.milliseconds(2500)
+    private static let usualWindow = Nanoseconds.milliseconds(2500)
     private static let standingLimit = Nanoseconds.milliseconds(50)
     /// The window for a source that has stalled again within this time after a burst.
     private static let burstWindow = Nanoseconds.seconds(30)
@@ -29,6 +28,9 @@ package struct LiveSchedule: Sendable {
     private static let burstLimit = Nanoseconds.milliseconds(5)
 
     var isSmooth: Bool
+    /// Lateness above this is a stall. No packet waits longer either, unless the source comes in bursts.
+    private let jitterLimit: Nanoseconds
+    private let window: Nanoseconds
     private var anchor: (instant: Instant, time: MediaTime)?
     private var lastArrived = MediaTime(ticks: 0)
     private var lastDeparted: (instant: Instant, time: MediaTime)?
@@ -49,7 +51,13 @@ package struct LiveSchedule: Sendable {
     private var slewedUntil = Instant.zero
 
     /// A schedule without packets. Unless it `isSmooth`, the packets of a `realTime` source depart as they arrive.
-    package init(isSmooth: Bool = true) { self.isSmooth = isSmooth }
+    /// A `jitterLimit` above the usual one is for lateness that comes with each keyframe, which has the longer window.
+    package init(isSmooth: Bool = true, jitterLimit: Nanoseconds = LiveSchedule.usualJitterLimit) {
+        self.isSmooth = isSmooth
+        self.jitterLimit = jitterLimit
+        window =
+            jitterLimit > LiveSchedule.usualJitterLimit ? LiveSchedule.burstWindow : LiveSchedule.usualWindow
+    }
 
     /// The packet at `time` has arrived. `isBlocked` says that the queue is full, so that the source is held back.
     package mutating func arrived(_ time: MediaTime, by delivery: Delivery, now: Instant, isBlocked: Bool)
@@ -59,7 +67,7 @@ package struct LiveSchedule: Sendable {
         lastArrived = time
         guard anchor != nil, step <= Pacer.longestGap else {
             anchor = (now, time)
-            (startEnd, windowEnd) = (now + LiveSchedule.window * 3, now + LiveSchedule.window)
+            (startEnd, windowEnd) = (now + window * 3, now + window)
             return nil
         }
         if delivery == .realTime { debt = .seconds(86_400) }
@@ -72,8 +80,8 @@ package struct LiveSchedule: Sendable {
         }
         var moved = Nanoseconds.zero
         if !isBursty {
-            let isStuck = now - (blockedSince ?? now) > LiveSchedule.jitterLimit
-            moved = moveForward(by: isStuck ? wait : wait - LiveSchedule.jitterLimit)
+            let isStuck = now - (blockedSince ?? now) > jitterLimit
+            moved = moveForward(by: isStuck ? wait : wait - jitterLimit)
             if moved > .zero, lastStall != nil { lastBurst = now }
         }
         leastWait = min(leastWait ?? wait, wait - moved)
@@ -123,8 +131,8 @@ package struct LiveSchedule: Sendable {
     private mutating func fallBehind(by lateness: Nanoseconds, now: Instant) -> Correction? {
         move(by: lateness)
         (leastWait, slew) = (.zero, .zero)
-        jitter = min(jitter + lateness, LiveSchedule.jitterLimit * 2)
-        guard lateness > LiveSchedule.jitterLimit else { return nil }
+        jitter = min(jitter + lateness, jitterLimit * 2)
+        guard lateness > jitterLimit else { return nil }
         debt = debt + lateness
         lastStall = now
         if let lastBurst, now - lastBurst < LiveSchedule.burstWindow { isBursty = true }
@@ -134,15 +142,15 @@ package struct LiveSchedule: Sendable {
 
     private mutating func endWindow(of delivery: Delivery, now: Instant, isBlocked: Bool) -> Nanoseconds {
         let standing = leastWait ?? .zero
-        if delivery == .server { debt = debt + drift.growth(to: standing, in: LiveSchedule.window) }
-        let limit = isBursty ? LiveSchedule.jitterLimit : LiveSchedule.standingLimit
+        if delivery == .server { debt = debt + drift.growth(to: standing, in: window) }
+        let limit = isBursty ? jitterLimit : LiveSchedule.standingLimit
         let moved = standing > limit ? moveForward(by: standing) : .zero
         drift.remove(moved)
         if moved > .zero { isBursty = false }
         // Half, so that the jitter of two windows does not swing the schedule to and fro.
         (slew, slewedUntil) = (isBlocked ? .zero : (standing - moved) / 2, now)
         leastWait = nil
-        windowEnd = now + (isBursty ? LiveSchedule.burstWindow : LiveSchedule.window)
+        windowEnd = now + (isBursty ? LiveSchedule.burstWindow : window)
         return moved
     }
 

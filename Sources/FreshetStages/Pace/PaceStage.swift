@@ -40,6 +40,13 @@ public struct PaceStage: Stage, ~Copyable {
                     "false: the packets of a camera or encoder pass as they come, for outputs that take bursts"
                 ),
                 StageParameter(
+                    "jitter", .duration, default: "500ms",
+                    "how late a live source's packets may come without that being a stall"),
+                StageParameter(
+                    "second", .flag, default: "false",
+                    "follows a pace stage with smooth=false: reports no stalls, and passes what that one has spaced"
+                ),
+                StageParameter(
                     "hold", .integer(1...65_536), default: "512", "the most packets queued here"),
             ],
             example: "demux input=media/clip.ts ! packetize ! pace speed=2 ! udp-send to=rtp://127.0.0.1:5004"
@@ -53,6 +60,7 @@ public struct PaceStage: Stage, ~Copyable {
     /// That of the stream's first packet, or `stored` where ``live`` is not used.
     private var delivery = Delivery.stored
     private let isOff: Bool
+    private var isSecond = false
     /// Whether the schedule keeps in step with the source now.
     private var follows: Bool
     /// Whether that is found out from how packets come, as long as any do.
@@ -109,10 +117,15 @@ public struct PaceStage: Stage, ~Copyable {
             configuration, isOff: arguments.text("mode") == "off",
             findsOut: arguments.text("follow") == "auto", batch: arguments.duration("batch") ?? .zero,
             hold: arguments.integer("hold") ?? 512)
+        isSecond = arguments.flag("second")
         let isPlain =
             configuration.speedPartsPerMillion == 1_000_000 && configuration.delay == .zero
             && configuration.lead == .zero
-        if isPlain, follows { live = LiveSchedule(isSmooth: arguments.flag("smooth")) }
+        if isPlain, follows {
+            live = LiveSchedule(
+                isSmooth: arguments.flag("smooth"),
+                jitterLimit: arguments.duration("jitter") ?? LiveSchedule.usualJitterLimit)
+        }
     }
 
     /// Parts per million of a number such as `2`, `0.5` or `1.25`.
@@ -130,6 +143,10 @@ public struct PaceStage: Stage, ~Copyable {
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         if let changed = context.changedArguments.take() { live?.isSmooth = changed.flag("smooth") }
+        while isSecond, held.isEmpty, !input.isEmpty, PaceStage.isSpaced(input[0].info) {
+            guard !output.isFull, let packet = input.popFirst() else { return }
+            output.append(packet)
+        }
         if beginning == .none, held.isEmpty, !input.isEmpty {
             if !context.isStopping { try requireTime(of: input[0]) }
             let flags = input[0].info.flags
@@ -141,6 +158,11 @@ public struct PaceStage: Stage, ~Copyable {
         move(&input, into: &output, context: &context)
         // Where more waits than may be held, the source is ahead of the schedule.
         if findsOut, !context.isStopping, !input.isEmpty || context.pool.freeCount == 0 { follows = false }
+    }
+
+    /// True for a packet that an earlier stage has spaced, and that smoothing cannot have moved since.
+    private static func isSpaced(_ info: PacketInfo) -> Bool {
+        info.flags.delivery != .realTime && !info.isRemuxed
     }
 
     /// True when what is held may have been received from a live source, and was not just read ahead.
@@ -207,7 +229,7 @@ public struct PaceStage: Stage, ~Copyable {
         }
         let isHeldBack = isBlocked || isDry || !follows
         if let correction = live?.arrived(info.mediaTime, by: delivery, now: now, isBlocked: isHeldBack) {
-            notices.note(correction, context: &context)
+            if !isSecond { notices.note(correction, context: &context) }
         }
     }
 

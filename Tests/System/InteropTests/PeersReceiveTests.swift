@@ -93,6 +93,59 @@ struct PeersReceiveTests {
         }
     }
 
+    @Test(
+        "Players get every picture of a smoothed stream with its sound in step, also when they join late",
+        .rerunAfterStall, arguments: [ExactPeer.ffmpeg, .vlc, .gstreamer], [false, true])
+    func smoothed(peer: ExactPeer, isLate: Bool) async throws {
+        try await Turnstile.shared.pass {
+            let scratch = try Scratch()
+            let network = try await Namespace()
+            let input = try await TestMedia.generated("lecture.mp4")
+            let output = scratch.file("out.ts")
+            let place = Place.group()
+            let statistics = scratch.file("stats")
+            let words = ["send", input, input, "--to", place.url(), "--stats", statistics]
+            var sender = isLate ? try network.start(Freshet.path, words) : nil
+            if isLate {
+                try await wait(for: "two seconds") { scratch.text("stats").count { $0 == "\n" } >= 2 }
+            }
+            // Each of them takes the stream apart, and writes the frames with the times that it has found.
+            var command = peer.command(place, "rtp", output)
+            if peer == .gstreamer {
+                let remuxer =
+                    "tsdemux name=in in. ! queue ! h264parse ! out. in. ! queue ! aacparse ! out. mpegtsmux name=out !"
+                command.insert(
+                    contentsOf: remuxer.split(separator: " ").map(String.init), at: command.count - 3)
+            }
+            let start = peer == .vlc ? network.startAsUser : { try network.start($0, $1) }
+            let receiver = try start(command[0], Array(command.dropFirst()))
+            try await place.isHeard(by: receiver)
+            sender = try sender ?? network.start(Freshet.path, words)
+            #expect(try await sender?.end(within: 60).status == 0)
+            try await receiver.stop(SIGINT, within: 30)
+            try await expectInStep(output, with: input)
+        }
+    }
+
+    /// `output` has a run of at least twelve seconds of the pictures of `input` played twice, and sound at the same times.
+    private func expectInStep(_ output: String, with input: String) async throws {
+        let sent = try await (Frames.decodedVideo(of: input)[0], Frames.codedAudio(of: input)[0])
+        let got = try await (Frames.decodedVideo(of: output)[0], Frames.codedAudio(of: output)[0])
+        let pictures = Array(got.0.hashes.dropLast(4))
+        timing { #expect(pictures.count >= 300 && isStretch(pictures, of: sent.0.hashes + sent.0.hashes)) }
+        // A frame of sound that the input has only once tells how far the output's times are from the input's.
+        func shifts(_ got: Frames, _ sent: Frames) -> [Double] {
+            zip(got.hashes, got.times).compactMap { hash, time in
+                guard let index = sent.hashes.firstIndex(of: hash), sent.hashes.lastIndex(of: hash) == index
+                else { return nil }
+                return time - sent.times[index]
+            }
+        }
+        let picture = try #require(shifts(got.0, sent.0).last)
+        let sound = try #require(shifts(got.1, sent.1).last)
+        #expect(abs(picture - sound) < 0.04)
+    }
+
     @Test("GStreamer skips the signatures, and gets a signed stream bit by bit")
     func signed() async throws {
         try await Turnstile.shared.pass {

@@ -38,7 +38,7 @@ import Testing
         ),
         (
             "relay source=udp://239.1.1.1:5004 to=rtp://239.1.1.2:5004 streams=p:2 transcode=all",
-            "multicast-receive reorder program* transcode packetize pace udp-send"
+            "multicast-receive reorder program* transcode packetize smooth pace udp-send"
         ),
         (
             "relay source=freshet://192.0.2.1/a to=rtp://239.1.1.2:5004 streams=p:2",

@@ -39,16 +39,28 @@ import Testing
         (
             "\(group), transcode: 'all', to: 'udp://127.0.0.1:6000'",
             "multicast-receive jitter depacketize transcode packetize pace depacketize "
-                + "tee [channel-serve] [packetize health udp-send]"
+                + "tee [channel-serve] [depacketize packetize smooth health pace udp-send]"
         ),
         ("\(tree), standby: true", "tree-receive reorder depacketize health channel-serve"),
         (
             "source: ['a.ts', 'b.mp4'], loop: true",
-            "demux transcode packetize health pace depacketize channel-serve"
+            "demux transcode packetize smooth health pace depacketize channel-serve"
         ),
         (
             "source: 'a.ts', to: 'rtp://127.0.0.1:6000', http: false",
-            "demux transcode packetize health pace udp-send"
+            "demux transcode packetize smooth health pace udp-send"
+        ),
+        (
+            "source: 'rtsp://127.0.0.1/a', tree: true",
+            "demux transcode packetize health pace tee [depacketize channel-serve] [smooth pace tree-send]"
+        ),
+        (
+            "\(group), to: 'udp://127.0.0.1:6000', smoothing: '700ms', http: false",
+            "multicast-receive jitter depacketize depacketize packetize smooth health pace udp-send"
+        ),
+        (
+            "source: 'a.mp4', to: 'udp://127.0.0.1:6000', smoothing: '1s', 'mux-rate': '4M', http: false",
+            "demux transcode packetize smooth depacketize packetize health pace udp-send"
         ),
         (
             "pipeline: 'demux input=a.ts ! packetize ! pace ! depacketize ! channel-serve'",

@@ -34,6 +34,12 @@ func channelStages(_ settings: String) throws -> [PlannedStage] {
         return try commandStages(words[0], pairs.map { ($0[0], $0[1]) })
     }
 
+    /// A window of 0 gives the stages that there were before smoothing.
+    private func withoutSmoothing(_ line: String) -> String {
+        if line.hasPrefix("send ") || line.hasPrefix("relay ") { return line + " smoothing=0" }
+        return line.replacing("channel { source", with: "channel { smoothing: 0, source")
+    }
+
     private func compare(_ stages: [PlannedStage], with released: [PlannedStage]) throws {
         // It passes the stream on unchanged.
         let stages = stages.filter { $0.name != "health" }
@@ -58,7 +64,8 @@ func channelStages(_ settings: String) throws -> [PlannedStage] {
     @Test(arguments: entries)
     func `the stages or the refusal are those of the snapshot`(entry: [String]) throws {
         guard entry[1].hasPrefix("refused: ") else {
-            return try compare(try stages(of: entry[0]), with: try Pipeline(text: entry[1]).stages)
+            return try compare(
+                try stages(of: withoutSmoothing(entry[0])), with: try Pipeline(text: entry[1]).stages)
         }
         let error = #expect(throws: PipelineError.self) { try stages(of: entry[0]) }
         #expect("refused: " + (error?.message ?? "") == entry[1])

@@ -1,0 +1,41 @@
+import FreshetCore
+import FreshetWire
+
+/// The packets that keep their time while the video is smoothed: audio, subtitles and data.
+struct TimedPacketQueue: ~Copyable {
+    /// How many packets have been removed.
+    private(set) var removedCount = 0
+    private var times = FixedRing<Int64>(capacity: 16_384)
+    private var packets = ByteFIFO()
+
+    var count: Int { times.count }
+    var freeCount: Int { times.freeCount }
+    var byteCount: Int { packets.count }
+    /// How many packets have been added.
+    var addedCount: Int { removedCount + count }
+
+    /// Adds a packet that is to be sent at `time`, or behind the one before it.
+    mutating func append(_ bytes: RawSpan, at time: Int64) {
+        times.append(times.isEmpty ? time : max(time, times[count - 1]))
+        packets.append(bytes)
+    }
+
+    /// How many packets are to be sent before `time`.
+    func count(before time: Int64) -> Int { (0..<count).first { times[$0] >= time } ?? count }
+
+    /// True when the next packet has a PCR of `pid`.
+    func hasReference(pid: UInt16) -> Bool {
+        guard count > 0, let next = packets.withFirst(TSPacket.byteCount, { TSPacket(parsing: $0) }) else {
+            return false
+        }
+        return next.pid == pid && next.flags.contains(.hasClockReference)
+    }
+
+    /// Appends the next packet to `datagram`.
+    mutating func give(into datagram: inout Packet) {
+        packets.withFirst(TSPacket.byteCount) { datagram.append($0) }
+        packets.removeFirst(TSPacket.byteCount)
+        _ = times.popFirst()
+        removedCount += 1
+    }
+}
