@@ -9,7 +9,8 @@ package struct LatencyAdvice {
     private struct Period {
         var start: Instant
         var counters: Counters
-        /// The most packets that were lost or recovered between two samples.
+        /// The packets that were lost or recovered up to the last sample, and the most in two samples, which a burst may span.
+        var lastLoss = 0
         var largestLoss = 0
     }
 
@@ -35,7 +36,7 @@ package struct LatencyAdvice {
         var current = period ?? Period(start: last.time, counters: last.counters)
         let missing =
             counters[.lost] + counters[.recovered] - last.counters[.lost] - last.counters[.recovered]
-        current.largestLoss = max(current.largestLoss, missing)
+        current.largestLoss = max(current.largestLoss, exchange(&current.lastLoss, with: missing) + missing)
         period = current
         guard now - current.start >= LatencyAdvice.periodLength else { return nil }
         period = nil

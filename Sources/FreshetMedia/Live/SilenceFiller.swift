@@ -4,11 +4,14 @@ import FreshetCore
 /// Fills the pauses of an audio track with silent frames while the video goes on. Times are in microseconds.
 ///
 /// Audio may come in bursts. It counts as paused when the video has played without it for a second, or for longer than
-/// between recent bursts.
+/// between recent bursts. A smoothed stream's video runs ahead of its audio by a time that varies, so the silence stays
+/// behind the video by as much as it may have gained.
 struct SilenceFiller {
     private static let leastTimeout: Int64 = 1_000_000
     /// A shorter gap is loss, and no pause.
     private static let shortestPause: Int64 = 250_000
+    /// How far video is ahead of its audio at most.
+    private static let leads: (unsmoothed: Int64, smoothed: Int64) = (80_000, 850_000)
     /// The number of the audio track, which follows the video.
     private static let trackNumber = 1
 
@@ -21,6 +24,9 @@ struct SilenceFiller {
     /// How much video has played since that audio, and at most between two frames of audio without a pause.
     private var sinceAudio: Int64 = 0
     private var burstInterval = RecentMaximum()
+    /// How far the video was ahead at the last audio, and the most that it has been lately.
+    private var lead: Int64 = 0
+    private var longestRecentLead = RecentMaximum()
 
     init(_ track: MediaTrack) { self.track = track }
 
@@ -33,7 +39,9 @@ struct SilenceFiller {
             advanceVideo(to: frame.time)
             let margin = burstInterval.value * 3 / 2
             let isPaused = sinceAudio > max(margin, SilenceFiller.leastTimeout)
-            return try (isPaused ? fill(sinceAudio - margin - 100_000) : []) + [frame.sample]
+            return try (isPaused ? fill(sinceAudio - max(margin, possibleGain) - 100_000) : []) + [
+                frame.sample
+            ]
         }
         if audioEnd == nil, let zeroed = SilentFrame.make(zeroing: frame) { silence = zeroed }
         let gap = frame.time - (audioEnd ?? frame.time)
@@ -50,9 +58,17 @@ struct SilenceFiller {
             && gap <= max(sinceAudio, duration(of: silentCount)) + SilenceFiller.leastTimeout
         let silent = isPause ? try fill(gap) : []
         audioEnd = frame.time + frame.span
+        lead = (lastVideo ?? frame.time) - frame.time
+        if lead < SilenceFiller.leastTimeout { longestRecentLead.add(lead, at: frame.time) }
         silentCount = 0
         sinceAudio = 0
         return silent + [frame.sample]
+    }
+
+    /// By how much the video may be further ahead than at the last audio. Unless it is smoothed, it hardly leads at all.
+    private var possibleGain: Int64 {
+        longestRecentLead.value > SilenceFiller.leads.unsmoothed
+            ? max(0, SilenceFiller.leads.smoothed - max(0, lead)) : 0
     }
 
     private mutating func advanceVideo(to time: Int64) {

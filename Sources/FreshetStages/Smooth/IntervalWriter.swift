@@ -39,7 +39,7 @@ struct IntervalWriter {
     mutating func hasPacket(in buffer: inout SmoothingBuffer) -> Bool {
         if current != nil { return true }
         while !buffer.boundaries.isEmpty, buffer.boundaries[0].videoCount == buffer.video.removedCount {
-            guard buffer.boundaries[0].otherCount == buffer.others.removedCount,
+            guard buffer.boundaries[0].precedingCount <= buffer.others.removedCount,
                 let boundary = buffer.boundaries.popFirst()
             else { return false }
             clock = boundary.clock
@@ -117,7 +117,8 @@ struct IntervalWriter {
         }
         // Audio is spread evenly, since a decoder's transport buffer holds only a few of its packets.
         let isVideoBehind =
-            (2 * done.video + 1) * interval.otherCount <= (2 * done.other + 1) * interval.videoCount
+            done.other >= interval.overdueCount
+            && (2 * done.video + 1) * interval.otherCount <= (2 * done.other + 1) * interval.videoCount
         if done.all == 0 ? interval.carrier == .video : isVideoBehind && done.video < interval.videoCount {
             buffer.video.give(into: &datagram, at: now)
             done.video += 1

@@ -16,6 +16,8 @@ struct PCRInterval {
     var videoCount = 0
     var otherCount = 0
     var tableCount = 0
+    /// The other packets whose time has passed, which go first.
+    var overdueCount = 0
 
     /// The time over which the rate of the other packets is averaged.
     private static let otherRateSpan = 500 * SmoothingLimits.millisecond
@@ -53,12 +55,13 @@ struct PCRInterval {
         let videoLimit = buffer.video.schedule.packetCount(
             ofFirst: boundary.videoCount - buffer.video.removedCount)
         let otherLimit = boundary.otherCount - buffer.others.removedCount
+        let precedingCount = max(0, boundary.precedingCount - buffer.others.removedCount)
         if dueCount > videoLimit || otherCount > otherLimit {
             videoCount = videoLimit
-            otherCount = otherLimit
+            otherCount = max(precedingCount, min(otherCount, otherLimit))
         } else if videoCount >= videoLimit, releasedCount > videoLimit {
             // The end of the old audio goes early, so that the first keyframe of the new video can too.
-            otherCount = min(otherLimit, otherCount + max(1, videoCount - videoLimit))
+            otherCount = max(otherCount, min(precedingCount, otherCount + max(1, videoCount - videoLimit)))
             videoCount = videoLimit
         }
     }

@@ -11,11 +11,16 @@ struct ProgramState {
     }
 
     /// What a packet changes.
-    enum Change {
-        /// The PMT lists other tracks, or another PCR PID.
-        case tracks
+    enum Change: Equatable {
+        /// The PMT lists other tracks, or another PCR PID. The PIDs that have `ended` carry something else from now on.
+        case tracks(ended: [UInt16])
         /// The PCR jumps.
         case clock
+    }
+
+    private struct Track: Equatable {
+        var pid: UInt16
+        var streamType: UInt8
     }
 
     /// A PCR that is further than this from its media time has jumped, even if its datagram is not marked.
@@ -29,8 +34,9 @@ struct ProgramState {
     private(set) var reader = ProgramReader()
     private var clockPID = TSPacket.nullPID
     private var offset: Int64?
-    /// A hash of the types and PIDs in the PMT.
-    private var trackList: UInt64 = 0
+    /// The tracks of the last PMT, and space for those of the next.
+    private var tracks: [Track] = []
+    private var listed: [Track] = []
 
     /// `nil` until a PMT and a PCR have come.
     var clock: Clock? { offset.map { Clock(pid: clockPID, offset: $0) } }
@@ -92,18 +98,26 @@ struct ProgramState {
                 hasSeveralPrograms = count > 1
             }
         }
-        var found = (video: videoPID, clock: clockPID, list: trackList)
+        var found: (video: UInt16, clock: UInt16)?
+        var next = exchange(&listed, with: [])
+        defer { listed = next }
+        let formerClock = clockPID
         reader.take(packet, bytes: bytes) { map in
-            found = (TSPacket.nullPID, map.clockPID ?? TSPacket.nullPID, UInt64(map.clockPID ?? 0))
+            var video: UInt16?
+            next.removeAll(keepingCapacity: true)
             var streams = map.streams
             while let stream = streams.next() {
-                if stream.isVideo, found.video == TSPacket.nullPID { found.video = stream.pid }
-                found.list =
-                    found.list &* 0x1_0000_01B3 &+ (UInt64(stream.streamType) << 16 | UInt64(stream.pid))
+                if stream.isVideo, video == nil { video = stream.pid }
+                next.append(Track(pid: stream.pid, streamType: stream.streamType))
             }
+            found = (video ?? TSPacket.nullPID, map.clockPID ?? formerClock)
         }
+        guard let found, next != tracks || found.clock != clockPID else { return nil }
         videoPID = found.video
-        if found.clock != TSPacket.nullPID { clockPID = found.clock }
-        return exchange(&trackList, with: found.list) == found.list ? nil : .tracks
+        clockPID = found.clock
+        swap(&tracks, &next)
+        // Packets of the former PCR PID may have PCRs, which would not be restamped any more.
+        let ended = next.filter { !tracks.contains($0) }.map(\.pid)
+        return .tracks(ended: ended + (formerClock == clockPID ? [] : [formerClock]))
     }
 }

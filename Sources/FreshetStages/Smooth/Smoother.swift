@@ -14,7 +14,7 @@ struct Smoother: ~Copyable {
     private static let pauseLimit = Nanoseconds.milliseconds(80)
     /// After so long a pause, a datagram that is not full is given, and then all that is held.
     private static let flushLimit = Nanoseconds.milliseconds(250)
-    private static let idleLimit = Nanoseconds.seconds(1)
+    private static let idleLimit = Nanoseconds.seconds(2)
     /// A live stream's PCRs that follow each other more closely share an interval.
     private static let shortestInterval = 5 * SmoothingLimits.millisecond
 
@@ -74,8 +74,10 @@ struct Smoother: ~Copyable {
     private var intervalDeadline: Instant? {
         guard let time = writer?.time, let departure = writer?.departure, !buffer.isEmpty else { return nil }
         let hasVideo = buffer.video.schedule.packetCount(ofFirst: 2) > 0
-        // Audio that waits out the delay of a live stream must not take the clock beyond frames that are still to come.
-        guard hasVideo || !isLive && time < buffer.end else { return lastInput + Smoother.idleLimit }
+        // The clock must not pass frames that are still to come. So it stops at the input's end if there is audio, and a live
+        // stream keeps its delay unless video waits.
+        let mayAdvance = time < buffer.end ? hasVideo || !isLive : hasVideo && buffer.firstAudioTime == nil
+        guard mayAdvance else { return lastInput + Smoother.idleLimit }
         let sent = MediaTime(ticks: departure).since(MediaTime(ticks: progress.departure))
         return progress.instant + Smoother.pauseLimit + sent
     }
@@ -174,10 +176,12 @@ struct Smoother: ~Copyable {
             interval.followShortestPath(in: buffer, phase: datagrams.count, size: datagrams.size)
         }
         // The video of a live stream has gone already, so there the last audio goes a little early instead.
-        if isFinished, isLive, buffer.boundaries.isEmpty, buffer.end - interval.end <= SmoothingLimits.margin
+        if isFinished, isLive, delay >= SmoothingLimits.longestFrame, buffer.boundaries.isEmpty,
+            buffer.end - interval.end <= SmoothingLimits.margin
         {
             interval.otherCount = buffer.others.count
         }
+        interval.overdueCount = min(interval.otherCount, buffer.others.count(before: interval.start))
         writer?.begin(interval)
     }
 

@@ -4,11 +4,13 @@ import FreshetWire
 /// Holds the TS packets that wait to be smoothed, each with the times between which it may be sent. Times are media times,
 /// in ticks of 27 MHz. Null packets, and packets with nothing but a PCR, are removed.
 struct SmoothingBuffer: ~Copyable {
-    /// A change of the tracks or of the clock. Both queues must reach it before either goes on.
+    /// A change of the tracks or of the clock, at its place in the video's queue.
     struct Boundary {
         /// The `addedCount` of each queue at the change.
         var videoCount: Int
         var otherCount: Int
+        /// The other packets that must be sent before it: those up to the last one of a track that ends there.
+        var precedingCount: Int
         /// The clock behind it.
         var clock: ProgramState.Clock
         var isJump: Bool
@@ -42,6 +44,8 @@ struct SmoothingBuffer: ~Copyable {
     private var lastTimed: Int64
     /// What is added to the times of the other packets.
     private var audioShift: Int64 = 0
+    /// For each PID, the `addedCount` of ``others`` after its last packet.
+    private var lastCounts = [Int](repeating: 0, count: 8192)
     private var scratch = [UInt8](repeating: 0, count: TSPacket.byteCount)
 
     /// A buffer for the stream that goes on at `start`.
@@ -78,10 +82,14 @@ struct SmoothingBuffer: ~Copyable {
         if reference != nil { lastReference = end }
         if let change, let clock = program.clock {
             video.close()
-            boundaries.append(
-                Boundary(
-                    videoCount: video.addedCount, otherCount: others.addedCount, clock: clock,
-                    isJump: change == .clock))
+            var boundary = Boundary(
+                videoCount: video.addedCount, otherCount: others.addedCount,
+                precedingCount: others.addedCount,
+                clock: clock, isJump: change == .clock)
+            if case .tracks(let ended) = change {
+                boundary.precedingCount = ended.map { lastCounts[Int($0)] }.max() ?? 0
+            }
+            boundaries.append(boundary)
         }
         let isVideo = packet.pid == program.videoPID
         let hasPayload = packet.flags.contains(.hasPayload)
@@ -115,6 +123,7 @@ struct SmoothingBuffer: ~Copyable {
                 if firstAudioTime == nil, decodingTime != nil { firstAudioTime = end + audioShift }
             }
             others.append(bytes, at: end + audioShift)
+            lastCounts[Int(packet.pid)] = others.addedCount
         }
     }
 

@@ -112,8 +112,9 @@ struct PeersReceiveTests {
             // Each of them takes the stream apart, and writes the frames with the times that it has found.
             var command = peer.command(place, "rtp", output)
             if peer == .gstreamer {
+                let queue = "queue max-size-time=0 max-size-buffers=0"
                 let remuxer =
-                    "tsdemux name=in in. ! queue ! h264parse ! out. in. ! queue ! aacparse ! out. mpegtsmux name=out !"
+                    "tsdemux name=in in. ! \(queue) ! h264parse ! out. in. ! \(queue) ! aacparse ! out. mpegtsmux name=out !"
                 command.insert(
                     contentsOf: remuxer.split(separator: " ").map(String.init), at: command.count - 3)
             }

@@ -129,6 +129,9 @@ class Limits:
     # The smoothing window of a file. A live source has only the limit of a second.
     window: float = math.inf
     is_remuxed: bool = True
+    # MPEG-TS keeps the lead that its video has, and its own PCRs if it has no video.
+    given_lead: float = 0
+    keeps_clock: bool = False
     may_video_be_late: bool = False
     may_audio_be_late: bool = False
 
@@ -143,9 +146,9 @@ def faults(stream, limits):
     if min(steps) <= 0:
         yield f"the PCR does not rise {sum(step <= 0 for step in steps)} times"
         return
-    if max(steps) > CLOCK_INTERVAL + ROUNDING:
+    if max(steps) > CLOCK_INTERVAL + ROUNDING and not limits.keeps_clock:
         yield f"PCRs are up to {1000 * max(steps):.1f} ms apart"
-    video_lead = min(limits.window + MUX_DELAY, VIDEO_LEAD_LIMIT)
+    video_lead = min(max(limits.window + MUX_DELAY, limits.given_lead), VIDEO_LEAD_LIMIT)
     audio_lead = AUDIO_LEAD_LIMIT if limits.is_remuxed else math.inf
     kinds = [("video", video_lead, limits.may_video_be_late), ("audio", audio_lead, limits.may_audio_be_late)]
     for kind, lead_limit, may_be_late in kinds:

@@ -65,7 +65,10 @@ class Checks:
             limits.may_audio_be_late = True
         if not limits.is_remuxed:
             # The audio of MPEG-TS keeps its own lead, also where that is negative.
-            limits.may_audio_be_late = bool(buffer_model.Arrivals(self.given_stream()).delays(is_video=False))
+            given = buffer_model.Arrivals(self.given_stream())
+            limits.may_audio_be_late = bool(given.delays(is_video=False))
+            limits.given_lead = given.longest_lead(is_video=True)
+            limits.keeps_clock = not self.recipe.video
         return limits
 
     def of_group(self):
@@ -83,6 +86,9 @@ class Checks:
         if self.recipe.container in TRANSPORT_STREAMS and self.recipe.sound_lag > 0:
             # The input itself ends with audio alone, without tables or pictures.
             excused += ["pat", "pmt", "pts"]
+        if self.recipe.container in TRANSPORT_STREAMS and self.recipe.late_video:
+            # The input has no PCR before its video, and smoothing begins only then.
+            excused.append("pcrRepetition")
         if errors := [key for key, count in health.items() if count and key not in excused]:
             yield "group", f"it has health errors: {errors}"
 
@@ -103,7 +109,11 @@ class Checks:
         yield from self.compare("RTMP", [self.read("rtmp.flv")], main, **live)
         if self.is_late and self.has_told("serve", "audio begins.*from the next keyframe"):
             live["sound_start"] = self.source.tracks[0].beeps[0][0] + max(0, self.recipe.sound_lag) + self.longest_gop + 1
-        yield from self.compare("HLS", [self.read("hls.ts")], main, has_languages=True, **live)
+        # Smoothing lets the video of MPEG-TS fall behind its audio. Where that video begins late, HLS starts again after the
+        # audio that it has, so the sound before its discontinuity is at other times than the pictures.
+        is_smoothed_stream = self.recipe.container in TRANSPORT_STREAMS and self.recipe.smoothing not in ("", "0")
+        if not (is_smoothed_stream and self.recipe.late_video and self.has_told("serve", "HLS: .*video begins")):
+            yield from self.compare("HLS", [self.read("hls.ts")], main, has_languages=True, **live)
         is_ended = self.is_late and self.has_told("serve", "stream.mp4: .*track begins.*must connect again")
         yield from self.compare("stream.mp4", [self.read("stream.mp4")], main, may_lose_at_restart=is_ended, **live)
         yield from self.of_browser_feed(runs, main, live)
