@@ -272,10 +272,9 @@ final class NodeDriver: NodeRunner {
             context.isReadable = true
             let interval = readInterval(context)
             watchMedia(interval == .zero)
-            readDeadline =
-                now
-                + (interval > .zero
-                    ? interval : isMediaWatched ? NodeDriver.reviewInterval : .milliseconds(1))
+            // A socket that cannot be watched is read as often as possible.
+            let untilReview = isMediaWatched ? NodeDriver.reviewInterval : .milliseconds(1)
+            readDeadline = now + (interval > .zero ? interval : untilReview)
         }
         guard context.isReadable else { return }
         if let count = try? mediaPoller?.wait(until: .zero) {

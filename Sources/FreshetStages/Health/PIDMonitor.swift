@@ -45,6 +45,8 @@ struct PIDMonitor {
     private var (lacksTimestamp, lacksClock) = (false, false)
     /// It was reported as absent, which explains all else that is overdue.
     private var isAbsent = false
+    /// Until its first packet there is no interval between timestamps: a track may begin after the others.
+    private var hasBegun = false
 
     init(pid: UInt16, content: Content, carriesClock: Bool) {
         (self.pid, self.content, self.carriesClock) = (pid, content, carriesClock)
@@ -56,6 +58,7 @@ struct PIDMonitor {
         counts: inout HealthCounts
     ) {
         var sample = sample
+        hasBegun = true
         if isAbsent { endAbsence() }
         switch content {
         case .table, .otherTables: takeSections(packet, payload: payload, counts: &counts)
@@ -139,7 +142,7 @@ struct PIDMonitor {
             counts.add(indicator)
         }
         guard case .frames = content, exemption != .intermittentAudio else { return }
-        if exemption == nil, timestamps.advance(by: step, limit: PIDMonitor.timestampLimit) {
+        if exemption == nil, hasBegun, timestamps.advance(by: step, limit: PIDMonitor.timestampLimit) {
             lacksTimestamp = true
         }
         if presence.advance(by: step, limit: PIDMonitor.packetLimit) {

@@ -76,7 +76,7 @@ struct Smoother: ~Copyable {
         let hasVideo = buffer.video.schedule.packetCount(ofFirst: 2) > 0
         // The clock must not pass frames that are still to come. So it stops at the input's end if there is audio, and a live
         // stream keeps its delay unless video waits.
-        let mayAdvance = time < buffer.end ? hasVideo || !isLive : hasVideo && buffer.firstAudioTime == nil
+        let mayAdvance = time < buffer.end ? hasVideo || !isLive : hasVideo && !buffer.hasAudio
         guard mayAdvance else { return lastInput + Smoother.idleLimit }
         let sent = MediaTime(ticks: departure).since(MediaTime(ticks: progress.departure))
         return progress.instant + Smoother.pauseLimit + sent
@@ -154,11 +154,7 @@ struct Smoother: ~Copyable {
 
     /// How long before the input's first PCR the stream begins: as long as its first frames need at the mean rate.
     private var leadIn: Int64 {
-        // The wait for the first audio counts as a gap between its timestamps, unless it begins too late anyway.
-        let audioWait = max(0, (buffer.firstAudioTime ?? start) - start)
-        let longest = SmoothingLimits.longestFrame - SmoothingLimits.interval
-        let limit = min(
-            window, audioWait > longest + 2 * SmoothingLimits.interval ? longest : longest - audioWait)
+        let limit = min(window, SmoothingLimits.longestFrame - SmoothingLimits.interval)
         let rate = buffer.videoRate.perTick
         let wanted =
             isLive ? live.fixed : buffer.video.schedule.lateness(atRate: rate, from: start, limit: limit)

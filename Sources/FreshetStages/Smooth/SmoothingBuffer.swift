@@ -30,8 +30,8 @@ struct SmoothingBuffer: ~Copyable {
     /// The time of the last packet, and of the last PCR.
     private(set) var end: Int64
     private(set) var lastReference: Int64
-    /// The time of the first packet in ``others`` that has a timestamp.
-    private(set) var firstAudioTime: Int64?
+    /// True once a packet in ``others`` has had a timestamp.
+    private(set) var hasAudio = false
     /// That of the packets in ``video``.
     private(set) var videoRate = MeanRate()
     /// How long the last frame may wait without any delay of the stream's clock.
@@ -119,8 +119,9 @@ struct SmoothingBuffer: ~Copyable {
                 let decodingTime = program.decodingTime(of: packet, bytes: bytes, near: end)
                 let shift = decodingTime.map { $0 - SmoothingLimits.audioLead - end } ?? 0
                 let tolerance = 2 * SmoothingLimits.interval
-                audioShift = (-max(tolerance, advanceLimit)...tolerance).contains(shift) ? shift : 0
-                if firstAudioTime == nil, decodingTime != nil { firstAudioTime = end + audioShift }
+                let isNear = (-SmoothingLimits.longestLead...tolerance).contains(shift)
+                audioShift = isNear ? max(shift, -max(tolerance, advanceLimit)) : 0
+                if decodingTime != nil { hasAudio = true }
             }
             others.append(bytes, at: end + audioShift)
             lastCounts[Int(packet.pid)] = others.addedCount

@@ -19,6 +19,8 @@ struct VideoQueue: ~Copyable {
     }
 
     private static let capacity = 4096
+    /// More tables in a row belong to a pause of the video, and are spread like its frames.
+    private static let tableRunLimit = 4
     private static let payloadByteCount = TSPacket.byteCount - 4
     /// An adaptation field's length and flags, without and with a PCR.
     private static let fieldByteCounts = (flags: 2, reference: 2 + ClockReference.byteCount)
@@ -140,9 +142,10 @@ struct VideoQueue: ~Copyable {
 
     // MARK: Giving
 
-    /// True when the next packet is a table that may be sent before `time`.
+    /// True when the next packet is one of a few tables in front of video that may be sent before `time`.
     func hasTable(before time: Int64) -> Bool {
-        !units.isEmpty && units[0].isTable && schedule.frames[0].earliest < time
+        let next = (0..<min(units.count, VideoQueue.tableRunLimit + 1)).first { !units[$0].isTable } ?? 0
+        return next > 0 && schedule.frames[next].earliest < time
     }
 
     /// Makes space for a PCR in the next packet. False if that is not of `pid`, or cannot be sent before `time`.

@@ -106,7 +106,10 @@ class Checks:
         # A viewer begins with the first picture. The last one that is decoded, which B-frames may be shown after, is
         # left out if it fills its last TS packet, since it cannot be told from a frame that is cut short.
         live = {"start": times[0], "end": times[-2 - self.recipe.b_frames]} if times else {}
-        yield from self.compare("RTMP", [self.read("rtmp.flv")], main, **live)
+        # An audio encoder starts again at a change of the tracks. Smoothed video is ahead, so that may be within a beep.
+        has_change = self.is_late or self.has_told("serve", "push: .*video resumes")
+        cut_count = int(has_change and self.has_told("serve", "push: .*transcoding .*audio"))
+        yield from self.compare("RTMP", [self.read("rtmp.flv")], main, cut_count=cut_count, **live)
         if self.is_late and self.has_told("serve", "audio begins.*from the next keyframe"):
             live["sound_start"] = self.source.tracks[0].beeps[0][0] + max(0, self.recipe.sound_lag) + self.longest_gop + 1
         # Smoothing lets the video of MPEG-TS fall behind its audio. Where that video begins late, HLS starts again after the

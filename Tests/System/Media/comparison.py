@@ -24,6 +24,8 @@ class Expectation:
     may_lose_at_restart: bool = False
     # So many pictures before a part may be missing: the B-frames of an open GOP need the keyframes on both sides.
     open_gop_count: int = 0
+    # So many beeps may be cut within a part.
+    cut_count: int = 0
     may_show_hidden: bool = False
     picture_tolerance: float = PICTURE_TOLERANCE
 
@@ -82,7 +84,7 @@ def differences(parts, source, expected):
             needed = [
                 beep for beep in original.beeps if beep[0] > expected.sound_start and is_needed(beep[0] - 0.05, sum(beep))
             ]
-            yield from sound_differences(beeps, original, needed, cut_count=len(parts) - 1)
+            yield from sound_differences(beeps, original, needed, cut_count=len(parts) - 1 + expected.cut_count)
 
 
 def track_differences(part, source, expected):

@@ -13,6 +13,8 @@ struct MadeVideo {
     var lead: Int64 = 100 * 27_000
     var audioType: UInt8 = 0x0F
     var hasVideo = true
+    /// The video has only its PCRs.
+    var isPaused = false
     var programCount = 1
     /// The next PCR has the discontinuity indicator.
     var isJump = false
@@ -32,7 +34,9 @@ struct MadeVideo {
     mutating func addFrame(_ byteCount: Int, isKeyframe: Bool = false) {
         if isKeyframe || frameCount % 3 == 0 { addTables() }
         let reference = frameCount % referencePeriod == 0 ? time : nil
-        if hasVideo {
+        if isPaused {
+            bytes += ClockReference.packet(pid: 256, ticks: time)
+        } else if hasVideo {
             addPES(pid: 256, byteCount, at: time + lead, reference: reference, isKeyframe: isKeyframe)
         }
         addPES(pid: 257, 300, at: time + lead, reference: hasVideo ? nil : reference, isKeyframe: false)

@@ -190,6 +190,19 @@ private func lecture(seconds: Int = 12, _ adjust: (inout MadeVideo) -> Void = { 
         #expect(smoothed.peak() < 1.8)
     }
 
+    @Test func `the tables of a pause of the video are not sent at once`() throws {
+        var video = MadeVideo()
+        video.add(seconds: 2, keyframe: 300, other: 300)
+        video.isPaused = true
+        video.add(seconds: 3, keyframe: 0, other: 0)
+        video.isPaused = false
+        video.add(seconds: 2, keyframe: 300, other: 300)
+        let smoothed = try Smoothed(video)
+        smoothed.expectWhole()
+        let references = smoothed.decoded.references
+        #expect(zip(references, references.dropFirst()).allSatisfy { $1.index - $0.index <= 14 })
+    }
+
     @Test func `a window of over a second is refused`() {
         #expect(throws: StageError.self) { try Smoothed(lecture(seconds: 1), [("window", "1001ms")]) }
     }
