@@ -8,7 +8,7 @@ struct StageChanges {
     /// The parameters that a stage can change while it runs. Most of them follow from which outputs there are.
     private static let changeable: [String: Set<String>] = [
         "demux": ["reconnect"], "multicast-receive": ["batch", "batch-max"], "packetize": ["immediate"],
-        "smooth": ["tree", "bypass"], "pace": ["smooth"],
+        "smooth": ["tree", "bypass"], "pace": ["smooth", "gentle"],
         "failover": ["backup", "after", "ca-file", "insecure"],
     ]
 

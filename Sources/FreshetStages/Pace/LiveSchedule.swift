@@ -27,7 +27,11 @@ package struct LiveSchedule: Sendable {
     /// The longest pause within a backlog, and how much of a backlog leaves in one burst.
     private static let burstLimit = Nanoseconds.milliseconds(5)
 
+    /// A smoothed stream makes up a backlog of up to this by being an eighth faster, so that it gets no bursts again.
+    private static let gentleLimit = Nanoseconds.milliseconds(1500)
+
     var isSmooth: Bool
+    var isGentle = false
     /// Lateness above this is a stall. No packet waits longer either, unless the source comes in bursts.
     private let jitterLimit: Nanoseconds
     private let window: Nanoseconds
@@ -99,6 +103,10 @@ package struct LiveSchedule: Sendable {
         let isImmediate = !isSmooth && delivery == .realTime
         let planned = isImmediate ? Instant.zero : scheduled(time)
         guard let lastDeparted else { return planned }
+        if isGentle, !isImmediate, lastArrived.since(time) <= LiveSchedule.gentleLimit {
+            let step = min(time.since(lastDeparted.time), LiveSchedule.gapStep)
+            return max(planned, lastDeparted.instant + step * 8 / 9)
+        }
         // A backlog goes out at four times its speed, and faster where it is long.
         let factor = isImmediate ? 16 : max(4, lastArrived.since(time).count / 1_000_000_000)
         let pause = min(time.since(lastDeparted.time) / factor, LiveSchedule.burstLimit)

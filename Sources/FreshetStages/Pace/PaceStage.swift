@@ -43,6 +43,10 @@ public struct PaceStage: Stage, ~Copyable {
                     "jitter", .duration, default: "500ms",
                     "how late a live source's packets may come without that being a stall"),
                 StageParameter(
+                    "gentle", .flag, default: "false",
+                    "a live stream that Freshet has muxed or smoothed makes up a short backlog slowly, without a burst"
+                ),
+                StageParameter(
                     "second", .flag, default: "false",
                     "follows a pace stage with smooth=false: reports no stalls, and passes what that one has spaced"
                 ),
@@ -61,6 +65,7 @@ public struct PaceStage: Stage, ~Copyable {
     private var delivery = Delivery.stored
     private let isOff: Bool
     private var isSecond = false
+    private var isGentle = false
     /// Whether the schedule keeps in step with the source now.
     private var follows: Bool
     /// Whether that is found out from how packets come, as long as any do.
@@ -118,6 +123,7 @@ public struct PaceStage: Stage, ~Copyable {
             findsOut: arguments.text("follow") == "auto", batch: arguments.duration("batch") ?? .zero,
             hold: arguments.integer("hold") ?? 512)
         isSecond = arguments.flag("second")
+        isGentle = arguments.flag("gentle")
         let isPlain =
             configuration.speedPartsPerMillion == 1_000_000 && configuration.delay == .zero
             && configuration.lead == .zero
@@ -142,7 +148,10 @@ public struct PaceStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        if let changed = context.changedArguments.take() { live?.isSmooth = changed.flag("smooth") }
+        if let changed = context.changedArguments.take() {
+            live?.isSmooth = changed.flag("smooth")
+            isGentle = changed.flag("gentle")
+        }
         while isSecond, held.isEmpty, !input.isEmpty, PaceStage.isSpaced(input[0].info) {
             guard !output.isFull, let packet = input.popFirst() else { return }
             output.append(packet)
@@ -227,6 +236,7 @@ public struct PaceStage: Stage, ~Copyable {
         if delivery == .stored {
             return pacer.arrived(info.mediaTime, now: now, isBlocked: isBlocked || isDry)
         }
+        live?.isGentle = isGentle && info.isRemuxed
         let isHeldBack = isBlocked || isDry || !follows
         if let correction = live?.arrived(info.mediaTime, by: delivery, now: now, isBlocked: isHeldBack) {
             if !isSecond { notices.note(correction, context: &context) }

@@ -45,6 +45,9 @@ struct SmoothStage: Stage, ~Copyable {
         guard window ?? .zero <= .seconds(1) else {
             throw .usage("smoothing must be 1s or less, since decoders buffer no more than that")
         }
+        if let window, window > .zero, window < .milliseconds(10) {
+            throw .usage("smoothing must be 0, or 10ms or more; a number without a unit is in milliseconds")
+        }
         rule = SmoothingRule(window: window, delay: arguments.duration("delay"))
         setOutputs(arguments)
     }

@@ -12,6 +12,8 @@ import FreshetWire
 struct Smoother: ~Copyable {
     /// The input may pause for so long before the intervals go on without it.
     private static let pauseLimit = Nanoseconds.milliseconds(80)
+    /// The audio that a live stream's delay holds waits longer, since a keyframe that is slow to come needs that delay.
+    private static let livePauseLimit = Nanoseconds.milliseconds(300)
     /// After so long a pause, a datagram that is not full is given, and then all that is held.
     private static let flushLimit = Nanoseconds.milliseconds(250)
     private static let idleLimit = Nanoseconds.seconds(2)
@@ -74,12 +76,10 @@ struct Smoother: ~Copyable {
     private var intervalDeadline: Instant? {
         guard let time = writer?.time, let departure = writer?.departure, !buffer.isEmpty else { return nil }
         let hasVideo = buffer.video.schedule.packetCount(ofFirst: 2) > 0
-        // The clock must not pass frames that are still to come. So it stops at the input's end if there is audio, and a live
-        // stream keeps its delay unless video waits.
-        let mayAdvance = time < buffer.end ? hasVideo || !isLive : hasVideo && !buffer.hasAudio
-        guard mayAdvance else { return lastInput + Smoother.idleLimit }
+        // The clock must not pass audio that is still to come.
+        guard time < buffer.end || hasVideo && !buffer.hasAudio else { return lastInput + Smoother.idleLimit }
         let sent = MediaTime(ticks: departure).since(MediaTime(ticks: progress.departure))
-        return progress.instant + Smoother.pauseLimit + sent
+        return progress.instant + (isLive && !hasVideo ? Smoother.livePauseLimit : Smoother.pauseLimit) + sent
     }
 
     /// Takes what it needs of `input`, and gives what is planned. If the input `isFinal`, returns true once all is given.

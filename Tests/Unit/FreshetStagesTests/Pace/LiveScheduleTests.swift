@@ -1,6 +1,7 @@
 import FreshetCore
-import FreshetStages
 import Testing
+
+@testable import FreshetStages
 
 @Suite struct LiveScheduleTests {
     /// A source and a queue of 512 packets in virtual time. Times are in seconds.
@@ -49,6 +50,23 @@ import Testing
 
     /// A frame's four packets arrive together.
     private static func framed(_ time: Double) -> Double { ((time + 0.001) / 0.04).rounded(.up) * 0.04 }
+
+    @Test(arguments: [false, true])
+    func `a gentle schedule makes up a backlog at nine eighths of the stream's speed`(isGentle: Bool) {
+        var schedule = LiveSchedule()
+        schedule.isGentle = isGentle
+        let times = (0..<100).map { MediaTime(ticks: 0).advanced(by: .milliseconds(9 * $0)) }
+        for time in times {
+            _ = schedule.arrived(time, by: .realTime, now: .zero + .seconds(1), isBlocked: false)
+        }
+        var now = Instant.zero + .seconds(1)
+        let departures = times.map { time in
+            now = max(now, schedule.departure(of: time, by: .realTime))
+            schedule.departed(time, by: .realTime, now: now)
+            return now
+        }
+        #expect(departures[11] - departures[10] == .microseconds(isGentle ? 8000 : 2250))
+    }
 
     @Test func `the packets of a frame are spread, unless bursts do no harm`() {
         let smooth = Run(.realTime, seconds: 20) { ($0, Self.framed($0)) }

@@ -16,7 +16,7 @@ private struct Smoothed {
     init(
         _ video: MadeVideo, _ arguments: [(String, String)] = [], delivery: Delivery = .stored,
         isLive: Bool? = nil,
-        isRemuxed: Bool = true, batch: Int = 64
+        isRemuxed: Bool = true, pause: Nanoseconds = .zero, batch: Int = 64
     ) throws {
         input = Decoded(video.bytes)
         var configuration = TSPacketizer.Configuration()
@@ -50,6 +50,7 @@ private struct Smoothed {
                 packet.info.isRemuxed = isRemuxed
             }
         }
+        try bench.run(to: bench.context.now + pause)
         try bench.finish()
         output = given
         decoded = Decoded(given.bytes)
@@ -203,8 +204,9 @@ private func lecture(seconds: Int = 12, _ adjust: (inout MadeVideo) -> Void = { 
         #expect(zip(references, references.dropFirst()).allSatisfy { $1.index - $0.index <= 14 })
     }
 
-    @Test func `a window of over a second is refused`() {
-        #expect(throws: StageError.self) { try Smoothed(lecture(seconds: 1), [("window", "1001ms")]) }
+    @Test(arguments: ["1001ms", "0.7"])
+    func `a window of over a second is refused, and so is one that lacks its unit`(window: String) {
+        #expect(throws: StageError.self) { try Smoothed(lecture(seconds: 1), [("window", window)]) }
     }
 
     @Test func `a lost packet stays a continuity error`() throws {
@@ -273,6 +275,12 @@ private func lecture(seconds: Int = 12, _ adjust: (inout MadeVideo) -> Void = { 
         smoothed.expectValid(lead: 600)
         let longest = smoothed.delays.max() ?? 0
         #expect((200...450).contains(longest) && (30...45).contains(longest - (smoothed.delays.last ?? 0)))
+    }
+
+    @Test func `the audio that the delay holds is played out when a live source pauses`() throws {
+        let smoothed = try Smoothed(lecture(), [("tree", "true")], delivery: .realTime, pause: .seconds(5))
+        smoothed.expectWhole()
+        #expect(smoothed.lateness < 500)
     }
 
     @Test func `a fixed delay holds from the first PCR`() throws {
