@@ -17,7 +17,7 @@ package struct LatencyAdvice {
     private static let periodLength = Nanoseconds.seconds(4)
     private static let roundTripCount = 5
     /// The spare capacity is taken as this part of the stream's rate.
-    private static let spareDivisor = 2
+    private static let spareDivisor = 3
     /// Senders keep packets for a second unless told otherwise, and a tree for four.
     private static let historyMilliseconds = (usual: 1000, tree: 4000)
 

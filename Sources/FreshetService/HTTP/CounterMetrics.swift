@@ -57,7 +57,7 @@ enum CounterMetrics {
             name: "received_rendition_lines",
             help: "The height of the rendition that a member takes; -1 for the source, 0 without any."),
         "peakBitRate": Family(
-            name: "peak_bits_per_second",
+            name: "peak_bytes_per_second",
             help: "The highest rate over 100 ms in the last 5 to 10 s, as it is received or else sent by UDP."
         ),
         "repairBytesOut": Family(name: "repairs_out_bytes_total", help: "Bytes of retransmissions sent."),
@@ -100,7 +100,9 @@ enum CounterMetrics {
         for counter in RunTotals.listed { counters.append(("\(counter)", false, { $0[counter] })) }
         for counter in DetailCounter.allCases where ![.highestBitRate, .repairMilliseconds].contains(counter)
         {
-            counters.append(("\(counter)", counter.isGauge, { $0[counter] }))
+            // Prometheus counts in bytes.
+            let divisor = counter == .peakBitRate ? 8 : 1
+            counters.append(("\(counter)", counter.isGauge, { $0[counter] / divisor }))
         }
         var families = labelled.map(\.family)
         for (key, isGauge, read) in counters {

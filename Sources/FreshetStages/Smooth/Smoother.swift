@@ -77,7 +77,8 @@ struct Smoother: ~Copyable {
         guard let time = writer?.time, let departure = writer?.departure, !buffer.isEmpty else { return nil }
         let hasVideo = buffer.video.schedule.packetCount(ofFirst: 2) > 0
         // The clock must not pass audio that is still to come.
-        guard time < buffer.end || hasVideo && !buffer.hasAudio else { return lastInput + Smoother.idleLimit }
+        let isKnown = time < buffer.end || time <= buffer.others.lastTime ?? .min
+        guard isKnown || hasVideo && !buffer.hasAudio else { return lastInput + Smoother.idleLimit }
         let sent = MediaTime(ticks: departure).since(MediaTime(ticks: progress.departure))
         return progress.instant + (isLive && !hasVideo ? Smoother.livePauseLimit : Smoother.pauseLimit) + sent
     }

@@ -11,12 +11,14 @@ struct TimedPacketQueue: ~Copyable {
     var count: Int { times.count }
     var freeCount: Int { times.freeCount }
     var byteCount: Int { packets.count }
+    /// The time of the last packet.
+    var lastTime: Int64? { times.isEmpty ? nil : times[count - 1] }
     /// How many packets have been added.
     var addedCount: Int { removedCount + count }
 
     /// Adds a packet that is to be sent at `time`, or behind the one before it.
     mutating func append(_ bytes: RawSpan, at time: Int64) {
-        times.append(times.isEmpty ? time : max(time, times[count - 1]))
+        times.append(max(time, lastTime ?? time))
         packets.append(bytes)
     }
 

@@ -34,7 +34,7 @@ struct ChannelPartTests {
                 ["record": ""], ["record": "'$dir/rec/%05d.ts'"], ["duration": "900"], ["segment": "600"],
                 ["index": "'$dir/index.csv'"], ["keep": "'1h'"], ["keep-size": "'1GB'"],
                 ["ttl": "2"], ["sdp": "'$dir/a.sdp'"], ["fec": "'rlc:10%'"], ["history": "2000"],
-                ["mux-rate": "'600k'"], ["ts-packets": "5"],
+                ["mux-rate": "'600k'"], ["ts-packets": "5"], ["smoothing": "300"], ["smoothing": ""],
                 ["sign": "'$key'", "sdp": "", "mux-rate": ""], ["on-demand": "true"],
             ],
             [
