@@ -9,7 +9,7 @@ package struct LatencyAdvice {
     private struct Period {
         var start: Instant
         var counters: Counters
-        /// The packets that were lost or recovered up to the last sample, and the most in two samples, which a burst may span.
+        /// The packets that were lost or recovered up to the last sample, and the most in two: a burst may span two.
         var lastLoss = 0
         var largestLoss = 0
     }

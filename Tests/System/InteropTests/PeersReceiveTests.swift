@@ -114,7 +114,8 @@ struct PeersReceiveTests {
             if peer == .gstreamer {
                 let queue = "queue max-size-time=0 max-size-buffers=0"
                 let remuxer =
-                    "tsdemux name=in in. ! \(queue) ! h264parse ! out. in. ! \(queue) ! aacparse ! out. mpegtsmux name=out !"
+                    "tsdemux name=in in. ! \(queue) ! h264parse ! out. in. ! \(queue) ! aacparse ! out. "
+                    + "mpegtsmux name=out !"
                 command.insert(
                     contentsOf: remuxer.split(separator: " ").map(String.init), at: command.count - 3)
             }

@@ -112,8 +112,8 @@ class Checks:
         yield from self.compare("RTMP", [self.read("rtmp.flv")], main, cut_count=cut_count, **live)
         if self.is_late and self.has_told("serve", "audio begins.*from the next keyframe"):
             live["sound_start"] = self.source.tracks[0].beeps[0][0] + max(0, self.recipe.sound_lag) + self.longest_gop + 1
-        # Smoothing lets the video of MPEG-TS fall behind its audio. Where that video begins late, HLS starts again after the
-        # audio that it has, so the sound before its discontinuity is at other times than the pictures.
+        # Smoothing lets the video of MPEG-TS fall behind its audio. Where that video begins late, HLS starts again after
+        # the audio that it has, so the sound before its discontinuity is at other times than the pictures.
         is_smoothed_stream = self.recipe.container in TRANSPORT_STREAMS and self.recipe.smoothing not in ("", "0")
         if not (is_smoothed_stream and self.recipe.late_video and self.has_told("serve", "HLS: .*video begins")):
             yield from self.compare("HLS", [self.read("hls.ts")], main, has_languages=True, **live)
