@@ -10,7 +10,7 @@ from harness.media import PACKET_SIZE
 
 TICKS = 90_000
 TIMESTAMP_RANGE = 1 << 33
-# How early audio and tables may be in the optimum. A path of finite slope needs some room.
+# How early audio and tables may be in the optimum. A path of finite slope needs some slack.
 OTHER_LEAD = 0.001
 JOIN_COUNT = 1000
 

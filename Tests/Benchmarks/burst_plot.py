@@ -6,7 +6,7 @@ from html import escape
 WIDTH = 720
 LEFT = 44
 RIGHT = 704
-# The heights of a panel's plot, of the room for its title, and of the room for the time axis.
+# The heights of a panel's plot, of its title, and of the time axis.
 PLOT_HEIGHT = 76
 TITLE_HEIGHT = 32
 AXIS_HEIGHT = 40
