@@ -1,7 +1,8 @@
 /// Measures the peak rate of a stream: the most bytes in any 100 ms, to a step of 10 ms.
 package struct PeakMeter: Sendable {
     /// The time over which a peak is measured.
-    package static let span = Nanoseconds.milliseconds(100)
+    private static let span = Nanoseconds.milliseconds(100)
+    private static let spansPerSecond = 10
     private static let step = Nanoseconds.milliseconds(10)
     /// A recent peak is remembered for one to two of these, which covers the keyframes of ordinary video.
     private static let period = Nanoseconds.seconds(5)
@@ -27,7 +28,7 @@ package struct PeakMeter: Sendable {
     }
 
     private static func bitRate(of byteCount: Int) -> Int {
-        byteCount * 8 * Int(Nanoseconds.seconds(1).count / span.count)
+        byteCount &* 8 &* spansPerSecond
     }
 
     /// Takes a packet of `byteCount` that passes at `now`.

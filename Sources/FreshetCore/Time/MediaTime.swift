@@ -12,6 +12,12 @@ public struct MediaTime: Comparable, Hashable, Sendable {
     /// The time given in ticks of 90 kHz (PTS, DTS, RTP timestamps of MPEG-TS).
     @inlinable public init(ticks90k: Int64) { self.ticks = ticks90k &* 300 }
 
+    /// The time `span` after the stream's zero.
+    package init(_ span: Nanoseconds) { self = MediaTime(ticks: 0).advanced(by: span) }
+
+    /// This time on a clock that began at the stream's zero, for meters that take instants.
+    @inlinable package var asInstant: Instant { .zero + since(MediaTime(ticks: 0)) }
+
     /// Ticks of 27 MHz in one second.
     @inlinable public static var ticksPerSecond: Int64 { 27_000_000 }
 

@@ -3,7 +3,8 @@ package import FreshetCore
 /// Names a latency that would do, when a receiver loses packets that retransmission could have brought in more time.
 ///
 /// A repair needs several round trips, since NACKs and retransmissions get lost too. After a burst it also needs the time
-/// in which the link's spare capacity carries all that the burst has lost.
+/// in which the link's spare capacity carries all that the burst has lost. A receiver cannot know whether its link has
+/// that capacity, so the advice then names smoothing too.
 package struct LatencyAdvice {
     /// What is known since the first loss of a period.
     private struct Period {
@@ -18,6 +19,8 @@ package struct LatencyAdvice {
     private static let roundTripCount = 5
     /// The spare capacity is taken as this part of the stream's rate.
     private static let spareDivisor = 3
+    /// A loss that takes so long to make up is a burst.
+    private static let burstMilliseconds = 500
     /// Senders keep packets for a second unless told otherwise, and a tree for four.
     private static let historyMilliseconds = (usual: 1000, tree: 4000)
 
@@ -64,5 +67,8 @@ package struct LatencyAdvice {
         return
             "a latency of \(latency) ms is too short to retransmit what this link loses; set latency to \(advised)"
             + (needsHistory ? ", and the sender's history too" : "")
+            + (catchUp >= LatencyAdvice.burstMilliseconds
+                ? "; if it still loses bursts, the link is too slow for them, and the sender needs --smoothing"
+                : "")
     }
 }

@@ -67,8 +67,8 @@ struct SilenceFiller {
 
     /// By how much the video may be further ahead than at the last audio. Unless it is smoothed, it hardly leads at all.
     private var possibleGain: Int64 {
-        longestRecentLead.value > SilenceFiller.leads.unsmoothed
-            ? max(0, SilenceFiller.leads.smoothed - max(0, lead)) : 0
+        guard longestRecentLead.value > SilenceFiller.leads.unsmoothed else { return 0 }
+        return max(0, SilenceFiller.leads.smoothed - max(0, lead))
     }
 
     private mutating func advanceVideo(to time: Int64) {

@@ -42,8 +42,7 @@ package struct HealthStage: Stage, ~Copyable {
         let start = min(Int(packet.info.headerByteCount), bytes.byteCount)
         // A file is read ahead in bursts, so there its schedule stands for the arrival.
         let arrival =
-            packet.info.flags.contains(.hasMediaTime)
-            ? .zero + packet.info.mediaTime.since(MediaTime(ticks: 0)) : packet.info.arrival
+            packet.info.flags.contains(.hasMediaTime) ? packet.info.mediaTime.asInstant : packet.info.arrival
         monitor.take(bytes.extracting(start..<bytes.byteCount), arrival: arrival)
         guard damageCount != monitor.counts.damageCount else { return }
         damageCount = monitor.counts.damageCount

@@ -79,11 +79,16 @@ public struct PaceStage: Stage, ~Copyable {
     private var seenRestartCount = 0
     /// Whether the stage behind has taken the first packet.
     private var beginning = Beginning.none
+    /// When a file that Freshet has muxed may begin.
+    private var fillEnd: Instant?
 
     private enum Beginning { case none, offered, taken }
 
     /// How soon it is looked again whether the first packet was taken.
     private static let offerInterval = Nanoseconds.milliseconds(1)
+    /// At the start of a file, the stages before fill their queues on this thread. Packets that were due meanwhile would
+    /// leave in a burst, so the first one waits this long.
+    private static let fillTime = Nanoseconds.milliseconds(30)
     private let inPlace = InPlace()
 
     /// A stage that paces as `configuration` says and lets packets go together that are due within `batch` of now, on
@@ -160,6 +165,9 @@ public struct PaceStage: Stage, ~Copyable {
             if !context.isStopping { try requireTime(of: input[0]) }
             let flags = input[0].info.flags
             delivery = live != nil && flags.contains(.hasSequence) ? flags.delivery : .stored
+            if flags.delivery == .stored, input[0].info.isRemuxed, !isOff {
+                fillEnd = context.now + PaceStage.fillTime
+            }
         }
         if context.isStopping, !isLive { input.removeAll() }
         // What comes when all before it has departed was waited for: its source has a clock of its own.
@@ -247,6 +255,10 @@ public struct PaceStage: Stage, ~Copyable {
         deadline = nil
         // When the user asks to end, what was received goes at once, and what was read ahead never does.
         if context.isStopping, !isLive { held.removeAll() }
+        if beginning == .none, let fillEnd, context.now < fillEnd, !held.isEmpty {
+            deadline = fillEnd
+            return
+        }
         // The schedule's clock is slow by the batch, so the first packet of one leaves that much late, and what leaves
         // with it may be as much ahead of time.
         let clock = context.now - batch

@@ -426,12 +426,7 @@ public struct TSPacketizer: ~Copyable {
         packet.info.epoch = configuration.epoch
         packet.info.rtpTimestamp = timestamp
         packet.info.headerByteCount = UInt16(RTPHeader.fixedByteCount)
-        let number = UInt16(truncatingIfNeeded: sequence)
-        packet.prepend(byteCount: RTPHeader.fixedByteCount) { bytes in
-            RTPHeader.write(
-                marker: flags.contains(.hasMarker), sequenceNumber: number, timestamp: timestamp, ssrc: ssrc,
-                into: &bytes)
-        }
+        packet.prependRTPHeader()
         sequence &+= 1
         return packet
     }

@@ -18,7 +18,7 @@ struct BurstNotice {
     @inline(__always)
     mutating func note(_ datagram: borrowing Packet, context: inout StageContext) {
         if isTold { return }
-        let now = Instant.zero + datagram.info.mediaTime.since(MediaTime(ticks: 0))
+        let now = datagram.info.mediaTime.asInstant
         let count = datagram.byteCount - Int(datagram.info.headerByteCount)
         meter.note(byteCount: count, at: now)
         byteCount &+= count

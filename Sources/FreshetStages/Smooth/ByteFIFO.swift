@@ -14,6 +14,13 @@ struct ByteFIFO {
         unsafe bytes.withUnsafeBytes { unsafe storage.append(contentsOf: $0) }
     }
 
+    /// Appends a TS packet with another continuity counter.
+    mutating func append(packet: RawSpan, counter: UInt8) {
+        append(packet)
+        let control = storage.count - packet.byteCount + 3
+        storage[control] = storage[control] & 0xF0 | counter
+    }
+
     /// Calls `body` with the first `byteCount` bytes.
     func withFirst<Result>(_ byteCount: Int, _ body: (RawSpan) -> Result) -> Result {
         body(RawSpan(_elements: storage.span).extracting(head..<head + byteCount))

@@ -51,13 +51,7 @@ struct SmoothedDatagrams: ~Copyable {
         guard var datagram = open.take() else { return true }
         datagram.info.rtpTimestamp =
             timestampOffset &+ UInt32(truncatingIfNeeded: datagram.info.mediaTime.ticks90k)
-        let info = datagram.info
-        datagram.prepend(byteCount: RTPHeader.fixedByteCount) { bytes in
-            RTPHeader.write(
-                marker: info.flags.contains(.hasMarker),
-                sequenceNumber: UInt16(truncatingIfNeeded: info.extendedSequence),
-                timestamp: info.rtpTimestamp, ssrc: info.ssrc, into: &bytes)
-        }
+        datagram.prependRTPHeader()
         output.append(datagram)
         next.extendedSequence &+= 1
         return true

@@ -46,7 +46,6 @@ struct SmoothingBuffer: ~Copyable {
     private var audioShift: Int64 = 0
     /// For each PID, the `addedCount` of ``others`` after its last packet.
     private var lastCounts = [Int](repeating: 0, count: 8192)
-    private var scratch = [UInt8](repeating: 0, count: TSPacket.byteCount)
 
     /// A buffer for the stream that goes on at `start`.
     init(program: ProgramState, window: Int64, start: Int64) {
@@ -96,23 +95,19 @@ struct SmoothingBuffer: ~Copyable {
         // Freshet's muxers write each frame in one piece, with stuffing only at its end.
         isRemuxed = info.isRemuxed
         if isRemuxed, !isVideo || !hasPayload { video.close() }
-        var stepped = exchange(&scratch, with: [])
-        stepped.removeAll(keepingCapacity: true)
-        unsafe bytes.withUnsafeBytes { unsafe stepped.append(contentsOf: $0) }
-        stepped[3] = stepped[3] & 0xF0 | counters.step(to: packet)
-        if hasPayload || reference == nil { append(packet, bytes: RawSpan(_elements: stepped.span)) }
-        scratch = stepped
+        let step = counters.step(to: packet)
+        if hasPayload || reference == nil { append(packet, bytes: bytes, step: step) }
         if isRemuxed, packet.hasStuffing(bytes) { video.close() }
         return true
     }
 
-    private mutating func append(_ packet: TSPacket, bytes: RawSpan) {
+    private mutating func append(_ packet: TSPacket, bytes: RawSpan, step: UInt8) {
         if program.isTable(packet) {
             videoRate.add(1, at: end)
-            video.appendTable(bytes, earliest: end - window, deadline: end)
+            video.appendTable(bytes, step: step, earliest: end - window, deadline: end)
         } else if packet.pid == program.videoPID {
             if packet.flags.contains(.startsUnit) { videoRate.beginFrame(at: end) }
-            appendVideo(packet, bytes: bytes)
+            appendVideo(packet, bytes: bytes, step: step)
         } else {
             // Between two PCRs the place of a packet says little, so audio with a short lead or none goes by its timestamp.
             if packet.flags.contains(.startsUnit) {
@@ -123,12 +118,12 @@ struct SmoothingBuffer: ~Copyable {
                 audioShift = isNear ? max(shift, -max(tolerance, advanceLimit)) : 0
                 if decodingTime != nil { hasAudio = true }
             }
-            others.append(bytes, at: end + audioShift)
+            others.append(bytes, step: step, at: end + audioShift)
             lastCounts[Int(packet.pid)] = others.addedCount
         }
     }
 
-    private mutating func appendVideo(_ packet: TSPacket, bytes: RawSpan) {
+    private mutating func appendVideo(_ packet: TSPacket, bytes: RawSpan, step: UInt8) {
         let interval = SmoothingLimits.interval
         let decodingTime = program.frameTime ?? end + interval + SmoothingLimits.margin
         // A frame that has come late, or far too early, stays near its place.
@@ -138,7 +133,8 @@ struct SmoothingBuffer: ~Copyable {
         videoEnd = end
         slack = deadline - end
         videoRate.add(1, at: end)
-        video.appendVideo(packet, bytes: bytes, earliest: min(earliest, deadline), deadline: deadline)
+        video.appendVideo(
+            packet, bytes: bytes, step: step, earliest: min(earliest, deadline), deadline: deadline)
     }
 
     /// The stream has ended. Audio must not outlast the video by so much that the video's timestamps seem to be missing.

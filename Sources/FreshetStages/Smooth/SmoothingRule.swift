@@ -42,7 +42,7 @@ struct SmoothingRule {
                 let window = windowTicks(isLive: info.flags.delivery == .realTime)
                 smoother = Smoother(
                     at: info, program: program, clock: clock, isRunning: isRunning, window: window,
-                    fixedDelay: delay.map { min(window, MediaTime(ticks: 0).advanced(by: $0).ticks) },
+                    fixedDelay: delay.map { min(window, MediaTime($0).ticks) },
                     now: context.now)
             } else if let packet = input.popFirst() {
                 if packet.info.flags.contains(.hasClockReference) { isRunning = true }
@@ -56,7 +56,7 @@ struct SmoothingRule {
 
     private func windowTicks(isLive: Bool) -> Int64 {
         let usual = isLive && !isForTree ? SmoothingRule.windows.live : SmoothingRule.windows.usual
-        return MediaTime(ticks: 0).advanced(by: window ?? usual).ticks
+        return MediaTime(window ?? usual).ticks
     }
 
     /// The stream's clock if smoothing begins with `datagram`.

@@ -16,10 +16,10 @@ struct TimedPacketQueue: ~Copyable {
     /// How many packets have been added.
     var addedCount: Int { removedCount + count }
 
-    /// Adds a packet that is to be sent at `time`, or behind the one before it.
-    mutating func append(_ bytes: RawSpan, at time: Int64) {
+    /// Adds a packet that is to be sent at `time`, or behind the one before it. Its continuity counter becomes `step`.
+    mutating func append(_ bytes: RawSpan, step: UInt8, at time: Int64) {
         times.append(max(time, lastTime ?? time))
-        packets.append(bytes)
+        packets.append(packet: bytes, counter: step)
     }
 
     /// How many packets are to be sent before `time`.

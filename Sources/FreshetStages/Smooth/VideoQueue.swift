@@ -4,8 +4,7 @@ import FreshetWire
 /// The packets that smoothing moves: those of the video, and PAT and PMT, which keep their place between its frames.
 ///
 /// Video is held as the bytes of its PES packets and is cut into TS packets again. So a PCR can go into any of them, and
-/// needs no packet of its own. In the packets that it takes and gives, the continuity counter is the step from the last
-/// one.
+/// needs no packet of its own. In the packets that it gives, the continuity counter is the `step` from the last one.
 struct VideoQueue: ~Copyable {
     /// The payload of a PES packet or of a part of one, or else one TS packet that stays as it is.
     private struct Unit {
@@ -51,18 +50,19 @@ struct VideoQueue: ~Copyable {
     // MARK: Taking
 
     /// Adds a packet of the PAT or the PMT.
-    mutating func appendTable(_ bytes: RawSpan, earliest: Int64, deadline: Int64) {
-        packets.append(bytes)
+    mutating func appendTable(_ bytes: RawSpan, step: UInt8, earliest: Int64, deadline: Int64) {
+        packets.append(packet: bytes, counter: step)
         deferred = (deferred.count + 1, earliest, deadline)
         if !isOpen { close() }
     }
 
-    /// Adds a packet of the video, whose continuity counter is a step.
-    mutating func appendVideo(_ packet: TSPacket, bytes: RawSpan, earliest: Int64, deadline: Int64) {
-        let step = bytes.uint8(at: 3) & 0x0F
+    /// Adds a packet of the video.
+    mutating func appendVideo(
+        _ packet: TSPacket, bytes: RawSpan, step: UInt8, earliest: Int64, deadline: Int64
+    ) {
         guard VideoQueue.canBeCut(packet, bytes: bytes) else {
             close()
-            packets.append(bytes)
+            packets.append(packet: bytes, counter: step)
             return append(Unit(pid: packet.pid), earliest: earliest, deadline: deadline)
         }
         // A packet may be sent twice (ISO/IEC 13818-1 §2.4.3.3).

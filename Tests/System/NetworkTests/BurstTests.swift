@@ -84,12 +84,14 @@ struct BurstTests {
     }
 
     /// The log of a site's gateway that has recorded the slides of a publisher, and whether they are whole.
-    private func gateway(protocol name: String, settings: String = "", latency: Int = 300) async throws -> (
-        String, Bool
-    ) {
+    private func gateway(protocol name: String, settings: String = "", latency: Int = 300, percent: Int = 150)
+        async throws -> (
+            String, Bool
+        )
+    {
         let scratch = try Scratch()
         let input = try await TestMedia.generated("slides.flv")
-        let network = try await network(rate: "\(fileSize(input) * 8 / 10 * 3 / 2)", queue: "100ms")
+        let network = try await network(rate: "\(fileSize(input) * 8 / 10 * percent / 100)", queue: "100ms")
         let origin = try await serve(
             "publish: { rtmp: 1935, srt: 8890 }, channels: { show: { source: 'publish', 'publish-key': 'k', tree: true, "
                 + "\(settings) } }", on: "a", of: network, in: scratch)
@@ -123,10 +125,10 @@ struct BurstTests {
 
     @Test("A gateway whose latency is too short for a link names one that does")
     func latency() async throws {
-        let (log, _) = try await gateway(protocol: "rtmp", settings: "smoothing: 0")
+        let (log, _) = try await gateway(protocol: "rtmp", settings: "smoothing: 0", percent: 200)
         let advised = try #require(log.firstMatch(of: /set latency to (\d+)/).flatMap { Int($0.1) }, "\(log)")
         let (second, isWhole) = try await gateway(
-            protocol: "rtmp", settings: "smoothing: 0", latency: advised)
+            protocol: "rtmp", settings: "smoothing: 0", latency: advised, percent: 200)
         timing { #expect(isWhole, "\(second)") }
     }
 

@@ -88,6 +88,29 @@ import Testing
         }
     }
 
+    @Test func `a remuxed file has no burst when the stages before are slow at its start`() throws {
+        var stage = try PaceStage(
+            arguments: StageArguments(descriptor: PaceStage.descriptor, texts: [("hold", "4")]))
+        let pool = PacketPool(slotCount: 64, slotByteCount: 256)
+        var context = StageContext(pool: pool, random: PRNG(seed: 1))
+        var input = PacketBatch(capacity: 16)
+        var output = PacketBatch(capacity: 16)
+        while !input.isFull, let packet = pool.allocate() {
+            packet.info.mediaTime = MediaTime(.milliseconds(Int64(input.count) * 4))
+            packet.info.flags = [.hasMediaTime, .hasSequence]
+            packet.info.isRemuxed = true
+            input.append(packet)
+        }
+        var departures: [Int64] = []
+        // The first turn takes 15 ms.
+        for time in [0] + Array(15..<100) as [Int64] {
+            context.now = .zero + .milliseconds(time)
+            try stage.process(&input, into: &output, context: &context)
+            while output.popFirst() != nil { departures.append(time) }
+        }
+        #expect(zip(departures, departures.dropFirst()).map { $1 - $0 } == Array(repeating: 4, count: 15))
+    }
+
     @Test func aLiveSourceCatchesUpWithItsOwnSchedule() throws {
         let seen = try departures(waiting: .milliseconds(30), follows: true)
         #expect(seen[0] >= 30_000_000 && seen[4] > 30_000_000)
