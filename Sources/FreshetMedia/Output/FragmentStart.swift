@@ -1,6 +1,7 @@
 import CFFmpeg
+import FreshetCore
 
-/// Lets an MP4 in fragments begin although some of its tracks are silent.
+/// Lets an MP4 in fragments begin although some of its tracks are silent, and keeps the times of a track that has paused.
 ///
 /// libavformat writes the header when every track has had a frame, and keeps all frames in memory until then. Where
 /// that takes longer than two seconds, the header is asked for. It describes AC-3 and E-AC-3 by a frame: a silent track
@@ -8,6 +9,8 @@ import CFFmpeg
 struct FragmentStart {
     /// How much may be in memory only, in microseconds.
     private static let patience: Int64 = 2_000_000
+    /// A track that is so far behind may have had a fragment end without its next frame being known.
+    private static let longestLag: Int64 = 500_000
 
     /// The first frame of each stream that is described by one: for the next file of the same streams.
     private(set) var examples: [Sample?]
@@ -19,6 +22,7 @@ struct FragmentStart {
     /// Decoding times of the earliest and the latest frame, in microseconds.
     private var first = Int64.max
     private var latest = Int64.min
+    private var lastTimes: [Int64]
 
     /// For the muxer of `context`, whose streams are known; `examples` are of the file before, or empty.
     init(_ ffmpeg: FFmpeg, _ context: UnsafeMutablePointer<AVFormatContext>, examples: [Sample?]) {
@@ -26,17 +30,22 @@ struct FragmentStart {
         self.context = context
         let count = Int(context.pointee.nb_streams)
         isSilent = Array(repeating: true, count: count)
+        lastTimes = Array(repeating: 0, count: count)
         self.examples = examples.count == count ? examples : Array(repeating: nil, count: count)
     }
 
     /// Looks at a frame that goes to the muxer next.
     mutating func note(_ packet: UnsafeMutablePointer<AVPacket>) {
         let index = Int(packet.pointee.stream_index)
-        guard isOwed || isSilent[index], let stream = context.pointee.streams[index] else { return }
+        guard let stream = context.pointee.streams[index] else { return }
         let time = ffmpeg.calls.av_rescale_q(packet.pointee.dts, stream.pointee.time_base, .microseconds)
         first = min(first, time)
         latest = max(latest, time)
-        guard isSilent[index] else { return }
+        let lag = latest - exchange(&lastTimes[index], with: time)
+        guard isSilent[index] else {
+            if !isOwed, lag > FragmentStart.longestLag { keepNextTimes() }
+            return
+        }
         isSilent[index] = false
         if needsExample(index), examples[index] == nil { examples[index] = Sample(ffmpeg, copying: packet) }
         if isOwed {
@@ -45,8 +54,13 @@ struct FragmentStart {
             // The header does not say when this track begins; its first fragment must. Nor has it an edit list for the
             // track, which the muxer would rely on to take the delay of B-frames off.
             _ = ffmpeg.calls.av_opt_set(context.pointee.priv_data, "use_editlist", "0", 0)
-            _ = ffmpeg.calls.av_opt_set(context.pointee.priv_data, "movflags", "+frag_discont", 0)
+            keepNextTimes()
         }
+    }
+
+    /// Without this, the muxer moves a track's first frame in a fragment to where its last one was expected to end.
+    private func keepNextTimes() {
+        _ = ffmpeg.calls.av_opt_set(context.pointee.priv_data, "movflags", "+frag_discont", 0)
     }
 
     /// True when the header has to be asked for, at the file's end or before.
@@ -69,8 +83,7 @@ struct FragmentStart {
         }
         // The first of these calls writes the header, the second the fragment.
         for _ in 0..<2 where code >= 0 { code = ffmpeg.calls.av_write_frame(context, nil) }
-        // The muxer would move each track's next frame to where its last one was expected to end.
-        _ = ffmpeg.calls.av_opt_set(context.pointee.priv_data, "movflags", "+frag_discont", 0)
+        keepNextTimes()
         return code
     }
 
