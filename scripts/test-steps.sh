@@ -33,7 +33,7 @@ fault_seeds=(232 596 613 697 840 1127 1300 1427 1717 1875 1938)
 # These have frozen pages that return, slow roots in a row, 300 pages without UDP, and probes that collide.
 office_seeds=(109 118 414 785 856)
 # These have rare timing: pauses within a fragment, lagging audio, and changes between two keyframes.
-media_seeds=(251 267 282 444 695 967)
+media_seeds=(101 244 251 267 282 444 695 967)
 
 release_program=$PWD/.build/release/freshet
 test_program=(.build/tests/debug/freshetPackageTests.xctest --testing-library swift-testing)

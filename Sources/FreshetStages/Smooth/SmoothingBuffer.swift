@@ -116,7 +116,10 @@ struct SmoothingBuffer: ~Copyable {
                 let tolerance = 2 * SmoothingLimits.interval
                 let isNear = (-SmoothingLimits.longestLead...tolerance).contains(shift)
                 audioShift = isNear ? max(shift, -max(tolerance, advanceLimit)) : 0
-                if decodingTime != nil { hasAudio = true }
+                if decodingTime != nil {
+                    hasAudio = true
+                    if isNear { others.advance(to: end + audioShift) }
+                }
             }
             others.append(bytes, step: step, at: end + audioShift)
             lastCounts[Int(packet.pid)] = others.addedCount

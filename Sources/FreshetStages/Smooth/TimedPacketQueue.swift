@@ -7,6 +7,8 @@ struct TimedPacketQueue: ~Copyable {
     private(set) var removedCount = 0
     private var times = FixedRing<Int64>(capacity: 16_384)
     private var packets = ByteFIFO()
+    /// The latest time that a packet was added for.
+    private var latestTime = Int64.min
 
     var count: Int { times.count }
     var freeCount: Int { times.freeCount }
@@ -20,6 +22,18 @@ struct TimedPacketQueue: ~Copyable {
     mutating func append(_ bytes: RawSpan, step: UInt8, at time: Int64) {
         times.append(max(time, lastTime ?? time))
         packets.append(packet: bytes, counter: step)
+        latestTime = max(latestTime, time)
+    }
+
+    /// Moves the packets that would hold up one for `time` ahead, by an interval at most. A muxer writes a PES packet of
+    /// several small frames behind later frames of other tracks.
+    mutating func advance(to time: Int64) {
+        guard count > 0 else { return }
+        let limit = max(time, latestTime - SmoothingLimits.interval)
+        for index in (0..<count).reversed() {
+            guard times[index] > limit else { return }
+            times[index] = limit
+        }
     }
 
     /// How many packets are to be sent before `time`.
