@@ -156,7 +156,8 @@ def faults(stream, limits):
             yield f"{len(delays)} PES packets of {kind} are late, by up to {1000 * max(delays):.1f} ms"
         if (lead := arrivals.longest_lead(kind == "video")) > lead_limit + CLOCK_INTERVAL + ROUNDING:
             yield f"{kind} is too early: it leads by {1000 * lead:.0f} ms, and the limit is {1000 * lead_limit:.0f} ms"
-    if limits.is_remuxed and 0 < limits.window < math.inf:
+    # Only video is smoothed.
+    if limits.is_remuxed and 0 < limits.window < math.inf and arrivals.frames(is_video=True):
         yield from burst_faults(arrivals, limits.window)
 
 
