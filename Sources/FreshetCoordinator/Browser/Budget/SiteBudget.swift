@@ -20,6 +20,8 @@ struct SiteBudget {
     private static let fullTime = Nanoseconds.seconds(10)
     /// Until a feed has been on time, at most so much of its stream may wait in queues.
     private static let trialWindow = Nanoseconds.milliseconds(600)
+    /// So much of the load stays after congestion during a large keyframe.
+    private static let keptPercentInBurst = 80
 
     /// What the operator allows.
     var limit: Int?
@@ -111,8 +113,12 @@ struct SiteBudget {
         let established = table.load(atStep: step.count) { $0.hasBeenOnTime && !$0.demand.reason.isBrief }
         let hasAdditions =
             established < table.load(atStep: step.count) && now >= drainDeadline + Self.drainTime
-        estimate.noteCongestion(
-            deliveryRate: table.deliveryRate(at: now), floor: hasAdditions ? established : 0, at: now)
+        var floor = hasAdditions ? established : 0
+        // Pages acknowledge whole chunks, so little seems to arrive while large keyframes are on their way.
+        if table.feeds.keys.contains(where: { table.meter(of: $0).isInBurst(at: now) }) {
+            floor = max(floor, established * Self.keptPercentInBurst / 100)
+        }
+        estimate.noteCongestion(deliveryRate: table.deliveryRate(at: now), floor: floor, at: now)
         drainDeadline = now + Self.drainTime
         fullDeadline = now + Self.fullTime
     }
