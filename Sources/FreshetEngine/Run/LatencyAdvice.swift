@@ -21,6 +21,8 @@ package struct LatencyAdvice {
     private static let spareDivisor = 3
     /// A loss that takes so long to make up is a burst.
     private static let burstMilliseconds = 500
+    /// A burst fills the link's queue, which is taken to add so much to each round trip.
+    private static let queueMilliseconds = 100
     /// Senders keep packets for a second unless told otherwise, and a tree for four.
     private static let historyMilliseconds = (usual: 1000, tree: 4000)
 
@@ -57,7 +59,9 @@ package struct LatencyAdvice {
         else { return nil }
         let elapsed = Int((now - period.start).count / 1_000_000)
         let catchUp = period.largestLoss * LatencyAdvice.spareDivisor * elapsed / (arrived + growth(.lost))
-        let needed = roundTrip * LatencyAdvice.roundTripCount + catchUp
+        let isBurst = catchUp >= LatencyAdvice.burstMilliseconds
+        let queueDelay = isBurst ? LatencyAdvice.queueMilliseconds : 0
+        let needed = (roundTrip + queueDelay) * LatencyAdvice.roundTripCount + catchUp
         let advised = (max(needed, latency * 3 / 2) + 99) / 100 * 100
         guard needed > latency, advised <= LatencyAdvice.historyMilliseconds.tree,
             advised > advisedMilliseconds * 3 / 2
@@ -67,7 +71,7 @@ package struct LatencyAdvice {
         return
             "a latency of \(latency) ms is too short to retransmit what this link loses; set latency to \(advised)"
             + (needsHistory ? ", and the sender's history too" : "")
-            + (catchUp >= LatencyAdvice.burstMilliseconds
+            + (isBurst
                 ? "; if it still loses bursts, the link is too slow for them, and the sender needs --smoothing"
                 : "")
     }

@@ -22,7 +22,7 @@ import Testing
         #expect(
             far.count == 1 && far[0].contains("200 ms is too short") && far[0].hasSuffix("latency to 800"))
         let bursty = lines(latency: 300, roundTrip: 30, lost: 150)
-        #expect(bursty.count == 1 && bursty[0].contains("latency to 2000, and the sender's history too"))
+        #expect(bursty.count == 1 && bursty[0].contains("latency to 2500, and the sender's history too"))
         #expect(bursty[0].hasSuffix("the sender needs --smoothing"))
     }
 
