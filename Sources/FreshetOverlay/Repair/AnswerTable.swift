@@ -54,7 +54,9 @@ struct AnswerTable: Sendable {
         let place = place(sequence, peer)
         if place.isFound {
             let answer = answers[place.index]
-            if answer.round >= round || holdOff.holds(since: now - answer.at) { return false }
+            if answer.round >= round || now < answer.at || holdOff.holds(since: now - answer.at) {
+                return false
+            }
         }
         answers[place.index] = Answer(sequence: sequence, peer: peer, round: round, at: now)
         return true
@@ -66,6 +68,12 @@ struct AnswerTable: Sendable {
         if place.isFound, now - answers[place.index].at < holdOff { return false }
         answers[place.index] = Answer(sequence: sequence, peer: peer, round: -1, at: now)
         return true
+    }
+
+    /// The answer has not left, and will not before `time`. Until then, no request for the same packet is taken.
+    mutating func postpone(_ sequence: Int64, peer: UInt32, until time: Instant) {
+        let place = place(sequence, peer)
+        if place.isFound { answers[place.index].at = time }
     }
 
     /// Forgets all.

@@ -286,6 +286,9 @@ public struct RepairSender: ~Copyable {
         var later = repair
         later.due = now + .milliseconds(2)
         if later.due <= later.end {
+            // Each further NACK would add a copy, and those copies would later use up the budget.
+            answers.postpone(
+                later.sequence, peer: roll[Int(later.peer)].number, until: later.due + .milliseconds(2))
             requeue(later)
         } else {
             statistics.overBudget += 1

@@ -169,6 +169,25 @@ import Testing
         sender.reset()
     }
 
+    @Test func `a packet that waits for the budget is sent once, however often it is requested meanwhile`() {
+        var sender = RepairBench.sender { $0.budgetFloor = 0 }
+        RepairBench.feed(&sender, 1000...1099, pool: pool, from: RepairBench.instant(0))
+        var sent: [Int] = []
+        for step in 0..<300 {
+            let now = RepairBench.instant(Double(100 + step))
+            let number = Int64(900 + step)
+            if step >= 200 {
+                RepairBench.feed(&sender, number...number, pool: pool, from: now)
+            } else {
+                let again = RepairEntry(offset: 0, round: UInt8(step / 2), quarterCopies: 4, window: 10_000)
+                sender.read(RepairBench.request(1010, [again]).span.bytes, from: Peer(1), now: now)
+            }
+            sent += RepairBench.repairs(&sender, pool: pool, now).map { Int($0.number) }
+        }
+        #expect(sent == [1010])
+        sender.reset()
+    }
+
     @Test func aPeerThatClaimsToLoseAllGetsItsShareAndNoMore() {
         var sender = RepairBench.sender {
             $0.budgetPercent = 50
