@@ -55,7 +55,7 @@ import Testing
     func `a gentle schedule makes up a backlog at nine eighths of the stream's speed`(isGentle: Bool) {
         var schedule = LiveSchedule()
         schedule.isGentle = isGentle
-        let times = (0..<100).map { MediaTime(ticks: 0).advanced(by: .milliseconds(9 * $0)) }
+        let times = (0..<100).map { MediaTime(.milliseconds(9 * $0)) }
         for time in times {
             _ = schedule.arrived(time, by: .realTime, now: .zero + .seconds(1), isBlocked: false)
         }
