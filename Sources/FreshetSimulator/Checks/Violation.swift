@@ -46,6 +46,8 @@ public enum Invariant: String, Sendable {
     case ending
     /// The stream enters a site once.
     case copies
+    /// Everybody plays whom the links can serve.
+    case capacity
 }
 
 /// An invariant that was broken: where and when.

@@ -116,6 +116,9 @@ extension World where Node: ~Copyable {
         case .lost:
             lose(cargo, for: losing)
         case .delivered(let departure, let copyDeparture, let corruption):
+            if kind == .entersCore {
+                blueprint.sweep?.tcp.noteUpstream(of: cargo.sender, departure: departure)
+            }
             if let copyDeparture {
                 let place = hold.put(cargo.copy())
                 queue.insert(kind, at: copyDeparture, target: target, cargo: place)

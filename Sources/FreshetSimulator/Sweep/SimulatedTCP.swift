@@ -1,7 +1,7 @@
 import FreshetCore
 
 /// Connections between the hosts of a fault sweep. A message takes a fixed time and is never lost, but waits while its
-/// route is cut.
+/// route is cut, and behind the datagrams in the upstream queue of a branch.
 final class SimulatedTCP {
     /// What a host listens for.
     enum Port { case coordinator, feed }
@@ -52,6 +52,8 @@ final class SimulatedTCP {
     private var underWay: [[Segment]]
     private var open: [[End]]
     private var listeners: [[Port: Listener]]
+    /// By segment, when the last datagram leaves its upstream queue.
+    private var queueEnds: [Int32: Instant] = [:]
     private var connectionCount: UInt32 = 0
 
     init(_ plan: SweepPlan) {
@@ -81,7 +83,15 @@ final class SimulatedTCP {
     /// Sends `event` to the other end of `end`.
     func send(_ event: Event, from end: End) {
         guard !end.isClosed, let peer = end.peer else { return }
-        post(Segment(due: now + SimulatedTCP.delay, end: peer, event: event), to: peer.host)
+        let segment = plan.segment(of: end.host)
+        let queueEnd = segment == plan.segment(of: peer.host) ? nil : queueEnds[segment]
+        let due = max(now + SimulatedTCP.delay, queueEnd ?? now)
+        post(Segment(due: due, end: peer, event: event), to: peer.host)
+    }
+
+    /// A datagram of `host` has left its segment at `departure`.
+    func noteUpstream(of host: Int32, departure: Instant) {
+        if plan.branches != nil { queueEnds[plan.segment(of: host)] = departure }
     }
 
     /// Closes `end`, behind what it has sent.

@@ -215,7 +215,8 @@ final class SweepChecker {
         finalCounts =
             finalCounts ?? Dictionary(viewers.map { ($0.record.host, $0.record.outputCount) }) { $1 }
         // A move holds two slots for a moment, so one good look is enough.
-        finalProblem = slotProblem() ?? playProblem()
+        let servesAll = plan.branches.map { $0.servableCount == $0.sites.count } ?? true
+        finalProblem = (servesAll ? slotProblem() : nil) ?? playProblem()
         wasSettled = finalProblem == nil
         guard now >= plan.end - .milliseconds(600), let (invariant, host, detail) = finalProblem else {
             return
@@ -309,26 +310,48 @@ final class SweepChecker {
     }
 
     private func playProblem() -> (Invariant, Int32, String)? {
-        guard let run = runs.last, viewers.count == plan.viewers.count else {
-            return (.healing, -1, "a viewer does not run")
-        }
+        guard viewers.count == plan.viewers.count else { return (.healing, -1, "a viewer does not run") }
         let span = now - (plan.end - SweepChecker.finalSpan)
         guard span >= .seconds(2) else { return (.healing, -1, "too early to tell") }
-        for record in viewers.map(\.record) {
-            // The span may begin just after a keyframe, and end just after the source has sent another.
-            let excess = plan.video.excessCount
-            let count = record.outputCount - (finalCounts?[record.host] ?? 0)
-            let lag = record.parts.last.flatMap { $0.run == runs.count - 1 ? run.last - $0.highest : nil }
-            if let lag, SweepPlan.interval * (lag - Int64(excess)) <= plan.latency + .seconds(1),
-                SweepPlan.interval * Int64(count + excess) >= (span - .milliseconds(500)) * 9 / 10
-            {
-                continue
-            }
-            return (
-                .healing, record.host,
-                "it has put out \(count) packets in \(span.count / 1_000_000) ms, long after the last fault"
-            )
+        let idle = viewers.map(\.record).filter { !plays($0, in: span) }
+        if let branches = plan.branches, branches.servableCount < branches.sites.count {
+            return shortageProblem(idle, branches)
         }
-        return nil
+        return idle.first.map {
+            let count = $0.outputCount - (finalCounts?[$0.host] ?? 0)
+            let detail =
+                "it has put out \(count) packets in \(span.count / 1_000_000) ms, long after the last fault"
+            return (.healing, $0.host, detail)
+        }
+    }
+
+    /// True if `record` has put out the live stream in the last `span`.
+    private func plays(_ record: ViewerRecord, in span: Nanoseconds) -> Bool {
+        guard let run = runs.last, let part = record.parts.last, part.run == runs.count - 1 else {
+            return false
+        }
+        // The span may begin just after a keyframe, and end just after the source has sent another.
+        let excess = plan.video.excessCount
+        let count = record.outputCount - (finalCounts?[record.host] ?? 0)
+        return SweepPlan.interval * (run.last - part.highest - Int64(excess)) <= plan.latency + .seconds(1)
+            && SweepPlan.interval * Int64(count + excess) >= (span - .milliseconds(500)) * 9 / 10
+    }
+
+    /// The links cannot serve all sites. As many play as they can, and the coordinator knows who does not.
+    private func shortageProblem(_ idle: [ViewerRecord], _ branches: SweepBranches)
+        -> (Invariant, Int32, String)?
+    {
+        let count = branches.sites.count - Set(idle.compactMap(\.options.branch)).count
+        guard count >= branches.servableCount else {
+            return (.capacity, -1, "\(count) sites play, and the links can serve \(branches.servableCount)")
+        }
+        let unnoticed = idle.first { record in
+            guard let member = record.member, let stream = coordinator?.stream else { return true }
+            return stream.coordinator.record(of: member) != nil && !stream.coordinator.isStarved(member)
+                && !stream.coordinator.isCongested(member)
+        }
+        return unnoticed.map {
+            (.capacity, $0.host, "it does not play, and the coordinator does not show that")
+        }
     }
 }

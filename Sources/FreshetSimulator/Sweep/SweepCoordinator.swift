@@ -23,7 +23,7 @@ final class SweepCoordinator: SweepProcess {
             plan.stripeCount, !plan.hasOwnCoordinator
         )
         configuration.hasParity = plan.hasFEC
-        configuration.mirrorPorts = plan.sites.contains(where: \.hasNAT) ? SweepRouter.reflectorPorts : []
+        configuration.mirrorPorts = plan.hasReflectors ? SweepRouter.reflectorPorts : []
         configuration.mirrorKey = SweepRouter.reflectorKey
         configuration.firstEra = 1 + UInt32(tcp.now.nanoseconds / 60_000_000_000)
         stream = CoordinatedStream(

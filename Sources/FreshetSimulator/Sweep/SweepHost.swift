@@ -49,17 +49,17 @@ struct SweepPlace {
         )
     }
 
-    /// A member of the tree on this host that takes `childCount` children.
-    func member(childCount: Int) -> TreePath.Configuration {
+    /// A member of the tree on this host that takes `childCount` children, or by default as many as it is given.
+    func member(childCount: Int?) -> TreePath.Configuration {
         var tree = TreePath.Configuration()
         (tree.node.join.stream, tree.node.join.addresses) = (CoordinatorPlan.stream, [address(.tree)])
-        (tree.node.join.childLimit, tree.node.join.forwards) = (UInt32(childCount), childCount > 0)
-        if sweep.plan.site(of: host)?.hasNAT == true {
+        (tree.node.join.childLimit, tree.node.join.forwards) = (UInt32(childCount ?? 0), childCount != 0)
+        if let site = sweep.plan.site(of: host), site.hasNAT || site.upstream != nil {
             tree.node.coordinator = address(.tree, of: sweep.plan.coordinatorHost)
         }
         // The defaults reserve memory for a thousand children, and for a much faster stream.
         (tree.repair.latency, tree.repair.childLimit, tree.repair.packetLimit) = (
-            sweep.plan.latency, 64, 1024
+            sweep.plan.latency, sweep.plan.branches == nil ? 64 : 128, 1024
         )
         return tree
     }
@@ -117,6 +117,11 @@ struct SweepHost: Host, ~Copyable {
         if place.host == SweepPlan.player, cargo.channel == .island {
             place.sweep.tcp.now = line.checkers.now
             place.sweep.checker.noteIsland(cargo.packet.bytes)
+        }
+        if cargo.channel == .tree, place.host == place.sweep.plan.coordinatorHost,
+            place.sweep.routers[Int(cargo.sender)].reflectsTrain(cargo.packet.bytes, arrival: line.now)
+        {
+            return line.outbox.wakeUps.append((cargo.sender, line.checkers.now + .milliseconds(10)))
         }
         guard let runner = process?.runner, cargo.channel != .tree || place.router.admits(cargo.sender) else {
             return

@@ -10,13 +10,16 @@ struct SweepPlan {
         var joinsAt: Instant
         /// Its LAN gets no multicast from the source.
         var isOnIsland: Bool
-        var childCount: Int
+        /// Its `--children`; `nil` if it has none.
+        var childCount: Int?
         var stays: Bool
         var isBridge: Bool
         var serves: Bool
         var fetch = FetchPlan()
         /// It has `--quality auto`.
         var adapts = false
+        /// The index of its site among the branches.
+        var branch: Int?
     }
 
     /// Something that goes wrong for a while.
@@ -46,6 +49,7 @@ struct SweepPlan {
     static let player: Int32 = 2
     static let scaler: Int32 = 3
     static let firstViewer: Int32 = 4
+    static let firstBranchSegment: Int32 = 3
     /// The mean time between two packets.
     static let interval = Nanoseconds.milliseconds(10)
     /// How long a viewer's token lasts.
@@ -63,8 +67,9 @@ struct SweepPlan {
     private(set) var hasRenditions = false
     /// The tree has a FEC stripe.
     private(set) var hasFEC = false
-    /// The campus and the island, which are segments 1 and 2.
+    /// The campus, the island and the branches, which are the segments from 1 on.
     private(set) var sites: [SweepSite] = []
+    let branches: SweepBranches?
     private(set) var video = SweepVideo()
     let sourceStartsAt: Instant
     private(set) var viewers: [Viewer] = []
@@ -73,24 +78,33 @@ struct SweepPlan {
     private(set) var end = Instant.zero
 
     init(_ scenario: SweepScenario, random: inout PRNG) {
+        var ofBranches = random.split(by: 2)
+        let hasBranches = scenario.siteCount > 2 && ofBranches.chance(1, in: 4)
+        branches = hasBranches ? SweepBranches(limit: scenario.siteCount - 2, random: &ofBranches) : nil
+        // A limited source has only the branches, and sends nothing beside the tree.
+        let isWide = branches?.supply ?? .unlimited == .unlimited
         stripeCount = [1, 1, 2, 3][Int(random.below(4))]
         latency = .milliseconds([300, 800, 1500][Int(random.below(3))])
         loss = [0, 0, 2000, 10_000][Int(random.below(4))]
-        (hasGroup, hasIsland) = (random.chance(1, in: 3), random.chance(1, in: 3))
+        (hasGroup, hasIsland) = (random.chance(1, in: 3) && isWide, random.chance(1, in: 3) && isWide)
         (isSigned, hasTokens) = (random.chance(1, in: 2), random.chance(1, in: 2))
-        (sourceServes, hasOwnCoordinator) = (random.chance(2, in: 3), random.chance(1, in: 3))
+        (sourceServes, hasOwnCoordinator) = (random.chance(2, in: 3) && isWide, random.chance(1, in: 3))
         sourceStartsAt = .zero + random.span(upTo: .seconds(4))
         let count = max(1, scenario.viewerCount - Int(random.below(UInt64(scenario.viewerCount / 2 + 1))))
-        for index in 0..<count { viewers.append(viewer(index, within: scenario.duration, &random)) }
+        for index in 0..<count where isWide {
+            viewers.append(viewer(index, within: scenario.duration, &random))
+        }
+        addBranchViewers(within: scenario.duration, &ofBranches)
+        let isCalm = hasBranches && ofBranches.chance(1, in: 3)
         // Few kinds in each run make rare pairs of them common.
-        let kinds = Fault.Kind.allCases.filter { _ in random.chance(1, in: 2) }
+        let kinds = Fault.Kind.allCases.filter { _ in random.chance(1, in: 2) && !isCalm }
         for _
             in 0..<(kinds.isEmpty
             ? 0 : min(scenario.faultCount, 1 + Int(random.below(UInt64(scenario.faultCount + 1)))))
         {
             add(kinds[Int(random.below(UInt64(kinds.count)))], within: scenario.duration, &random)
         }
-        if random.chance(1, in: 3) { addRenditions(within: scenario, &random) }
+        if random.chance(1, in: 3), isWide, !isCalm { addRenditions(within: scenario, &random) }
         hasFEC = stripeCount > 1 && random.chance(1, in: 3)
         addSites(&random)
         var ofVideo = random.split(by: 1)
@@ -106,9 +120,23 @@ struct SweepPlan {
         sites = ["campus", "island"].map { SweepSite(name: $0, random: &random) }
         for (site, isIsland) in zip(sites, [false, true]) where site.takesOneCopy {
             let leaves = viewers.indices.filter {
-                viewers[$0].isOnIsland == isIsland && viewers[$0].childCount == 0
+                viewers[$0].branch == nil && viewers[$0].isOnIsland == isIsland
+                    && viewers[$0].childCount == 0
             }
             for index in leaves.dropFirst() { viewers[index].childCount = 1 }
+        }
+        sites += branches?.sites ?? []
+    }
+
+    /// They join as a crowd, or one by one.
+    private mutating func addBranchViewers(within span: Nanoseconds, _ random: inout PRNG) {
+        let window = random.pick([.seconds(2), span / 4, span])
+        for (site, forwards) in branches?.viewers ?? [] {
+            var viewer = Viewer(
+                joinsAt: .zero + random.span(upTo: window), isOnIsland: false, childCount: forwards ? nil : 0,
+                stays: random.chance(1, in: 2), isBridge: false, serves: false, branch: site)
+            viewer.fetch.latency = latency
+            viewers.append(viewer)
         }
     }
 
@@ -163,7 +191,9 @@ struct SweepPlan {
 
     func segment(of host: Int32) -> Int32 {
         if host < SweepPlan.firstViewer { return host == SweepPlan.player ? 2 : 0 }
-        return viewers[Int(host - SweepPlan.firstViewer)].isOnIsland ? 2 : 1
+        let viewer = Int(host - SweepPlan.firstViewer)
+        if let branch = viewers[viewer].branch { return SweepPlan.firstBranchSegment + Int32(branch) }
+        return viewers[viewer].isOnIsland ? 2 : 1
     }
 
     /// The site of a viewer; `nil` for other hosts.
@@ -171,8 +201,14 @@ struct SweepPlan {
         host < SweepPlan.firstViewer ? nil : sites[Int(segment(of: host)) - 1]
     }
 
-    /// The children of a source. Isolated viewers cannot forward to each other, so each needs a slot.
-    var sourceChildCount: Int { 3 + (0..<Int32(hostCount)).count { site(of: $0)?.kind == .isolated } }
+    /// The `--children` of a source. Isolated viewers cannot forward to each other, so each needs a slot.
+    var sourceChildCount: Int? {
+        if case .children(let count)? = branches?.supply { return count }
+        return branches == nil ? 3 + (0..<Int32(hostCount)).count { site(of: $0)?.kind == .isolated } : nil
+    }
+
+    /// The coordinator has reflectors.
+    var hasReflectors: Bool { branches != nil || sites.contains(where: \.hasNAT) }
 
     /// The bits a second of one copy, with its FEC.
     private var copyRate: Int {
@@ -211,13 +247,17 @@ struct SweepPlan {
         (scenario.latency, scenario.collapses, scenario.repair.mode) = (latency, false, .off)
         // FEC adds its own header to a whole packet.
         scenario.stream.carriedByteCount = SweepPacket.byteCountLimit + 64
-        scenario.segments = ["origin", "campus", "island"].map { name in
-            var segment = SegmentPlan(name: name)
+        scenario.segments = ([nil] + sites).map { site in
+            var segment = SegmentPlan(name: site?.name ?? "origin")
             (segment.up.delay, segment.down.delay) = (.milliseconds(4), .milliseconds(4))
-            segment.hasMulticast = name != "island"
-            segment.up.rate = copyRate * (sites.first { $0.name == name }?.uplinkPercent ?? 0) / 100
+            segment.hasMulticast = site == nil || site?.name == "campus"
+            segment.up.rate = copyRate * (site?.uplinkPercent ?? 0) / 100
             segment.down.rate = segment.up.rate
+            site?.upstream?.apply(to: &segment.up, copyRate: copyRate)
             return segment
+        }
+        if case .uplink(_, let line)? = branches?.supply {
+            line.apply(to: &scenario.segments[0].up, copyRate: copyRate)
         }
         let places = (0..<Int32(hostCount)).map { scenario.segments[Int(segment(of: $0))].name }
         scenario.hosts = places.enumerated().map { index, place in
@@ -254,10 +294,11 @@ struct SweepPlan {
             + words(
                 (hasGroup, "group"), (hasIsland, "island"), (isSigned, "sign"), (hasTokens, "tokens"),
                 (sourceServes, "serve"), (hasRenditions, "renditions"), (hasFEC, "fec"),
-                (hasOwnCoordinator, "own-coordinator")) + video.words
+                (hasOwnCoordinator, "own-coordinator")) + video.words + (branches?.words ?? "")
         let members = viewers.enumerated().map { index, viewer in
-            "viewer-\(index + 1) at \(Violation.seconds(viewer.joinsAt)): \(viewer.childCount) children, transport "
-                + viewer.fetch.transport.rawValue + ";"
+            "viewer-\(index + 1) at \(Violation.seconds(viewer.joinsAt)): "
+                + (viewer.childCount.map { "\($0)" } ?? "default") + " children, transport "
+                + viewer.fetch.transport.rawValue + ";" + (viewer.branch.map { " in branch-\($0 + 1)" } ?? "")
                 + words(
                     (viewer.isOnIsland, "on-island"), (viewer.isBridge, "bridge"), (viewer.stays, "stay"),
                     (viewer.serves, "serve"), (viewer.adapts, "adapt"),

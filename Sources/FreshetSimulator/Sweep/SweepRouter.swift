@@ -48,6 +48,7 @@ final class SweepRouter {
 
     /// The host that a datagram for `address` goes to; `nil` if there is no route. No NAT supports hairpinning.
     func destination(of address: PeerAddress) -> Int32? {
+        if Self.reflectorPorts.contains(address.port) { return plan.coordinatorHost }
         let isMapped = address.port >= Self.portStep
         let other = isMapped ? Int32(address.port % Self.portStep) : SimulatedAddress.peer(of: address)
         guard contacted.indices.contains(Int(other)), address == self.address(.tree, of: other) else {
@@ -56,6 +57,8 @@ final class SweepRouter {
         if plan.site(of: host)?.kind == .isolated, plan.segment(of: other) == plan.segment(of: host) {
             return nil
         }
+        let sites = [host, other].compactMap { plan.site(of: $0) }
+        if sites.count == 2, sites.contains(where: \.isSpoke), sites[0].name != sites[1].name { return nil }
         contacted[Int(other)] = true
         return other
     }
@@ -66,19 +69,44 @@ final class SweepRouter {
             || plan.segment(of: other) == plan.segment(of: host)
     }
 
-    /// True if `address` is a reflector's. That answers `datagram`, unless a fault is in the way.
+    /// True if `datagram` asks a reflector for the host's address. That answers, unless a fault is in the way. A packet
+    /// train is not answered here, since it must cross the network.
     func reflects(_ datagram: RawSpan, to address: PeerAddress) -> Bool {
-        guard let index = Self.reflectorPorts.firstIndex(of: address.port) else { return false }
+        guard let index = Self.reflectorPorts.firstIndex(of: address.port), !Self.isTrain(datagram) else {
+            return false
+        }
         let faults = [host, plan.coordinatorHost].map { plan.fault(of: $0, at: clock.now) }
-        if faults.contains(.cut) || faults.contains(.blockUDP) { return true }
-        let seen = mapping(
-            of: host, number: plan.site(of: host)?.kind == .symmetricNAT ? UInt16(2 + index) : 1)
+        if !faults.contains(.cut), !faults.contains(.blockUDP) { reflect(datagram, at: index) }
+        return true
+    }
+
+    /// True if `datagram`, which has reached the coordinator's host from this one, is of a packet train.
+    func reflectsTrain(_ datagram: RawSpan, arrival: Instant) -> Bool {
+        guard Self.isTrain(datagram) else { return false }
+        reflect(datagram, at: 0, arrival: arrival)
+        return true
+    }
+
+    private static func isTrain(_ datagram: RawSpan) -> Bool {
+        guard datagram.byteCount == LinkMessage.trainByteCount,
+            var packets = CompoundPacket(parsing: datagram, allowsReducedSize: true),
+            let packet = packets.next(), case .train? = LinkMessage(packet)
+        else { return false }
+        return true
+    }
+
+    private func reflect(_ datagram: RawSpan, at index: Int, arrival: Instant = .zero) {
+        let site = plan.site(of: host)
+        let number = site?.kind == .symmetricNAT ? UInt16(2 + index) : 1
+        let seen = site?.hasNAT == true ? mapping(of: host, number: number) : address(.tree, of: host)
         var answer = [UInt8](repeating: 0, count: datagram.byteCount)
         let count = answer.withUnsafeMutableBytes { buffer in
             var bytes = MutableRawSpan(_unsafeBytes: buffer)
-            return PlaceMirror(index, key: Self.reflectorKey).answer(datagram, from: seen, into: &bytes)
+            return PlaceMirror(index, key: Self.reflectorKey)
+                .answer(datagram, from: seen, arrival: arrival, into: &bytes)
         }
-        reflections.append((Array(answer.prefix(count)), address))
-        return true
+        var reflector = address(.tree, of: plan.coordinatorHost)
+        reflector.port = Self.reflectorPorts[index]
+        reflections.append((Array(answer.prefix(count)), reflector))
     }
 }

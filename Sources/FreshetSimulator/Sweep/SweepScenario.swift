@@ -10,6 +10,8 @@ package struct SweepScenario: Sendable {
     package var duration: Nanoseconds
     /// Faults at most.
     let faultCount: Int
+    /// Sites at most. Those beyond the first two are branches, which have viewers of their own.
+    let siteCount: Int
 
     private static let form = ScenarioForm.form(
         "a fault sweep",
@@ -22,6 +24,7 @@ package struct SweepScenario: Sendable {
         [
             StageParameter("viewers", .integer(1...1000), default: "7", "viewers at most"),
             StageParameter("faults", .integer(0...1000), default: "6", "faults at most"),
+            StageParameter("sites", .integer(2...40), default: "2", "sites at most"),
         ])
 
     /// The scenario in the JSON5 `text`; `nil` when it is of another kind.
@@ -34,5 +37,6 @@ package struct SweepScenario: Sendable {
         duration = whole.duration("duration") ?? .zero
         viewerCount = words.integer("viewers") ?? 1
         faultCount = words.integer("faults") ?? 0
+        siteCount = words.integer("sites") ?? 2
     }
 }

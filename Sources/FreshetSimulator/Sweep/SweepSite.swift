@@ -1,6 +1,6 @@
 import FreshetCore
 
-/// One of the two networks that the viewers of a fault sweep are on.
+/// One of the networks that the viewers of a fault sweep are on.
 struct SweepSite {
     /// What its viewers share.
     enum Kind: String, CaseIterable {
@@ -18,6 +18,10 @@ struct SweepSite {
     let kind: Kind
     /// What its uplink carries in each direction, in percent of the stream; `nil` for no limit.
     private(set) var uplinkPercent: Int?
+    /// The sending direction of a branch's uplink, where ``uplinkPercent`` is the receiving one.
+    private(set) var upstream: SweepLine?
+    /// It reaches the source's network and no other site, as in a hub-and-spoke VPN.
+    private(set) var isSpoke = false
 
     init(name: String, random: inout PRNG) {
         let kinds: [Kind] = [
@@ -28,9 +32,21 @@ struct SweepSite {
         if takesOneCopy { uplinkPercent = [150, 200, 300, 1000][Int(random.below(4))] }
     }
 
+    /// Draws a branch. The upstream of one that `isSlow` carries less than a copy.
+    init(branch number: Int, isSlow: Bool, isSpoke: Bool, random: inout PRNG) {
+        name = "branch-\(number)"
+        kind = random.pick([.office, .office, .office, .nat, .symmetricNAT, .homes, .homes])
+        uplinkPercent = random.pick([200, 300, 1000])
+        upstream = SweepLine(percent: random.pick(isSlow ? [20, 50, 80] : [300, 1000]), random: &random)
+        self.isSpoke = isSpoke
+    }
+
     var hasNAT: Bool { kind == .nat || kind == .symmetricNAT }
     var takesOneCopy: Bool { kind == .office || hasNAT }
 
     /// Its line of the plan.
-    var line: String { "\(name): \(kind.rawValue)" + (uplinkPercent.map { " uplink \($0) %" } ?? "") }
+    var line: String {
+        let words = [uplinkPercent.map { "uplink \($0) %" }, upstream?.words, isSpoke ? "spoke" : nil]
+        return "\(name): " + ([kind.rawValue] + words.compactMap { $0 }).joined(separator: " ")
+    }
 }

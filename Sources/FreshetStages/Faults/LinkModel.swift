@@ -64,6 +64,8 @@ public struct LinkModel: Sendable {
         public var rate = 0
         /// Longest wait for the rate; a packet that would wait longer is dropped.
         public var queue = Nanoseconds.milliseconds(100)
+        /// A token bucket: a link that has been idle sends at once what the rate carries in this time.
+        package var bucket = Nanoseconds.zero
         /// Longest packet in bytes; 0: no limit.
         public var mtu = 0
 
@@ -95,7 +97,7 @@ public struct LinkModel: Sendable {
     private let configuration: Configuration
     private var random: PRNG
     private var isBad = false
-    private var busyUntil = Instant.zero
+    private var busyUntil = Instant(nanoseconds: .min)
     private var lastDeparture = Instant.zero
     private var lastEntry: Instant?
     private var meanInterval: Int64 = 0
@@ -245,12 +247,12 @@ public struct LinkModel: Sendable {
     /// When the packet has been put on the link; `nil` when its queue is full.
     private mutating func transmit(_ byteCount: Int, now: Instant) -> Instant? {
         guard configuration.rate > 0 else { return now }
-        let start = max(busyUntil, now)
+        let start = max(busyUntil, now - configuration.bucket)
         if start - now > configuration.queue { return nil }
         let bits = Int64(byteCount) * 8
         busyUntil =
             start + Nanoseconds(bits.multipliedFullWidthQuotient(by: 1_000_000_000, configuration.rate))
-        return busyUntil
+        return max(busyUntil, now)
     }
 
     @inline(__always)
