@@ -39,6 +39,8 @@ public struct Coordinator: ~Copyable {
     private var childLimits = ChildLimits()
     private var failover = Failover()
     private var congestion = CongestionReview()
+    private var slotExchange = SlotExchange()
+    private var starvation = StarvationReview()
     private var optimiser = Optimiser()
 
     /// A coordinator without members. With the same `key` after a restart, old tickets stay valid.
@@ -103,6 +105,7 @@ public struct Coordinator: ~Copyable {
         failover.advance(in: &tree)
         joining.rebuild.advance(in: &tree)
         Placement.retryOrphans(in: &tree)
+        slotExchange.advance(in: &tree)
         SiteEntries.advance(&optimiser.swaps, in: &tree)
         congestion.advance(&optimiser.swaps, in: &tree)
         optimiser.advance(in: &tree)
@@ -151,16 +154,22 @@ public struct Coordinator: ~Copyable {
         if member == tree.source { tree.run.note(sequence: report.highestSequence) }
         surveys.note(report.coordinate, of: member, in: &tree)
         Monitoring.note(report.delivery, of: member, in: &tree)
+        TrialResults.note(report.trials, from: member, in: &tree)
+        if let hasCarried = report.trials.hasCarriedPadding {
+            slotExchange.note(hasCarriedPadding: hasCarried, from: member, in: &tree)
+        }
         congestion.note(report, from: member, &optimiser.swaps, in: &tree)
         ChildLimits.noteMeasuredUplink(report.uplinkKilobits, of: member, in: &tree)
         CoordinateSurveys.surveyIfDue(member, in: &tree)
         if member == tree.source {
             childLimits.noteRate(report.delivery.kilobits, in: &tree)
+            starvation.review(member, in: &tree)
         } else if let inTime = Monitoring.noteStripes(report.places, of: member, in: &tree) {
             if inTime < tree.configuration.receiveThresholdPerMille {
                 failover.noteBadReport(report, from: member, in: &tree)
             } else {
                 failover.noteGoodReport(from: member, in: &tree)
+                StarvationReview.noteGoodReport(from: member, in: &tree)
                 optimiser.noteGoodReport(from: member, in: &tree)
             }
             Failover.moveSlowChildren(report.slowChildren, of: member, in: &tree)
@@ -260,6 +269,14 @@ public struct Coordinator: ~Copyable {
     /// True when `member` gets nothing of a stream that the source is sending.
     package func isStarved(_ member: MemberID) -> Bool {
         tree.members.index(of: member).map { Monitoring.isStarved($0, in: tree) } ?? false
+    }
+
+    /// Why `member` gets nothing; `nil` if it is not starved.
+    package func starvationCause(of member: MemberID) -> StarvationCause? {
+        guard let index = tree.members.index(of: member), Monitoring.isStarved(index, in: tree) else {
+            return nil
+        }
+        return StarvationReview.cause(of: index, in: tree)
     }
 
     /// True when `member` says that its path carries less than the stream.

@@ -27,7 +27,9 @@ enum Monitoring {
             worst = min(worst, share)
             guard let parent = tree.members.index(of: report.parent), parent != member else { continue }
             if tree.forest.parent(member, stripe) != parent {
-                if tree.members[member].moves.hasMoved(within: staleReportInterval, now: tree.now) {
+                if tree.members[member].moves.hasMoved(within: staleReportInterval, now: tree.now)
+                    || tree.members[member].trial.wasDropped(by: report.parent, now: tree.now)
+                {
                     continue
                 }
                 tree.acceptParent(member, stripe, parent)
@@ -55,7 +57,12 @@ enum Monitoring {
     }
 
     static func isStarved(_ member: Int, in tree: borrowing TreeModel) -> Bool {
-        guard tree.expectsMedia(member), tree.members[member].reception.kilobits == 0 else { return false }
+        guard tree.expectsMedia(member) else { return false }
+        // Trials that fail bring it a few packets.
+        if tree.members[member].trial.isUnserved, tree.members[member].reception.paths.fed == .tree {
+            return true
+        }
+        guard tree.members[member].reception.kilobits == 0 else { return false }
         if tree.members[member].reception.emptyReportCount >= 2 { return true }
         return tree.members[member].starvation.duration(on: 0, now: tree.now) ?? .zero >= starvationTimeout
     }

@@ -33,7 +33,12 @@ struct CongestionReview {
             tree.members[member].health.uplinkLimit = nil
             ChildLimits.update(member, in: &tree)
         }
-        if member == tree.source { return }
+        if member == tree.source {
+            if let slots = SourceSlots.review(member, in: &tree) {
+                _ = SourceSlots.giveUp(to: slots, at: member, in: &tree)
+            }
+            return
+        }
         let lossy = Monitoring.lossyStripes(of: report, in: tree)
         let wasCongested = tree.members[member].health.isCongested
         tree.members[member].health.note(report, poorPlaces: lossy, now: now)
@@ -120,8 +125,10 @@ struct CongestionReview {
             else { continue }
             if reviewUplink(of: parent, &swaps, in: &tree) { return }
             // The exports of a site may each have another parent, and still share its uplink.
-            if SiteExports.copyCount(at: parent, in: tree) > 1, !tree.members.shareSite(parent, member) {
-                _ = SiteExports.reduce(at: parent, in: &tree)
+            if SiteExports.congestedCount(at: parent, in: tree) > 1, !tree.members.shareSite(parent, member),
+                SiteExports.reduce(at: parent, in: &tree)
+            {
+                return
             }
             links.append((Int(report.stripe), parent))
         }
@@ -129,8 +136,12 @@ struct CongestionReview {
         tree.members[member].health.isWithdrawn = true
         LoadShedding.shedChildren(of: member, &swaps, in: &tree)
         for (stripe, parent) in links where (tree.forest.parent(member, stripe) ?? parent) == parent {
-            let search = ParentSearch(stripe: stripe, excluded: [parent], addsExports: false)
-            guard LoadShedding.move(member, search, in: &tree)
+            var search = ParentSearch(stripe: stripe, excluded: [parent], addsExports: false)
+            if parent == tree.source { search.uplink = .proven }
+            let isEntry = !tree.members.shareSite(member, parent)
+            guard
+                isEntry && LoadShedding.moveSafely(member, search, in: &tree)
+                    || LoadShedding.move(member, search, in: &tree)
             else { continue }
             tree.members[member].health.trialMove = (tree.members[parent].id, tree.now)
         }
@@ -182,8 +193,13 @@ struct CongestionReview {
     private static func limitUplink(
         of member: Int, to slots: Int, _ swaps: inout SwapSchedule, in tree: inout TreeModel
     ) {
-        if SiteExports.reduce(at: member, in: &tree) {
+        if SiteExports.reduce(at: member, in: &tree) || SourceSlots.giveUp(to: slots, at: member, in: &tree) {
             return tree.members[member].health.forgetUplinkEvidence()
+        }
+        for child in tree.children(of: member)
+        where !tree.members[child].health.isWell {
+            tree.members[child].trial.noteSlowParent(now: tree.now)
+            Signalling.explain(.parentUplink, to: child, in: &tree)
         }
         let least = member == tree.source ? tree.forest.stripeCount : 0
         tree.members[member].health.limitUplink(to: max(slots, least), penalty: uplinkPenalty, now: tree.now)

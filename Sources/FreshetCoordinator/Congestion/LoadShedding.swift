@@ -6,8 +6,8 @@ enum LoadShedding {
     /// After the cause is removed, the members below it still report congestion for so long.
     private static let recoveryInterval = Nanoseconds.seconds(5)
 
-    /// Moves the children for which `member` has no slots any more.
-    static func shedChildren(of member: Int, _ swaps: inout SwapSchedule, in tree: inout TreeModel) {
+    /// The congestion of the members below `member` has a cause there, which is being removed.
+    static func excuseDescendants(of member: Int, in tree: inout TreeModel) {
         for stripe in tree.stripes {
             for descendant in tree.forest.branch(of: member, stripe).dropFirst() {
                 let wasWithdrawn = tree.members[descendant].health.isWithdrawn
@@ -16,6 +16,11 @@ enum LoadShedding {
                 tree.reindex(descendant)
             }
         }
+    }
+
+    /// Moves the children for which `member` has no slots any more.
+    static func shedChildren(of member: Int, _ swaps: inout SwapSchedule, in tree: inout TreeModel) {
+        excuseDescendants(of: member, in: &tree)
         tree.reindex(member)
         guard tree.members[member].health.slotCeiling == 0 else {
             return ChildLimits.update(member, in: &tree)
@@ -23,7 +28,11 @@ enum LoadShedding {
         var successions: [(stripe: Int, successor: Int, parent: Int, siblings: [Int])] = []
         for stripe in tree.stripes {
             let elsewhere = ParentSearch(stripe: stripe, avoided: [member])
-            let left = tree.forest.children(member, stripe).filter { !move($0, elsewhere, in: &tree) }
+            let left = tree.forest.children(member, stripe).filter { child in
+                let isEntry = !tree.members.shareSite(child, member)
+                return
+                    !(isEntry && moveSafely(child, elsewhere, in: &tree) || move(child, elsewhere, in: &tree))
+            }
             // Nobody outside this subtree has a slot, so the child with the most replaces the member.
             // One in its site comes first.
             guard let parent = tree.forest.parent(member, stripe) else { continue }
@@ -54,6 +63,16 @@ enum LoadShedding {
             tree.tally.successionCount += 1
         }
         WarmBackups.replaceEverywhere(member, in: &tree)
+    }
+
+    /// Gives `member` and its subtree a parent outside its site whose uplink is proven or on trial; false if there is none.
+    static func moveSafely(_ member: Int, _ search: ParentSearch, in tree: inout TreeModel) -> Bool {
+        var search = search
+        search.height = tree.forest.height(of: member, search.stripe)
+        guard Placement.placeSafely(member, search, in: &tree) == .placed else { return false }
+        tree.tally.regraftCount += 1
+        Placement.completeMove(member, search.stripe, in: &tree)
+        return true
     }
 
     /// Gives `member` and its subtree the best parent that `search` finds; false if there is none.

@@ -7,6 +7,8 @@ struct Failover {
     private static let removalDelay = Nanoseconds.milliseconds(500)
     /// Bad reception moves a member at most so often.
     private static let moveInterval = Nanoseconds.seconds(5)
+    /// A trial may have filled a parent's queue, which delays its answer to a probe by up to this time.
+    private static let trialAllowance = Nanoseconds.milliseconds(1_500)
 
     var departures = Departures()
     private var detector = FailureDetector()
@@ -35,15 +37,37 @@ struct Failover {
             if Self.awaitsEntry(member, message, stripe, in: &tree) { continue }
             let parent = tree.members.index(of: message.parent) ?? tree.forest.parent(member, stripe)
             if let parent { noteComplaint(about: parent, by: member, in: &tree) }
+            if let assigned = tree.forest.parent(member, stripe), tree.members[assigned].id != message.parent
+            {
+                Self.noteNoAnswer(to: member, from: assigned, stripe, in: &tree)
+            }
             FailureDetector.probe(member, in: &tree)
             // A new entry still names its old parent in the site.
+            // So does a member whose move away from the source has failed, and which needs the source again.
             let isEntry = tree.entry(above: member, stripe) == member
+            let namesOldParent =
+                isEntry || parent == tree.source && SourceSlots.isElastic(parent ?? 0, in: tree)
             Placement.reassign(
-                member, stripe, awayFrom: isEntry ? tree.forest.parent(member, stripe) : parent, in: &tree)
+                member, stripe, awayFrom: namesOldParent ? tree.forest.parent(member, stripe) : parent,
+                in: &tree)
             if let parent, tree.hasParentInSite(member, stripe), !tree.members.shareSite(member, parent) {
                 Signalling.stop(stripe, to: member, from: parent, in: &tree)
             }
         }
+    }
+
+    /// `parent` has been assigned to `member`, and has not answered. It may be in a site to which there is no route.
+    private static func noteNoAnswer(
+        to member: Int, from parent: Int, _ stripe: Int, in tree: inout TreeModel
+    ) {
+        guard tree.members[parent].trial.testsUplink, !tree.members[parent].slots.isStated,
+            tree.isRemote(parent),
+            !tree.members.shareSite(parent, member), tree.isDelivering(parent, stripe),
+            !tree.members[member].moves.hasMoved(within: SiteMembership.answerTimeout, now: tree.now),
+            !tree.members[member].trial.wasDropped(by: tree.members[parent].id, now: tree.now),
+            let site = tree.members[parent].site.id
+        else { return }
+        tree.members[member].trial.noteUnreachable(site, now: tree.now)
     }
 
     /// True if `member` starves because its whole site does. Only the entry and its children are then moved.
@@ -64,7 +88,9 @@ struct Failover {
     mutating func note(_ message: MovedMessage, from member: Int, in tree: inout TreeModel) {
         let former = tree.members.index(of: message.from)
         // It is still activating a backup. The silence may end, so this is no complaint.
-        if message.to == .none, message.reason == .silence, let former { return suspect(former, in: &tree) }
+        if message.to == .none, message.reason == .silence, let former {
+            return suspect(former, for: member, in: &tree)
+        }
         guard let parent = tree.members.index(of: message.to), parent != member, member != tree.source else {
             tree.tally.ignoredCount += 1
             return
@@ -77,6 +103,9 @@ struct Failover {
         let excluded = former.map { [$0] } ?? []
         var stripes = StripeSet()
         for stripe in tree.stripes where message.stripes.has(stripe) {
+            if message.reason == .refused, let former, former == tree.forest.parent(member, stripe) {
+                Self.noteNoAnswer(to: member, from: former, stripe, in: &tree)
+            }
             tree.acceptParent(member, stripe, parent)
             // A parent that was cut off has missed the LEAVE, and would send a second copy for seconds.
             if let former, former != parent, tree.site(of: member) != nil {
@@ -148,11 +177,16 @@ struct Failover {
         }
     }
 
+    private static func wasOnTrial(_ child: Int, at parent: Int, in tree: borrowing TreeModel) -> Bool {
+        TrialResults.isAwaited(child, at: parent, in: tree)
+            || tree.members[child].trial.wasDropped(by: tree.members[parent].id, now: tree.now)
+    }
+
     /// One child's complaint gets a parent probed, and a second child's suspends it.
     private mutating func noteComplaint(about parent: Int, by child: Int, in tree: inout TreeModel) {
         let wasSuspended = tree.isSuspended(parent)
         if parent != tree.source, tree.members[parent].disconnectedAt == nil,
-            !tree.members[child].health.isCongested,
+            !tree.members[child].health.isCongested, !Self.wasOnTrial(child, at: parent, in: tree),
             !tree.stripes.contains(where: { SiteCongestion.explainsLoss(of: child, $0, in: tree) }),
             tree.members[parent].reputation.noteComplaint(
                 by: tree.members[child].id, tree.configuration, now: tree.now)
@@ -160,14 +194,15 @@ struct Failover {
             if !wasSuspended { tree.tally.convictionCount += 1 }
             tree.reindex(parent)
         }
-        suspect(parent, in: &tree)
+        suspect(parent, for: child, in: &tree)
     }
 
-    private mutating func suspect(_ parent: Int, in tree: inout TreeModel) {
+    private mutating func suspect(_ parent: Int, for child: Int, in tree: inout TreeModel) {
         guard parent != tree.source else { return }
         detector.noteLinkFailure(in: &tree)
         if tree.members[parent].disconnectedAt == nil {
-            FailureDetector.probe(parent, in: &tree)
+            let allowance = Self.wasOnTrial(child, at: parent, in: tree) ? Self.trialAllowance : .zero
+            FailureDetector.probe(parent, allowing: allowance, in: &tree)
         } else {
             departures.schedule(parent, after: Self.removalDelay, in: &tree)
         }

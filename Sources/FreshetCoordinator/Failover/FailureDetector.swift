@@ -10,10 +10,10 @@ struct FailureDetector {
     private var stripeCheckDeadline = Instant.zero
 
     /// Pings `member` with a deadline, unless it has one.
-    static func probe(_ member: Int, in tree: inout TreeModel) {
+    static func probe(_ member: Int, allowing allowance: Nanoseconds = .zero, in tree: inout TreeModel) {
         guard member != tree.source, tree.members[member].ping.deadline == nil else { return }
         Signalling.ping(member, in: &tree)
-        tree.members[member].ping.deadline = tree.now + tree.configuration.pingTimeout
+        tree.members[member].ping.deadline = tree.now + tree.configuration.pingTimeout + allowance
         tree.members.watch(member)
     }
 

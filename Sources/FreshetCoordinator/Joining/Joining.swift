@@ -103,6 +103,7 @@ struct Joining {
             join, observed: request.observed, reflectorNonce: nonce, now: tree.now)
         surveys.locate(member, join, in: &tree)
         tree.members[member].hasResumed = join.resuming != .none
+        tree.members[member].trial.testsUplink = join.features.contains(.trial)
         SiteNaming.note(join, of: member, in: &tree)
         if tree.members[member].slots.limit == 0 { ChildLimits.assign(to: member, join, in: &tree) }
         tree.reindex(member)
@@ -114,6 +115,7 @@ struct Joining {
         _ source: Int, _ join: JoinMessage, _ departures: inout Departures, in tree: inout TreeModel
     ) {
         let former = exchange(&tree.members.source, with: source)
+        if former != source { tree.sourceGrowth = SourceGrowth() }
         if tree.run.isOver(before: join.epoch) { departures.dissolve(&tree) }
         tree.run.note(join, now: tree.now)
         tree.setRoot(source)

@@ -20,7 +20,7 @@ struct TreeRebuild {
         let named = reports.filter { tree.stripes.contains(Int($0.stripe)) && $0.parent != .none }
         for report in named {
             if let parent = tree.members.index(of: report.parent), parent != member {
-                tree.acceptParent(member, Int(report.stripe), parent)
+                Self.restoreLink(of: member, Int(report.stripe), to: parent, in: &tree)
             } else if !isAlone {
                 claims[report.parent, default: []].append((tree.members[member].id, Int(report.stripe)))
             }
@@ -35,8 +35,14 @@ struct TreeRebuild {
             guard let child = tree.members.index(of: claim.child),
                 tree.forest.parent(child, claim.stripe) == nil
             else { continue }
-            tree.acceptParent(child, claim.stripe, member)
+            Self.restoreLink(of: child, claim.stripe, to: member, in: &tree)
         }
+    }
+
+    /// The parent has carried this child already, so it needs no trial.
+    private static func restoreLink(of child: Int, _ stripe: Int, to parent: Int, in tree: inout TreeModel) {
+        tree.acceptParent(child, stripe, parent)
+        tree.members[child].trial.stripes.subtract(StripeSet(stripe))
     }
 
     mutating func advance(in tree: inout TreeModel) {
@@ -48,6 +54,7 @@ struct TreeRebuild {
         tree.rebuildDeadline = nil
         claims = [:]
         guard let source = tree.source else { return }
+        SourceSlots.adoptChildren(in: &tree)
         for member in tree.members.indices where !tree.members[member].isRemoved && member != source {
             if tree.members[member].isWaiting || tree.members[member].departure.isAnnounced { continue }
             Self.complete(member, keepsBackups: true, in: &tree)

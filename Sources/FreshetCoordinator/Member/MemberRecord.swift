@@ -26,6 +26,7 @@ package struct MemberRecord: Sendable {
     var renditions = SiteRenditions.probes
     var starvation = MemberStarvation()
     var health = MemberHealth()
+    var trial = MemberTrial()
     var moves = MemberMoves()
     var departure = MemberDeparture()
 

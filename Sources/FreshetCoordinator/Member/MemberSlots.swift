@@ -12,9 +12,11 @@ package struct MemberSlots: Sendable {
     var home: Int?
     /// The members whose warm backup it is, once for each stripe.
     var backupFor: [Int32] = []
+    /// The source's limit as ``SourceSlots`` has set it, in place of the default; else 0.
+    var adjustedLimit: Int32 = 0
     /// Its own limit, in whole streams; 0 if it stated none.
     private var streamLimit: UInt32 = 0
-    private var forwards = true
+    private(set) var forwards = true
 
     /// Slots without a child, reserved or not.
     var unusedCount: Int32 { limit - childCount }

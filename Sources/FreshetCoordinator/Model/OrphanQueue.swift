@@ -15,6 +15,8 @@ struct OrphanQueue {
     private(set) var deadline: Instant?
 
     var isEmpty: Bool { orphans.isEmpty }
+    /// Some may have a parent by now.
+    var all: [Orphan] { orphans }
 
     mutating func add(_ more: [Orphan], now: Instant) {
         if more.isEmpty { return }

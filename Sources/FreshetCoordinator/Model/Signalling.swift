@@ -54,8 +54,10 @@ enum Signalling {
         send(.welcome(message), to: member, in: &tree)
     }
 
-    static func sendState(to member: Int, in tree: inout TreeModel) {
-        send(.streamState(state(for: member, in: tree)), to: member, in: &tree)
+    static func sendState(to member: Int, starved: [StarvedMembers]? = nil, in tree: inout TreeModel) {
+        var message = state(for: member, in: tree)
+        message.starved = starved
+        send(.streamState(message), to: member, in: &tree)
     }
 
     /// The source gets it too: it needs the key period to accept new tickets.
@@ -81,6 +83,7 @@ enum Signalling {
         var message = siteState(for: member, in: tree)
         message.stripes = stripes.subtracting(tree.members[member].moves.unannounced)
         if message.stripes.isEmpty { return }
+        tree.members[member].trial.toldCause = nil
         var parents: [Int] = []
         for stripe in tree.stripes where message.stripes.has(stripe) {
             let position = tree.forest[member, stripe]
@@ -108,6 +111,20 @@ enum Signalling {
         send(.regraft(siteState(for: member, in: tree)), to: member, in: &tree)
     }
 
+    /// Tells `member` why it has no parent, or why its parent has failed it.
+    static func explain(_ cause: StarvationCause, to member: Int, in tree: inout TreeModel) {
+        var message = siteState(for: member, in: tree)
+        message.cause = cause
+        send(.regraft(message), to: member, in: &tree)
+    }
+
+    /// Asks `member` to test its uplink at `kilobits` a second.
+    static func requestPadding(_ kilobits: UInt32, of member: Int, in tree: inout TreeModel) {
+        var message = siteState(for: member, in: tree)
+        message.paddingKilobits = kilobits
+        send(.regraft(message), to: member, in: &tree)
+    }
+
     private static func siteState(for member: Int, in tree: borrowing TreeModel) -> AssignMessage {
         var message = AssignMessage()
         guard let site = tree.site(of: member) else { return message }
@@ -125,6 +142,14 @@ enum Signalling {
     static func stop(_ stripe: Int, to child: Int, from parent: Int, in tree: inout TreeModel) {
         var message = forward(to: child, by: parent, in: tree)
         message.stoppedStripes = StripeSet(stripe)
+        send(.forward(message), to: parent, in: &tree)
+    }
+
+    /// `parent` is to stop all stripes to `child`, and to tell it so.
+    static func drop(_ child: Int, from parent: Int, in tree: inout TreeModel) {
+        var message = forward(to: child, by: parent, in: tree)
+        message.stoppedStripes = StripeSet(first: tree.forest.stripeCount)
+        message.isDropped = true
         send(.forward(message), to: parent, in: &tree)
     }
 
@@ -162,6 +187,7 @@ enum Signalling {
             inside: tree.members.alternateAddress(of: child, for: parent), stripes: primary,
             backupStripes: backup, isGone: isRemoved)
         message.isPaced = !primary.union(backup).isEmpty && needsPacing(from: parent, to: child, in: tree)
+        message.trialWitnesses = TrialResults.witnesses(for: child, at: parent, in: tree)
         return message
     }
 
@@ -170,6 +196,8 @@ enum Signalling {
         // A member that is treated as a single viewer is still behind the same uplink.
         if tree.members[parent].site.id == tree.members[child].site.id { return false }
         if tree.site(of: child) != nil || SiteExports.isLimited(parent, in: tree) { return true }
+        let isAdded = parent == tree.source && tree.members[parent].slots.adjustedLimit > 0
+        if isAdded, !tree.members[child].trial.stripes.isEmpty { return true }
         if tree.members[child].site.separation?.cause == .unreachable { return true }
         // A member joins a group only when it has caught up.
         guard let id = tree.members[child].site.id, tree.run.multicast.group == nil else { return false }

@@ -17,6 +17,10 @@ struct TreeModel: ~Copyable {
     private(set) var forest: Forest
     private(set) var slotIndex: SlotIndex
     var slotTotals: SlotTotals
+    var sourceGrowth = SourceGrowth()
+    var census = UplinkCensus()
+    /// The wait after a member has taken a slot in vain.
+    var exchangeBackOff = TrialBackOff()
     var islands = IslandDirectory()
     var sites: SiteDirectory
     var run = SourceRun()
@@ -78,6 +82,9 @@ struct TreeModel: ~Copyable {
         members.index(of: id).flatMap { forest.parent($0, stripe) }.map { members[$0].id }
     }
 
+    /// The children of `member` on any stripe, each once.
+    func children(of member: Int) -> [Int] { Set(stripes.flatMap { forest.children(member, $0) }).sorted() }
+
     func bridge(of member: Int) -> Int? {
         islands.bridge(of: members[member].id).flatMap { members.index(of: $0) }
     }
@@ -95,6 +102,18 @@ struct TreeModel: ~Copyable {
 
     /// The site of `member`, if it shares an uplink with others.
     func site(of member: Int) -> Int? { members[member].site.sharesUplink ? members[member].site.index : nil }
+
+    /// The site whose uplink `member` is behind. A member may be alone in a site that is named or private, as a gateway is.
+    func uplinkSite(of member: Int) -> Int? {
+        guard let site = members[member].site.index else { return nil }
+        if members[member].site.sharesUplink { return site }
+        return sites[site].id.isPublic || sites.ofSource.contains(sites[site].id) ? nil : site
+    }
+
+    /// True if the source's packets for `member` leave the source's network.
+    func isRemote(_ member: Int) -> Bool {
+        members[member].site.id.map { !sites.ofSource.contains($0) } ?? false
+    }
 
     func hasParentInSite(_ member: Int, _ stripe: Int) -> Bool {
         forest.parent(member, stripe).map { members.shareSite(member, $0) } ?? false
@@ -131,6 +150,27 @@ struct TreeModel: ~Copyable {
         members[member].connection != nil && isAlive(member) && !isStarving(member, stripe)
     }
 
+    /// True if the uplink of `member` is stated, is the source's, or carries the stream to a child. A member of a release without trials
+    /// could never prove its uplink.
+    func isUplinkTrusted(_ member: Int) -> Bool {
+        if members[member].slots.isStated || !members[member].trial.testsUplink || !isRemote(member) {
+            return true
+        }
+        return stripes.contains { stripe in
+            forest.children(member, stripe).contains {
+                members[$0].health.isWell && members[$0].health.wasWell && !isStarving($0, stripe)
+                    && !members[$0].trial.stripes.has(stripe)
+                    && !members.shareSite(member, $0)
+            }
+        }
+    }
+
+    /// True if the whole stream reaches `member` by a path that is not just beginning a trial.
+    func receivesWell(_ member: Int, _ stripe: Int) -> Bool {
+        isDelivering(member, stripe) && members[member].health.isWell && !members[member].trial.isUnserved
+            && !path(from: member, stripe) { awaitsTrial($0, stripe) }
+    }
+
     func isSuspended(_ member: Int) -> Bool { members[member].reputation.isSuspended(now: now) }
 
     /// True when `member` may get new children.
@@ -145,6 +185,11 @@ struct TreeModel: ~Copyable {
     func expectsMedia(_ member: Int) -> Bool {
         guard let source, member != source, !run.hasEnded, !members[member].isWaiting else { return false }
         return members[source].reception.kilobits > 0
+    }
+
+    /// True while the first result of the trial of `member` at its parent is expected.
+    func awaitsTrial(_ member: Int, _ stripe: Int) -> Bool {
+        members[member].trial.isPending(on: stripe, flows: expectsMedia(member), now: now)
     }
 
     func isStarving(_ member: Int, _ stripe: Int) -> Bool {
@@ -202,12 +247,16 @@ struct TreeModel: ~Copyable {
         members[member].moves.unannounced.subtract(StripeSet(stripe))
         if let old = forest.parent(member, stripe) {
             if old == parent { return }
+            members[member].trial.stripes.subtract(StripeSet(stripe))
             forest.unlink(member, stripe)
             sites.noteLink(from: old, to: member, stripe, exists: false, members, now: now)
             members[old].slots.childCount -= 1
             reindex(old)
         }
         if let parent {
+            if TrialResults.isNeeded(for: member, stripe, at: parent, in: self) {
+                members[member].trial.begin(on: stripe, now: now)
+            }
             forest.link(member, below: parent, stripe)
             sites.noteLink(from: parent, to: member, stripe, exists: true, members, now: now)
             members[parent].slots.childCount += 1

@@ -28,6 +28,7 @@ struct Promotion {
     /// Takes the slot of a leaf that is nearer to the source.
     func displaceLeaf(in tree: inout TreeModel) -> Bool {
         guard height + depth <= tree.configuration.depthLimit, tree.leastDepth(of: member, stripe) == 1,
+            tree.isUplinkTrusted(member),
             Placement.displaceLeaf(
                 by: member, stripe, depthBelow: depth, delayBelow: tree.forest[member, stripe].delay,
                 in: &tree)
@@ -40,6 +41,7 @@ struct Promotion {
     /// new parent to settle.
     func takeFreeSlot(isUrgent: Bool, in tree: inout TreeModel) -> Bool {
         var search = ParentSearch(stripe: stripe, excluded: [parent], height: height, depthBelow: depth)
+        search.uplink = isUrgent ? .any : .proven
         search.addsExports = SiteExports.isExport(to: member, stripe, in: tree)
         // A shorter path may be a level deeper, within the target depth.
         if !tree.isNeededBridge(member), depth + height < tree.targetDepth { search.depthBelow += 1 }

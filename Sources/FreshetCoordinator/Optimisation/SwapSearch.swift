@@ -45,7 +45,8 @@ struct SwapSearch {
 
     private func mayRise(in tree: borrowing TreeModel) -> Bool {
         guard isMovable(member, in: tree), tree.members[member].reputation.isStable, tree.isOfferable(member),
-            tree.members[member].role != .standby
+            tree.members[member].role != .standby, tree.isUplinkTrusted(member),
+            !SiteExports.isLimited(member, in: tree)
         else { return false }
         return !tree.isStarving(member, stripe) && !tree.isBelowFailover(member, stripe)
     }

@@ -52,6 +52,7 @@ struct ChildLimits {
         guard inSite || tree.members[member].endpoint.reach != .closed else { return 0 }
         let capacity = tree.members[member].slots.capacity(
             streamKilobits: tree.run.kilobits, tree.configuration, inSite: inSite)
-        return min(capacity, tree.members[member].health.slotCeiling)
+        let adjusted = Int(tree.members[member].slots.adjustedLimit)
+        return min(adjusted > 0 ? adjusted : capacity, tree.members[member].health.slotCeiling)
     }
 }

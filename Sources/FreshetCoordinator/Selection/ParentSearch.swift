@@ -12,6 +12,15 @@ struct ParentSearch {
         case unused
     }
 
+    /// What must be known of a parent's uplink.
+    enum Uplink {
+        case any
+        /// It is stated, or it carries the stream to a child now.
+        case proven
+        /// The parent is the source, or a relay that states it.
+        case stated
+    }
+
     var stripe: Int
     /// Neither these members nor their subtrees.
     var avoided: [Int] = []
@@ -32,6 +41,9 @@ struct ParentSearch {
     var staysInSite: Bool?
     /// A member of another site will do if nobody else has a slot.
     var addsExports = true
+    /// The same, even if its site has not carried so many exports yet.
+    var allowsTrial = false
+    var uplink = Uplink.any
 
     /// The same search within the member's site.
     var inSite: Self {
@@ -67,7 +79,7 @@ struct ParentSearch {
             return SiteSearch(conditions: self).best(for: member, in: &tree)
         }
         var found = sample(for: member, ofExports: false, in: &tree)
-        if found.isEmpty, tree.sites.sharingCount > 0 {
+        if found.isEmpty, tree.sites.hasUplinks {
             // The successors' reservations do not keep entries from the source.
             if !isForBackup, let source = tree.source, using(.unused).accepts(source, for: member, in: tree) {
                 return source
@@ -132,7 +144,26 @@ struct ParentSearch {
             return SiteSearch(conditions: self).accepts(candidate, for: member, in: tree)
         }
         return fits(candidate, in: tree) && !tree.members.shareSite(candidate, member)
-            && allows(candidate, for: member, in: tree)
+            && trustsUplink(of: candidate, for: member, in: tree) && allows(candidate, for: member, in: tree)
+    }
+
+    private func trustsUplink(of candidate: Int, for member: Int, in tree: borrowing TreeModel) -> Bool {
+        let site = tree.members[candidate].site.id
+        let hasParent = tree.forest.parent(member, stripe) != nil
+        if tree.members[member].trial.excludes(site, now: tree.now)
+            || hasParent && tree.members[member].trial.avoids(site, now: tree.now)
+        {
+            return false
+        }
+        if SiteExports.isLimited(candidate, in: tree) {
+            if uplink == .stated { return false }
+            guard SiteExports.isUnproven(at: candidate, in: tree) else { return true }
+            return allowsTrial && tree.receivesWell(candidate, stripe)
+                && SiteExports.mayTry(member, at: candidate, in: tree)
+        }
+        if uplink == .any || candidate == tree.source { return true }
+        if tree.members[candidate].role != .viewer, tree.members[candidate].slots.isStated { return true }
+        return uplink == .proven && tree.isUplinkTrusted(candidate)
     }
 
     /// True when `candidate` is not ruled out, can be reached by `member`, and would form no loop.
@@ -178,6 +209,9 @@ struct ParentSearch {
         var cost = Int64(tree.forest[candidate, stripe].delay) + tree.members.hopDelay(candidate, member)
         cost +=
             penalty(of: candidate, in: tree) + Int64(SiteExports.copyCount(at: candidate, in: tree)) * 50_000
+        if tree.members[member].trial.avoids(tree.members[candidate].site.id, now: tree.now) {
+            cost += 1_000_000
+        }
         // Two stripes from one parent fail together.
         for other in tree.stripes where other != stripe {
             if tree.forest.parent(member, other) == candidate, tree.members[candidate].slots.home != nil {

@@ -3,6 +3,9 @@ import FreshetWire
 
 /// Finds a parent for a member that must have one, by ever weaker conditions, and completes moves.
 enum Placement {
+    /// A member that starves for so long has tried several parents, and may be out of reach for all but the source.
+    private static let unreachableInterval = Nanoseconds.milliseconds(1_500)
+
     /// Gives new members parents and backups on every stripe, and tells them.
     static func placeNew(_ members: [Int], in tree: inout TreeModel) {
         // All get parents first. Otherwise backups would reserve the slots near the source.
@@ -31,26 +34,68 @@ enum Placement {
             return true
         }
         tree.orphans.add([.init(member: tree.members[member].id, stripe: stripe)], now: tree.now)
+        StarvationReview.noteOrphan(member, stripe, in: &tree)
         return false
+    }
+
+    /// Gives `member` a parent whose uplink is known to carry the stream, or else a new slot at the source.
+    static func placeSafely(_ member: Int, _ search: ParentSearch, in tree: inout TreeModel)
+        -> SourceSlots.Outcome
+    {
+        var search = search
+        search.staysInSite = false
+        search.addsExports = false
+        search.uplink = prefersSource(member, search.stripe, in: tree) ? .stated : .proven
+        return search.attach(member, in: &tree) ? .placed : SourceSlots.place(member, search, in: &tree)
+    }
+
+    /// True if another slow parent is likely, or would trip the circuit breaker of a member that is back from a pause.
+    static func avoidsUnprovenParents(_ member: Int, in tree: borrowing TreeModel) -> Bool {
+        tree.census.expectsSlowUplinks || tree.members[member].trial.hadSlowParent(now: tree.now)
+            || tree.members[member].hasResumed && !tree.members[member].health.wasWell && !tree.isRebuilding
+    }
+
+    /// True for a site's entry, and for a member that others have failed to reach, if the source may get a slot for it.
+    private static func prefersSource(_ member: Int, _ stripe: Int, in tree: borrowing TreeModel) -> Bool {
+        guard let source = tree.source, SourceSlots.isElastic(source, in: tree) else { return false }
+        let starved = tree.members[member].starvation.duration(on: stripe, now: tree.now) ?? .zero
+        return tree.uplinkSite(of: member) != nil || starved >= unreachableInterval
     }
 
     private static func placeOutside(_ member: Int, _ search: ParentSearch, in tree: inout TreeModel) -> Bool
     {
         var search = search
         let stripe = search.stripe
+        if prefersSource(member, stripe, in: tree) || avoidsUnprovenParents(member, in: tree) {
+            let outcome = placeSafely(member, search, in: &tree)
+            if outcome != .refused { return outcome == .placed }
+        }
         if search.within(depth: tree.targetDepth).attach(member, in: &tree) { return true }
         tree.noteTooDeep(member)
         if search.attach(member, in: &tree) { return true }
         let depthBelow = tree.configuration.depthLimit - search.height + 1
-        if displaceLeaf(by: member, stripe, avoiding: search.avoided, depthBelow: depthBelow, in: &tree) {
+        if mayDisplace(member, in: tree),
+            displaceLeaf(by: member, stripe, avoiding: search.avoided, depthBelow: depthBelow, in: &tree)
+        {
             return true
         }
         (search.slot, search.avoided) = (.unused, [])
         if search.attach(member, in: &tree) { return true }
+        let outcome = SourceSlots.place(member, search, in: &tree)
+        if outcome != .refused { return outcome == .placed }
+        if SlotExchange.undo(for: member, stripe, in: &tree) { return true }
         search.excluded = []
         return search.attach(member, in: &tree) || placeAcrossNetworks(member, search, in: &tree)
             || takeSourceSlot(member, stripe, in: &tree) { _, _ in true }
             || replaceSuspendedLeaf(by: member, stripe, in: &tree)
+            || SiteExports.placeOnTrial(member, search, in: &tree)
+    }
+
+    /// A leaf that plays is handed to an unproven uplink only as a last resort, and if that is likely to work.
+    private static func mayDisplace(_ member: Int, in tree: borrowing TreeModel) -> Bool {
+        if tree.isUplinkTrusted(member) { return true }
+        return SourceSlots.areExhausted(in: tree) && !tree.census.expectsSlowUplinks
+            && tree.now >= max(tree.members[member].trial.displacementDeadline, tree.exchangeBackOff.deadline)
     }
 
     /// A relay with a slow uplink may be suspended and hold the source's last slot, while its former subtree starves.
@@ -78,9 +123,28 @@ enum Placement {
     /// Moves `member` and its subtree to another parent, and tells it.
     static func reassign(_ member: Int, _ stripe: Int, awayFrom former: Int?, in tree: inout TreeModel) {
         guard member != tree.source else { return }
+        if let former, staysAtSource(member, stripe, former, in: &tree) {
+            return announce(member, stripe, in: &tree)
+        }
         tree.tally.regraftCount += 1
         tree.setParent(member, stripe, to: nil)
         if reattach(member, stripe, awayFrom: former, in: &tree) { announce(member, stripe, in: &tree) }
+    }
+
+    /// A source with default options keeps a child that is to leave it, unless a proven parent has a slot. A child that has
+    /// never received from the source tries any other.
+    private static func staysAtSource(_ member: Int, _ stripe: Int, _ former: Int, in tree: inout TreeModel)
+        -> Bool
+    {
+        guard former == tree.source, tree.forest.parent(member, stripe) == former,
+            SourceSlots.isElastic(former, in: tree), tree.members[former].slots.unusedCount >= 0,
+            tree.site(of: member).map({ tree.sites[$0].entries[stripe].count == 1 }) ?? true
+        else { return false }
+        let starved = tree.members[member].starvation.duration(on: stripe, now: tree.now) ?? .zero
+        if starved >= unreachableInterval, !tree.members[member].health.wasWell { return false }
+        var search = ParentSearch.moving(member, stripe, excluding: [former], in: tree)
+        search.uplink = prefersSource(member, stripe, in: tree) ? .stated : .proven
+        return search.best(for: member, in: &tree) == nil
     }
 
     /// As ``place(_:_:awayFrom:in:)``, and counts as a move.
@@ -137,7 +201,8 @@ enum Placement {
         in tree: inout TreeModel
     ) -> Bool {
         guard tree.members[member].slots.isHome(stripe), ReservedSlots.freeCount(of: member, in: tree) > 0,
-            delayBelow == .max || tree.site(of: member) == nil
+            delayBelow == .max || tree.site(of: member) == nil,
+            !SiteExports.isLimited(member, in: tree) || !SiteExports.isUnproven(at: member, in: tree)
         else {
             return false
         }
@@ -159,6 +224,9 @@ enum Placement {
             tree.setParent(leaf, stripe, to: nil)
             tree.setParent(member, stripe, to: parent)
             tree.setParent(leaf, stripe, to: member)
+            if !tree.isUplinkTrusted(member) {
+                tree.members[leaf].trial.displacer = (tree.members[member].id, tree.now)
+            }
             announce(leaf, stripe, displacedFrom: parent, in: &tree)
             return true
         }
@@ -194,7 +262,8 @@ enum Placement {
         guard let source = source(for: member, stripe, in: tree), tree.members[source].slots.unusedCount >= 0
         else { return false }
         for child in tree.forest.children(source, stripe).filter({ yields($0, tree) }).prefix(16) {
-            let lower = ParentSearch.moving(child, stripe, excluding: [source], in: tree).using(.unused)
+            var lower = ParentSearch.moving(child, stripe, excluding: [source], in: tree).using(.unused)
+            lower.uplink = tree.members.isApart(child, from: member) ? .any : .proven
             guard lower.attach(child, in: &tree) else { continue }
             tree.setParent(member, stripe, to: source)
             tree.members[child].moves.movedAt = tree.now

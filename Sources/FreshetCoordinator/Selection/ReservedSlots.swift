@@ -29,10 +29,14 @@ enum ReservedSlots {
         return demand(on: member, adding: 1, in: tree) > max(1, demand(on: member, in: tree))
     }
 
-    /// The source reserves none, since it cannot back up its own children. A standby relay reserves all.
+    /// The source cannot back up its own children, and reserves only its added slots. A standby relay reserves all.
     private static func minimum(of member: Int, in tree: borrowing TreeModel) -> Int32 {
-        if member == tree.source { return 0 }
         let slots = tree.members[member].slots.limit
+        if member == tree.source {
+            guard tree.members[member].slots.adjustedLimit > 0 else { return 0 }
+            let addedCount = slots - Int32(SourceSlots.baseCount(of: member, in: tree))
+            return max(0, min(addedCount, tree.members[member].slots.unusedCount))
+        }
         return tree.members[member].role == .standby ? slots : min(limit, slots / slotsPerReserved)
     }
 

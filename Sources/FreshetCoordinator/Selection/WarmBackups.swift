@@ -57,6 +57,13 @@ enum WarmBackups {
         for user in tree.members[backup].slots.backupUsers { replace(backup, of: user, in: &tree) }
     }
 
+    /// The same for those outside the site of `backup`.
+    static func replaceOutside(_ backup: Int, in tree: inout TreeModel) {
+        for user in tree.members[backup].slots.backupUsers where !tree.members.shareSite(user, backup) {
+            replace(backup, of: user, in: &tree)
+        }
+    }
+
     /// `backup` has given reserved slots to children. The members that it can no longer back up get new backups.
     static func replaceOverbooked(_ backup: Int, in tree: inout TreeModel) {
         for user in tree.members[backup].slots.backupFor.reversed()
@@ -80,6 +87,10 @@ enum WarmBackups {
         var search = ParentSearch.moving(member, stripe, in: tree)
         if parent == tree.source { search.excluded = [parent] } else { search.avoided = [parent] }
         search.isForBackup = true
+        // A short silence must not move a member from the source, or a whole site, to an uplink that is too slow.
+        if parent == tree.source || tree.uplinkSite(of: member) != nil || tree.census.expectsSlowUplinks {
+            search.uplink = .proven
+        }
         SiteBackups.restrict(&search, for: member, below: parent, in: tree)
         var found: [Int] = []
         if tree.configuration.backupCount > 0,

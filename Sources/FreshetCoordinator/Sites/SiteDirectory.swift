@@ -11,8 +11,11 @@ struct SiteRecord {
     fileprivate(set) var exportCount = 0
     /// For each stripe, the child of the entry that has backups outside.
     var successors: [MemberID]
-    /// The most exports that its uplink has proved to carry.
-    var exportLimit: (count: Int, until: Instant)?
+    /// The most exports that its uplink has carried.
+    var provenExportCount = 0
+    /// The last child that was put on trial, and the wait after a failure.
+    var trialChild = MemberID.none
+    var exportBackOff = TrialBackOff()
     var entryReplacedAt: Instant?
     /// The source's group feeds an entry.
     var usesGroup = false
@@ -36,6 +39,10 @@ struct SiteDirectory {
     private var names: [SiteID: SiteID] = [:]
     /// How many members share an uplink.
     var sharingCount = 0
+    /// Some uplink has proved too slow.
+    var hasSlowUplink = false
+    /// How many sites are named or private.
+    private var privateCount = 0
     private(set) var reviewDeadline: Instant?
     private let stripeCount: Int
     private var records: [SiteRecord] = []
@@ -48,6 +55,12 @@ struct SiteDirectory {
     subscript(site: Int) -> SiteRecord {
         _read { yield records[site] }
         _modify { yield &records[site] }
+    }
+
+    /// True if some member is behind the uplink of a site.
+    var hasUplinks: Bool {
+        sharingCount > 0 || hasSlowUplink
+            || privateCount > Set(ofSource).count { !$0.isPublic && indexOfID[$0] != nil }
     }
 
     func index(of id: SiteID) -> Int? { indexOfID[id] }
@@ -76,6 +89,7 @@ struct SiteDirectory {
         let site = freeIndexes.popLast() ?? records.count
         if site == records.count { records.append(record) } else { records[site] = record }
         indexOfID[id] = site
+        if !id.isPublic { privateCount += 1 }
         return site
     }
 
@@ -89,6 +103,7 @@ struct SiteDirectory {
         }
         guard records[site].members.isEmpty else { return }
         indexOfID[records[site].id] = nil
+        if !records[site].id.isPublic { privateCount -= 1 }
         freeIndexes.append(site)
     }
 

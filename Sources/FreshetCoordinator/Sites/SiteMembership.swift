@@ -9,7 +9,7 @@ enum SiteMembership {
     /// After so many such links without a short one, the site is taken for a carrier's NAT or a VPN.
     private static let distantLimit = 3
     /// A failure sooner than this after an assignment is a refusal, so the parent has answered.
-    private static let answerTimeout = Nanoseconds.milliseconds(250)
+    static let answerTimeout = Nanoseconds.milliseconds(250)
     /// A member that has had a working link in its site is separated only when its failures last so long.
     private static let failureTimeout = Nanoseconds.seconds(20)
 

@@ -53,7 +53,7 @@ package struct RenditionSelector {
         func notice(from current: Rendition) -> String {
             let reason =
                 switch self {
-                case .down(_, let kilobits): "too slow: the link carries \(kilobits) kbit/s"
+                case .down(_, let kilobits): "too slow: the path from the parent carries \(kilobits) kbit/s"
                 case .up: "the link carries more"
                 case .replace: "\(current) is not being sent"
                 }

@@ -58,6 +58,8 @@ package struct CongestionMonitor {
     /// Unusable seconds in a row.
     private var unusableCount = 0
     private let mode: Mode
+    /// What is slow. In a tree that may be the parent's uplink just as well as the receiver's own link.
+    private let subject: String
     /// Above this residual loss, repair is capped even though no queue shows.
     private let blindLimit: Int
     private var queue = QueueDelay()
@@ -77,7 +79,8 @@ package struct CongestionMonitor {
     private var trustCount = 0
     private var parentChange: (count: Int, at: Instant)?
 
-    init(_ mode: Mode, latency: Nanoseconds, isInGroup: Bool = false) {
+    init(_ mode: Mode, latency: Nanoseconds, isInGroup: Bool = false, isInTree: Bool = false) {
+        subject = isInTree ? "the path from the parent" : "the link"
         self.mode = mode
         blindLimit = isInGroup ? Self.groupLimit : Self.usableLimit
         meter = DeliveryMeter(latency: latency)
@@ -112,7 +115,7 @@ package struct CongestionMonitor {
             "\(kilobits / 1000).\(kilobits / 100 % 10)\(kilobits / 10 % 10)"
         }
         return
-            "the link carries \(megabits(last.kilobits)) of the stream's \(megabits(last.sentKilobits)) Mbit/s"
+            "\(subject) carries \(megabits(last.kilobits)) of the stream's \(megabits(last.sentKilobits)) Mbit/s"
     }
 
     /// A packet came for the first time; true when ``throttle`` or ``isCongested`` may have changed.
@@ -179,7 +182,7 @@ package struct CongestionMonitor {
             .notice(
                 isCongested
                     ? "congestion: \(summary), so retransmission is limited"
-                    : "the link carries the stream again"))
+                    : "\(subject) carries the stream again"))
     }
 
     /// A sample with uncapped repair.

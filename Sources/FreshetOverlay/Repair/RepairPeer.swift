@@ -24,6 +24,11 @@ struct RepairPeer: Sendable {
     var heartbeatPause = Instant.distantFuture
     /// Packets that it was promised again since somebody last looked.
     var missedCount = 0
+    /// The same in all.
+    private(set) var missedTotal = 0
+    /// The same between the last two looks, and how often somebody has looked.
+    var takenMissedCount = 0
+    var takeCount = 0
     var congestion = PeerCongestion()
 
     /// Requests of a plain RIST receiver that were answered since `askedSince` packets had been sent, and the share of
@@ -72,6 +77,7 @@ struct RepairPeer: Sendable {
     /// A request is answered, `packetCount` packets having been sent so far.
     mutating func noteMissed(packetCount: UInt64, now: Instant) {
         missedCount += 1
+        missedTotal &+= 1
         let roundTrip = isFreshet ? toldRoundTrip : echo.roundTrip.smoothed ?? .zero
         congestion.noteRequest(roundTrip: roundTrip, packetCount: packetCount, now: now)
     }

@@ -185,8 +185,15 @@ public struct RepairSender: ~Copyable {
     /// come twice, and those for what is missing here too, say nothing of that way.
     public mutating func takeMissedCount(of peer: Peer) -> Int {
         guard let place = roll.firstIndex(of: peer) else { return 0 }
-        defer { peers[place].missedCount = 0 }
-        return peers[place].missedCount
+        peers[place].takenMissedCount = exchange(&peers[place].missedCount, with: 0)
+        peers[place].takeCount &+= 1
+        return peers[place].takenMissedCount
+    }
+
+    /// The same packets in all, and what ``takeMissedCount(of:)`` last returned for a whole interval.
+    func missedCounts(of peer: Peer) -> (total: Int, lastTaken: Int?) {
+        guard let place = roll.firstIndex(of: peer) else { return (0, nil) }
+        return (peers[place].missedTotal, peers[place].takeCount > 1 ? peers[place].takenMissedCount : nil)
     }
 
     /// `peer` is gone: it is told nothing any more, and whoever has its number next begins anew.

@@ -39,7 +39,8 @@ package struct StreamNode: ~Copyable {
         queue = PacketBatch(capacity: configuration.queueLimit)
         congestion = CongestionMonitor(
             configuration.congestion, latency: configuration.hasAutomaticLatency ? .seconds(1) : latency,
-            isInGroup: configuration.tree == nil && configuration.paths.contains { $0.group != nil })
+            isInGroup: configuration.tree == nil && configuration.paths.contains { $0.group != nil },
+            isInTree: configuration.tree != nil)
         direct = DirectPaths(configuration, output: output, context: &context)
         guard var path = configuration.tree else { return }
         path.awaitsStream = configuration.stays
@@ -433,7 +434,7 @@ package struct StreamNode: ~Copyable {
         tree = TreePath(next, output: output, context: &context)
         let isTrial = rejoin.reason == .pause && configuration.congestion != .off
         congestion = CongestionMonitor(
-            isTrial ? .trial : configuration.congestion, latency: next.repair.latency)
+            isTrial ? .trial : configuration.congestion, latency: next.repair.latency, isInTree: true)
         if hasEnded || rejoin.epoch == 0 {
             intake = Intake(now: context.now, firstEpoch: intake.nextEpoch)
             authenticator = configuration.authentication.map {

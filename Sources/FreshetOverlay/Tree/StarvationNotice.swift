@@ -1,7 +1,8 @@
 internal import FreshetCore
 internal import FreshetWire
 
-/// Tells a person that a member of a tree receives no packets, and why. Each cause is told once in a silence.
+/// Tells a person that a member of a tree receives no packets, and why. Each cause is told once in a silence. At the
+/// source, it tells which members receive none.
 struct StarvationNotice {
     /// Silence after which a person is told.
     private static let silenceLimit = Nanoseconds.seconds(1)
@@ -11,6 +12,8 @@ struct StarvationNotice {
     private enum Cause: String {
         case noSource = "the stream has no source yet"
         case noParent = "the coordinator has not assigned a parent yet"
+        /// The coordinator has said why there is no parent.
+        case noSlot
         case unreachable =
             "no parent answers; UDP may be blocked, which freshet doctor with the join URL checks"
         case upstream = "the parent answers, but has nothing to forward"
@@ -19,6 +22,32 @@ struct StarvationNotice {
     private var told: [Cause] = []
     /// When a member that had waited was first seen with a parent to ask.
     private var offeredAt: Instant?
+    /// Why the coordinator has no parent for the member, and the last such cause that was told in this silence.
+    private var coordinatorCause: StarvationCause?
+    private var toldCoordinatorCause: StarvationCause?
+
+    /// Takes a message of the coordinator.
+    mutating func note(_ message: ControlMessage, context: inout StageContext) {
+        switch message {
+        case .regraft(let assignment) where assignment.cause == .parentUplink:
+            context.report(
+                .notice("the parent's uplink is too slow; the coordinator looks for another parent"))
+        case .regraft(let assignment) where assignment.cause != nil || !assignment.offers.isEmpty:
+            coordinatorCause = assignment.cause
+        case .streamState(let state):
+            if state.starved == [] { context.report(.notice("no member is without the stream any more")) }
+            for members in state.starved ?? [] { context.report(.notice(Self.describe(members))) }
+        default: break
+        }
+    }
+
+    private static func describe(_ members: StarvedMembers) -> String {
+        let subject = members.count == 1 ? "1 member gets" : "\(members.count) members get"
+        let restCount = members.count - members.addresses.count
+        let names = members.addresses.map(\.description).joined(separator: ", ")
+        return "\(subject) nothing (\(names)\(restCount > 0 ? " and \(restCount) more" : "")): "
+            + members.cause.explanation
+    }
 
     /// `lastPacket` is when the last new packet came, or `nil`.
     mutating func watch(
@@ -27,8 +56,13 @@ struct StarvationNotice {
         let silence = context.now - (lastPacket ?? connectedAt)
         guard silence >= StarvationNotice.silenceLimit + (lastPacket == nil ? Self.joinGrace : .zero) else {
             if !told.isEmpty { context.report(.resumed) }
-            offeredAt = nil
+            (offeredAt, toldCoordinatorCause) = (nil, nil)
             return told.removeAll(keepingCapacity: true)
+        }
+        if let coordinatorCause {
+            guard exchange(&toldCoordinatorCause, with: coordinatorCause) != coordinatorCause else { return }
+            told.append(.noSlot)
+            return Self.report(silence, coordinatorCause.explanation, context: &context)
         }
         let cause = StarvationNotice.cause(node, now: context.now)
         // The first cause of a silence stands, unless it was only that the stream had not begun.
@@ -36,7 +70,11 @@ struct StarvationNotice {
         if !told.isEmpty, cause != .noParent, !hasLasted(context.now) { return }
         told.append(cause)
         offeredAt = nil
-        context.report(.notice("nothing has come for \(silence.count / 1_000_000) ms: \(cause.rawValue)"))
+        Self.report(silence, cause.rawValue, context: &context)
+    }
+
+    private static func report(_ silence: Nanoseconds, _ cause: String, context: inout StageContext) {
+        context.report(.notice("nothing has come for \(silence.count / 1_000_000) ms: \(cause)"))
     }
 
     /// True once a newly assigned parent has had time to send.

@@ -5,6 +5,8 @@ internal import FreshetWire
 struct TreeForwarder {
     /// A child that joins so soon after the first packet gets the stream from its beginning.
     private static let openingSpan = Nanoseconds.seconds(2)
+    /// The same for a child on trial, which may have waited for the trials of others.
+    private static let trialOpeningSpan = Nanoseconds.seconds(4)
     private static let pacedLimit = 16_384
 
     var replay = HistoryReplay()
@@ -54,17 +56,20 @@ struct TreeForwarder {
     /// Starts a child at packet `first`, or else at the last keyframe. `oldest` is the oldest packet in the history.
     mutating func serve(
         _ child: MemberID, on link: Int, _ stripes: StripeSet, from first: Int64?, oldest: Int64?,
-        now: Instant
+        isOnTrial: Bool = false, stripeCount: Int = 1, now: Instant
     ) {
         haveChildrenChanged = true
         if stripes.isEmpty { return }
         // Viewers that the source waited for get everything, however long their handshakes take.
-        let isOpening = !isScaled && firstPacketAt.map { now - $0 < TreeForwarder.openingSpan } ?? false
+        let openingSpan = isOnTrial ? TreeForwarder.trialOpeningSpan : TreeForwarder.openingSpan
+        let isOpening = !isScaled && firstPacketAt.map { now - $0 < openingSpan } ?? false
         let keyframe = isOpening ? .min : start.sequence ?? oldest ?? .min
+        // A rising pace would fill the queue that a trial watches. But a stripe must soon be level with the others.
+        let isSteady = isOnTrial && stripes.count == stripeCount
         let pace: HistoryReplay.Pace =
-            isScaled && first == nil ? .slow : paced.contains(child) ? .rising : .fast
+            isScaled && first == nil ? .slow : !paced.contains(child) ? .fast : isSteady ? .slow : .rising
         // All the history would load an uplink for seconds, and still leave a gap.
-        let isOutOfReach = pace == .rising && first ?? .max < oldest ?? .min
+        let isOutOfReach = pace != .fast && first ?? .max < oldest ?? .min
         replay.begin(
             UInt16(link), stripes, from: isOutOfReach ? keyframe : first ?? keyframe, pace: pace, now: now)
     }

@@ -78,6 +78,12 @@ public struct TreeNode: ~Copyable {
         if let child = downstream.noteSent(count, to: link, in: &state) { reports.noteSlow(child) }
     }
 
+    /// Reports `results` of the uplink's tests, and drops the children on `links`.
+    mutating func note(_ results: TrialReport, dropping links: [Int], now: Instant) {
+        for link in links { downstream.dismiss(link, in: &state) }
+        reports.note(results, now: now)
+    }
+
     // MARK: Datagrams
 
     /// What ``read(_:from:now:)`` made of a datagram.

@@ -47,6 +47,7 @@ package struct TreePath: ~Copyable {
     private(set) var multicast: MulticastPaths?
     /// Probes, in the tree of a scaled rendition.
     let padding: PaddingExchange?
+    private let uplink: UplinkTester
     private let multicastUse: MulticastUse
     private let trustsGroups: Bool
     private var pathChangeCount = 0
@@ -75,6 +76,8 @@ package struct TreePath: ~Copyable {
         let isSource = configuration.node.join.role == .source
         node = TreeNode(
             configuration: configuration.node, random: context.random.split(by: 17), now: context.now)
+        node.configuration.join.features.insert(.trial)
+        uplink = UplinkTester(isSource: isSource, output: output, random: context.random.split(by: 18))
         repair = HopRepair(configuration.repair, isSource: isSource, random: &context.random)
         node.delivery.latencyMilliseconds = UInt32(clamping: latency.count / 1_000_000)
     }
@@ -233,6 +236,7 @@ package struct TreePath: ~Copyable {
         let now = context.now
         lastDatagramAt = now
         if padding?.read(packet, from: sender, node, now: now) == true { return }
+        if uplink.read(packet, from: sender) { return }
         switch node.read(packet.bytes, from: sender, now: now) {
         case .consumed: break
         case .rejected: if !ending.isKnown, !isLeaving { context.counters.add(.malformed) }
@@ -253,7 +257,11 @@ package struct TreePath: ~Copyable {
         if case .connected = event, isLeaving || ending.isKnown && !node.isSource { return }
         let former = (node.stripeCount, node.hasParityStripe)
         session.receive(event, &node, context: &context)
-        if case .message(let message) = event { noteGroups(in: message, context: &context) }
+        if case .message(let message) = event {
+            noteGroups(in: message, context: &context)
+            uplink.note(message, node, now: context.now)
+            starvation.note(message, context: &context)
+        }
         if case .message(.forward(let child)) = event { forwarder.note(child) }
         // Another coordinator may use other stripes.
         guard former != (node.stripeCount, node.hasParityStripe) else { return }
@@ -307,8 +315,10 @@ package struct TreePath: ~Copyable {
             let oldest = repair.sender.keptNumbers?.lowerBound
             // FEC has no history, and is forwarded live from the start.
             let media = stripes.intersection(StripeSet(first: node.stripeCount))
+            let child = node.member(of: link) ?? .none
             forwarder.serve(
-                node.member(of: link) ?? .none, on: link, media, from: first, oldest: oldest,
+                child, on: link, media, from: first, oldest: oldest, isOnTrial: uplink.isOnTrial(child),
+                stripeCount: node.stripeCount,
                 now: context.now)
         case .parentReplaced(_, let noticed, let replaced):
             let times = (noticed.count / 1_000_000, replaced.count / 1_000_000)
@@ -374,6 +384,7 @@ package struct TreePath: ~Copyable {
         // A child hears of a change before the packets that follow from it, here and below.
         transmit()
         output.flush(now: now)
+        uplink.advance(&node, repair.sender, forwarder, now: now)
         if let deadline = node.nextDeadline, deadline <= now { node.advance(to: now) }
         handleEvents(context: &context)
         transmit()
@@ -440,7 +451,7 @@ package struct TreePath: ~Copyable {
         if hasLeft { return node.leaveRepeatDeadline }
         var deadline = isReadAtIntervals ? repair.nextDeadlineInFlow : repair.nextDeadline
         deadline = earliest(earliest(deadline, node.nextDeadline), forwarder.replay.deadline)
-        deadline = earliest(deadline, ending.deadline)
+        deadline = earliest(earliest(deadline, ending.deadline), uplink.deadline)
         if !isLeaving { deadline = earliest(deadline, earliest(session.deadline, wasDone ? nil : departure)) }
         return earliest(earliest(deadline, padding?.probe?.deadline), multicast?.nextDeadline)
     }

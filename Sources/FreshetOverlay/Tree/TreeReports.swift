@@ -9,6 +9,7 @@ struct TreeReports {
     var delivery = DeliveryReport()
     private var interval = Nanoseconds.seconds(2)
     private var slowChildren: [MemberID] = []
+    private var trials = TrialReport()
 
     /// The first report comes at a random time, so that a burst of joins causes no burst of reports.
     mutating func start(_ welcome: WelcomeMessage, in state: inout TreeNodeState) {
@@ -28,6 +29,12 @@ struct TreeReports {
     mutating func noteNewCoordinate(now: Instant) { hasten(to: now + interval / 4) }
 
     mutating func hasten(to time: Instant) { deadline = deadline.map { min($0, time) } }
+
+    /// The coordinator waits for these results.
+    mutating func note(_ results: TrialReport, now: Instant) {
+        trials.merge(results)
+        hasten(to: now)
+    }
 
     mutating func noteSlow(_ child: MemberID) {
         if slowChildren.count < Self.slowChildLimit, !slowChildren.contains(child) {
@@ -71,6 +78,7 @@ struct TreeReports {
         message.slowChildren = slowChildren
         message.delivery = delivery
         message.congestion = state.congestion
+        message.trials = exchange(&trials, with: TrialReport())
         slowChildren = []
         (delivery.lostCount, delivery.damagedCount, delivery.repairedCount) = (0, 0, 0)
         state.outbox.report(.report(message))

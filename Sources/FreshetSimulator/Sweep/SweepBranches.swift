@@ -8,8 +8,8 @@ struct SweepBranches {
         case unlimited
         /// `--children`.
         case children(Int)
-        /// An uplink that carries so many copies, and half a copy more.
-        case uplink(Int, SweepLine)
+        /// An uplink that carries a few copies.
+        case uplink(SweepLine)
     }
 
     let supply: Supply
@@ -22,7 +22,7 @@ struct SweepBranches {
         let count = min(limit, 2 + Int(random.below(random.pick([6, 6, 14, 37]))))
         let copies = 2 + Int(random.below(6))
         let line = SweepLine(percent: copies * 100 + 50, random: &random)
-        supply = random.pick([.unlimited, .unlimited, .children(copies), .uplink(copies, line)])
+        supply = random.pick([.unlimited, .unlimited, .children(copies), .uplink(line)])
         let slowQuarters: UInt64 = random.pick([0, 2, 4, 4])
         let areSpokes = random.chance(1, in: 4)
         for index in 0..<count {
@@ -40,11 +40,13 @@ struct SweepBranches {
 
     /// How many of the sites the links can certainly serve. An exporting site counts only if every site can reach it and
     /// its upstream is far wider than the two copies that it is counted with.
-    var servableCount: Int {
+    func servableCount(of video: SweepVideo) -> Int {
         let direct: Int
         switch supply {
         case .unlimited: return sites.count
-        case .children(let count), .uplink(let count, _): direct = count
+        case .children(let count): direct = count
+        // History comes a quarter faster than the stream.
+        case .uplink(let line): direct = max(1, (line.percent * 100 / video.peakPercent - 25) / 100)
         }
         let exporters = Set(viewers.filter(\.forwards).map(\.site)).count {
             !sites[$0].isSpoke && !sites[$0].hasNAT && sites[$0].upstream?.percent ?? 0 >= 1000
@@ -57,7 +59,7 @@ struct SweepBranches {
         switch supply {
         case .unlimited: " branches"
         case .children(let count): " branches children \(count)"
-        case .uplink(_, let line): " branches thin-source \(line.words)"
+        case .uplink(let line): " branches thin-source \(line.words)"
         }
     }
 }

@@ -215,7 +215,7 @@ final class SweepChecker {
         finalCounts =
             finalCounts ?? Dictionary(viewers.map { ($0.record.host, $0.record.outputCount) }) { $1 }
         // A move holds two slots for a moment, so one good look is enough.
-        let servesAll = plan.branches.map { $0.servableCount == $0.sites.count } ?? true
+        let servesAll = plan.branches.map { $0.servableCount(of: plan.video) == $0.sites.count } ?? true
         finalProblem = (servesAll ? slotProblem() : nil) ?? playProblem()
         wasSettled = finalProblem == nil
         guard now >= plan.end - .milliseconds(600), let (invariant, host, detail) = finalProblem else {
@@ -314,7 +314,7 @@ final class SweepChecker {
         let span = now - (plan.end - SweepChecker.finalSpan)
         guard span >= .seconds(2) else { return (.healing, -1, "too early to tell") }
         let idle = viewers.map(\.record).filter { !plays($0, in: span) }
-        if let branches = plan.branches, branches.servableCount < branches.sites.count {
+        if let branches = plan.branches, branches.servableCount(of: plan.video) < branches.sites.count {
             return shortageProblem(idle, branches)
         }
         return idle.first.map {
@@ -342,8 +342,11 @@ final class SweepChecker {
         -> (Invariant, Int32, String)?
     {
         let count = branches.sites.count - Set(idle.compactMap(\.options.branch)).count
-        guard count >= branches.servableCount else {
-            return (.capacity, -1, "\(count) sites play, and the links can serve \(branches.servableCount)")
+        guard count >= branches.servableCount(of: plan.video) else {
+            return (
+                .capacity, -1,
+                "\(count) sites play, and the links can serve \(branches.servableCount(of: plan.video))"
+            )
         }
         let unnoticed = idle.first { record in
             guard let member = record.member, let stream = coordinator?.stream else { return true }

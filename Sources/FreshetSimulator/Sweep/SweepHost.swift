@@ -148,7 +148,9 @@ struct SweepHost: Host, ~Copyable {
         }
         if fault != .freeze, process?.run(now: line.now) == false { exit(now: now) }
         while let (bytes, sender) = place.router.reflections.popLast() {
-            process?.runner?.enqueue(line.outbox.packet(of: bytes.span.bytes), on: .tree, from: sender)
+            let packet = line.outbox.packet(of: bytes.span.bytes)
+            packet.info.arrival = line.now
+            process?.runner?.enqueue(packet, on: .tree, from: sender)
             sweep.tcp.wakeUps.append((place.host, now + .milliseconds(20)))
         }
         if let due = inspectionDeadline, due <= now {

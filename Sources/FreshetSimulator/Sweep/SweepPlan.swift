@@ -81,9 +81,9 @@ struct SweepPlan {
         var ofBranches = random.split(by: 2)
         let hasBranches = scenario.siteCount > 2 && ofBranches.chance(1, in: 4)
         branches = hasBranches ? SweepBranches(limit: scenario.siteCount - 2, random: &ofBranches) : nil
-        // A limited source has only the branches, and sends nothing beside the tree.
+        // A limited source has only the branches and one stripe, and sends nothing beside the tree.
         let isWide = branches?.supply ?? .unlimited == .unlimited
-        stripeCount = [1, 1, 2, 3][Int(random.below(4))]
+        stripeCount = random.pick(isWide ? [1, 1, 2, 3] : [1])
         latency = .milliseconds([300, 800, 1500][Int(random.below(3))])
         loss = [0, 0, 2000, 10_000][Int(random.below(4))]
         (hasGroup, hasIsland) = (random.chance(1, in: 3) && isWide, random.chance(1, in: 3) && isWide)
@@ -256,7 +256,7 @@ struct SweepPlan {
             site?.upstream?.apply(to: &segment.up, copyRate: copyRate)
             return segment
         }
-        if case .uplink(_, let line)? = branches?.supply {
+        if case .uplink(let line)? = branches?.supply {
             line.apply(to: &scenario.segments[0].up, copyRate: copyRate)
         }
         let places = (0..<Int32(hostCount)).map { scenario.segments[Int(segment(of: $0))].name }

@@ -36,6 +36,11 @@ struct SweepVideo {
         keyframeCount > 0 ? Int(keyframeCount - spread.count / SweepPlan.interval.count) : 0
     }
 
+    /// The rate during a keyframe, in percent of the mean.
+    var peakPercent: Int {
+        keyframeCount > 0 ? Int((SweepPlan.interval * keyframeCount).count * 100 / spread.count) : 100
+    }
+
     /// For the description of the plan.
     var words: String {
         keyframeCount > 0 ? " keyframes of \(keyframeCount) packets in \(spread.count / 1_000_000) ms" : ""

@@ -33,6 +33,10 @@ public struct AssignMessage: Equatable, Sendable {
     package var sharesUplink = false
     /// The site's entry does not use the source's group, and those below it must not either.
     package var avoidsGroup = false
+    /// Why the member has no parent, or why its parent has failed it.
+    package var cause: StarvationCause?
+    /// The rate at which it is to test its uplink with padding; 0 for no test.
+    package var paddingKilobits: UInt32 = 0
 
     /// An assignment of nothing.
     public init() {}
@@ -42,6 +46,8 @@ public struct AssignMessage: Equatable, Sendable {
         offers = try fields.offers("parents", countLimit: 64)
         sharesUplink = try fields.boolean("sharesUplink", default: false)
         avoidsGroup = try fields.boolean("avoidsGroup", default: false)
+        cause = StarvationCause(rawValue: try fields.string("cause", byteCountLimit: 64, default: ""))
+        paddingKilobits = try fields.integer("padding", in: 0...UInt32.max, default: 0)
         if fields.has("from") { fromSequence = try fields.integer("from", in: Int64.min...Int64.max) }
     }
 
@@ -50,6 +56,8 @@ public struct AssignMessage: Equatable, Sendable {
         writer.member("parents", offers)
         if sharesUplink { writer.member("sharesUplink", true) }
         if avoidsGroup { writer.member("avoidsGroup", true) }
+        if let cause { writer.member("cause", cause.rawValue) }
+        if paddingKilobits > 0 { writer.member("padding", paddingKilobits) }
         if let fromSequence { writer.member("from", fromSequence) }
     }
 }
@@ -91,6 +99,10 @@ public struct ForwardMessage: Equatable, Sendable {
     package var isPaced = false
     /// Stripes that it does not receive any more, and that only fill its site's uplink. They stop at once.
     package var stoppedStripes = StripeSet()
+    /// The child is on trial, and the paths to these neighbours show whether the uplink is full; `nil` for no trial.
+    package var trialWitnesses: [MemberID]?
+    /// The parent's uplink is full, and the child is dropped although it has no other parent.
+    package var isDropped = false
 
     /// Forward `stripes` to `child`.
     public init(
@@ -114,6 +126,8 @@ public struct ForwardMessage: Equatable, Sendable {
         isGone = try fields.boolean("gone", default: false)
         isPaced = try fields.boolean("paced", default: false)
         stoppedStripes = try fields.stripes("stop", default: [])
+        if fields.has("trial") { trialWitnesses = try fields.members("trial", countLimit: 16) }
+        isDropped = try fields.boolean("drop", default: false)
     }
 
     func write(into writer: inout JSONWriter) {
@@ -125,6 +139,8 @@ public struct ForwardMessage: Equatable, Sendable {
         if isGone { writer.member("gone", true) }
         if isPaced { writer.member("paced", true) }
         if !stoppedStripes.isEmpty { writer.member("stop", stoppedStripes.rawValue) }
+        if let trialWitnesses { writer.member("trial", trialWitnesses.map(\.number)) }
+        if isDropped { writer.member("drop", true) }
     }
 }
 

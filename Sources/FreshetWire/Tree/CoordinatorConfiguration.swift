@@ -17,6 +17,8 @@ public struct CoordinatorConfiguration: Sendable {
     public var depthLimit = 10
     /// Children (whole streams) of a member that says nothing of its uplink.
     public var defaultChildren = 4
+    /// A source that says nothing of its uplink gets further slots for members that need them.
+    package var addsSourceSlots = true
     /// Children (whole streams) that a member may claim.
     public var childrenLimit = 1_000
     /// Members at most; a join beyond is refused.

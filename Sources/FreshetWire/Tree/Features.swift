@@ -15,8 +15,10 @@ package struct Features: OptionSet, Hashable, Sendable {
     package static let cache = Features(rawValue: 1 << 1)
     /// Being redirected to another coordinator.
     package static let redirect = Features(rawValue: 1 << 2)
+    /// Testing its uplink, with children on trial or with padding.
+    package static let trial = Features(rawValue: 1 << 3)
 
-    private static let words = ["hybrid", "cache", "redirect"]
+    private static let words = ["hybrid", "cache", "redirect", "trial"]
 
     init(_ fields: JSONFields) throws(JSONError) {
         let named = try fields.strings("features", countLimit: 32)

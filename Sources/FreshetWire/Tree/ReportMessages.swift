@@ -53,6 +53,8 @@ public struct ReportMessage: Equatable, Sendable {
     public var delivery = DeliveryReport()
     /// What it knows of congestion on its links.
     package var congestion = CongestionReport()
+    /// The results of tests of its uplink.
+    package var trials = TrialReport()
 
     /// A report of nothing.
     public init() {}
@@ -62,14 +64,13 @@ public struct ReportMessage: Equatable, Sendable {
             places.append(try PlaceReport(place))
         }
         childCount = try fields.integer("children", in: 0...1_000_000, default: 0)
-        for number in try fields.integers("slow", of: UInt32.self, countLimit: 64) {
-            slowChildren.append(MemberID(number))
-        }
+        slowChildren = try fields.members("slow", countLimit: 64)
         coordinate = try fields.coordinate("coordinate")
         highestSequence = try fields.integer("highest", in: Int64.min...Int64.max, default: 0)
         uplinkKilobits = try fields.integer("uplink", in: 0...100_000_000, default: 0)
         delivery = try DeliveryReport(fields)
         congestion = try CongestionReport(fields)
+        trials = try TrialReport(fields)
     }
 
     func write(into writer: inout JSONWriter) {
@@ -83,6 +84,7 @@ public struct ReportMessage: Equatable, Sendable {
         if uplinkKilobits != 0 { writer.member("uplink", uplinkKilobits) }
         delivery.write(into: &writer)
         congestion.write(into: &writer)
+        trials.write(into: &writer)
     }
 }
 
@@ -175,6 +177,8 @@ public struct StreamStateMessage: Equatable, Sendable {
     package var origin: StreamOrigin?
     /// The stream's renditions.
     package var renditions: [RenditionOffer] = []
+    /// For the source: the members that get nothing, if that has changed.
+    package var starved: [StarvedMembers]?
 
     /// A state of these values.
     public init(epoch: UInt32, hasEnded: Bool, highestSequence: Int64, era: UInt32) {
@@ -192,6 +196,7 @@ public struct StreamStateMessage: Equatable, Sendable {
         multicast = try MulticastOffer(fields)
         origin = try StreamOrigin(fields)
         renditions = try RenditionOffer.list(fields)
+        starved = try StarvedMembers.list(fields)
     }
 
     func write(into writer: inout JSONWriter) {
@@ -202,6 +207,7 @@ public struct StreamStateMessage: Equatable, Sendable {
         multicast.write(into: &writer)
         origin?.write(into: &writer)
         RenditionOffer.write(renditions, into: &writer)
+        StarvedMembers.write(starved, into: &writer)
     }
 }
 

@@ -169,6 +169,7 @@ struct CoordinateCommand {
         options.tree.depthLimit = given.integer("depth") ?? options.tree.depthLimit
         options.tree.defaultChildren =
             given.integer("children") ?? options.tree.defaultChildren
+        options.tree.addsSourceSlots = given.integer("children") == nil
         options.tree.stripeCount = given.integer("stripes") ?? options.tree.stripeCount
         options.tree.hasParity = given.flag("parity")
         options.tree.backupCount = given.integer("backups") ?? options.tree.backupCount

@@ -41,7 +41,7 @@ struct Downstream {
         readmissionDeadlines[link] = nil
         let former = state.links[link]?.down
         state.links.entries[link]?.down = DownLink(
-            token: token, ticket: ticket, former: former, now: state.now)
+            token: token, nonce: request.nonce, ticket: ticket, former: former, now: state.now)
         if former == nil { state.checkLinks(by: state.now + state.configuration.neighbourLimit) }
         let start = request.fromKeyframe ? nil : request.fromSequence
         accept(request.stripes, on: link, nonce: request.nonce, from: start, in: &state)
@@ -148,7 +148,16 @@ struct Downstream {
     /// Takes what the coordinator says about the child on `link`, whom it has therefore admitted.
     mutating func note(_ message: ForwardMessage, for link: Int, in state: inout TreeNodeState) {
         if !message.isGone { readmissionDeadlines[link] = nil }
+        if message.isDropped, state.links[link]?.member == message.child { return dismiss(link, in: &state) }
         slots.note(message, for: link, in: &state)
+    }
+
+    /// Drops the child on `link` and tells it so, because the uplink does not carry it.
+    mutating func dismiss(_ link: Int, in state: inout TreeNodeState) {
+        guard let down = state.links[link]?.down else { return }
+        let refusal = Refusal(nonce: down.nonce, stripes: down.stripes, reason: .leaving)
+        state.send(.refuse(token: down.token, refusal), on: link)
+        close(link, in: &state)
     }
 
     /// Drops the child on `link` after a timeout, or ends its overlap.

@@ -43,6 +43,8 @@ struct TreeLink {
 /// The parent's side of a link.
 struct DownLink {
     let token: UInt32
+    /// The nonce of its requests, without which it ignores a refusal.
+    let nonce: UInt64
     let ticket: Ticket
     /// The stripes that the child has a slot for.
     var stripes: StripeSet = []
@@ -60,8 +62,8 @@ struct DownLink {
     var budget = ChildBudget()
 
     /// A child that subscribes again keeps the slots of its `former` subscription.
-    init(token: UInt32, ticket: Ticket, former: DownLink?, now: Instant) {
-        (self.token, self.ticket, heardAt) = (token, ticket, now)
+    init(token: UInt32, nonce: UInt64, ticket: Ticket, former: DownLink?, now: Instant) {
+        (self.token, self.nonce, self.ticket, heardAt) = (token, nonce, ticket, now)
         guard let former else { return }
         (stripes, parked, leaving) = (former.stripes, former.parked, former.leaving)
         (borrowed, stopDeadline) = (former.borrowed, former.stopDeadline)

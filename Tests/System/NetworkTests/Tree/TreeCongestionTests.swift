@@ -31,7 +31,7 @@ struct TreeCongestionTests {
                     + more)
         }
         try await wait(for: "congestion", within: 40) {
-            viewers[2].errors.contains("congestion: the link carries 0.")
+            viewers[2].errors.contains("congestion: the path from the parent carries 0.")
         }
         // The state has a star once the viewer has also reported its loss.
         try await waitForOutput(of: network.start(0, "top", source.url, "--once")) {

@@ -1,0 +1,165 @@
+import FreshetCore
+import FreshetWire
+
+/// The slots that a source without a stated limit has beyond the default. Each begins as a trial, which the source itself
+/// ends if its uplink fills. They are only for members that need them, so a free one is reserved.
+enum SourceSlots {
+    enum Outcome {
+        case placed
+        /// Other trials must end first.
+        case waits
+        case refused
+    }
+
+    /// True if `source` may have more slots than it began with.
+    static func isElastic(_ source: Int, in tree: borrowing TreeModel) -> Bool {
+        tree.configuration.addsSourceSlots && tree.members[source].trial.testsUplink
+            && tree.members[source].slots.forwards && !tree.members[source].slots.isStated
+    }
+
+    /// True while the source can take no further child, now or after the present trials.
+    static func areExhausted(in tree: borrowing TreeModel) -> Bool {
+        guard let source = tree.source, isElastic(source, in: tree) else { return true }
+        return isAtHighestLimit(source, in: tree) || tree.members[source].health.uplinkLimit != nil
+            || tree.sourceGrowth.isFull(now: tree.now)
+    }
+
+    static func isAtHighestLimit(_ source: Int, in tree: borrowing TreeModel) -> Bool {
+        Int(tree.members[source].slots.limit) >= tree.configuration.childrenLimit * tree.forest.stripeCount
+    }
+
+    /// The slots that the source has without any trial.
+    static func baseCount(of source: Int, in tree: borrowing TreeModel) -> Int {
+        tree.members[source].slots.capacity(streamKilobits: tree.run.kilobits, tree.configuration)
+    }
+
+    /// Makes `member` a child of the source, in the model only, if need be in a new slot.
+    static func place(_ member: Int, _ search: ParentSearch, in tree: inout TreeModel) -> Outcome {
+        guard let source = tree.source, isElastic(source, in: tree), tree.members[source].connection != nil,
+            search.allows(source, for: member, in: tree), search.fitsDepth(source, in: tree)
+        else { return .refused }
+        let (stripe, stripeCount) = (search.stripe, tree.forest.stripeCount)
+        let needed = (Int(tree.forest[source, stripe].childCount) + 1) * stripeCount
+        if needed > tree.members[source].slots.limit || tree.members[source].slots.unusedCount <= 0 {
+            let outcome = mayAdd(member, to: source, stripe, in: tree)
+            guard outcome == .placed else { return outcome }
+            tree.sourceGrowth.noteTrial(now: tree.now)
+            setLimit(max(needed, Int(tree.members[source].slots.childCount) + 1), of: source, in: &tree)
+        }
+        tree.setParent(member, stripe, to: source)
+        return .placed
+    }
+
+    /// True if `child` would be more than the source's uplink has carried. The first child needs no trial, and neither do
+    /// the default slots within the source's own network.
+    static func needsTrial(for child: Int, _ stripe: Int, at source: Int, in tree: borrowing TreeModel)
+        -> Bool
+    {
+        let count = Int(tree.forest[source, stripe].childCount) * tree.forest.stripeCount
+        guard isElastic(source, in: tree), count > 0, count >= tree.sourceGrowth.provenCount else {
+            return false
+        }
+        // A second entry soon moves inside, and the loss that it causes at its own site is not the source's.
+        if let site = tree.site(of: child), !tree.sites[site].entries[stripe].isEmpty { return false }
+        return tree.isRemote(child) || count >= baseCount(of: source, in: tree)
+    }
+
+    private static func mayAdd(_ member: Int, to source: Int, _ stripe: Int, in tree: borrowing TreeModel)
+        -> Outcome
+    {
+        if areExhausted(in: tree) { return .refused }
+        if tree.isRebuilding { return .waits }
+        let pendingCount = tree.children(of: source).count {
+            $0 != member && TrialResults.isAwaited($0, at: source, in: tree)
+        }
+        let establishedCount = Int(tree.forest[source, stripe].childCount) - pendingCount
+        guard
+            tree.sourceGrowth.admits(
+                pendingCount: pendingCount, establishedCount: establishedCount, now: tree.now)
+        else { return .waits }
+        return overloadedChildren(of: source, stripe, in: tree) == nil ? .placed : .refused
+    }
+
+    private static func setLimit(_ limit: Int, of source: Int, in tree: inout TreeModel) {
+        tree.members[source].slots.adjustedLimit = Int32(max(limit, tree.forest.stripeCount))
+        ChildLimits.update(source, in: &tree)
+    }
+
+    /// The source's uplink has carried all its children but those on trial.
+    static func noteProof(at source: Int, in tree: inout TreeModel) {
+        let count = tree.stripes.reduce(0) { count, stripe in
+            count + tree.forest.children(source, stripe).count { !tree.members[$0].trial.stripes.has(stripe) }
+        }
+        tree.sourceGrowth.provenCount = max(tree.sourceGrowth.provenCount, count)
+    }
+
+    /// The source has dropped `childCount` children, which the model has detached.
+    static func noteFailure(of childCount: Int, at source: Int, in tree: inout TreeModel) {
+        let count = widestCount(of: source, in: tree) * tree.forest.stripeCount
+        tree.sourceGrowth.noteFailure(of: childCount, above: count, now: tree.now)
+        setLimit(count, of: source, in: &tree)
+    }
+
+    /// Keeps the children that the source had under an earlier coordinator.
+    static func adoptChildren(in tree: inout TreeModel) {
+        guard let source = tree.source, isElastic(source, in: tree) else { return }
+        noteProof(at: source, in: &tree)
+        let count = widestCount(of: source, in: tree) * tree.forest.stripeCount
+        if count > tree.members[source].slots.limit { setLimit(count, of: source, in: &tree) }
+    }
+
+    /// The most children on any stripe.
+    private static func widestCount(of source: Int, in tree: borrowing TreeModel) -> Int {
+        tree.stripes.map { Int(tree.forest[source, $0].childCount) }.max() ?? 0
+    }
+
+    /// The source has reported. Unused slots that no trial has proved are removed. Returns how many slots its uplink
+    /// carries, if that has filled.
+    static func review(_ source: Int, in tree: inout TreeModel) -> Int? {
+        if tree.isRebuilding { adoptChildren(in: &tree) }
+        let limit = Int(tree.members[source].slots.adjustedLimit)
+        guard limit > 0, !tree.run.hasEnded else { return nil }
+        let used = widestCount(of: source, in: tree)
+        // A full queue may drop the packets of only a few children. When those come back, they are on trial.
+        let congestedCount = tree.forest.children(source, 0).count { tree.members[$0].health.isCongested }
+        if congestedCount > 0 {
+            tree.sourceGrowth.provenCount = min(
+                tree.sourceGrowth.provenCount, (used - congestedCount) * tree.forest.stripeCount)
+        }
+        let needed = max(tree.sourceGrowth.provenCount, used * tree.forest.stripeCount)
+        setLimit(min(limit, max(needed, baseCount(of: source, in: tree))), of: source, in: &tree)
+        guard let congested = overloadedChildren(of: source, 0, in: tree) else { return nil }
+        let lostPerMille = congested.reduce(0) {
+            $0 + 1000 - Int(tree.members[$1].health.poorPlaces.first?.receivedPerMille ?? 1000)
+        }
+        return (used - 1 - lostPerMille / 1000) * tree.forest.stripeCount
+    }
+
+    /// The congested children, if they show that the source's uplink is full: they are in several sites, have received
+    /// well before, and are at least half of those that the uplink feeds.
+    private static func overloadedChildren(of source: Int, _ stripe: Int, in tree: borrowing TreeModel)
+        -> [Int]?
+    {
+        let remote = tree.forest.children(source, stripe).filter {
+            tree.isRemote($0) && tree.members[$0].reception.paths.fed == .tree
+        }
+        let congested = remote.filter { tree.members[$0].health.isAvoided && tree.members[$0].health.wasWell }
+        let areSeveral = congested.contains {
+            !SiteCongestion.shareLink($0, congested[0], from: source, in: tree)
+        }
+        return areSeveral && 2 * congested.count >= remote.count ? congested : nil
+    }
+
+    /// The uplink of `member` carries only `slots`. If that is a source whose limit is adjusted, it gives slots up, and
+    /// drops the children for which there is no other parent.
+    static func giveUp(to slots: Int, at member: Int, in tree: inout TreeModel) -> Bool {
+        let kept = max(1, slots / tree.forest.stripeCount)
+        guard tree.members[member].slots.adjustedLimit > 0, widestCount(of: member, in: tree) > kept else {
+            return false
+        }
+        let surplus = tree.stripes.flatMap { tree.forest.children(member, $0).dropLast(kept) }
+        LoadShedding.excuseDescendants(of: member, in: &tree)
+        TrialResults.dismiss(Set(surplus).sorted(), from: member, in: &tree)
+        return true
+    }
+}
