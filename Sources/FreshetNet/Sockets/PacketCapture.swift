@@ -20,10 +20,10 @@ package struct PacketCapture: ~Copyable {
 
     /// Passes on what waits, at most `limit` packets, each with the index of its interface.
     package func read(limit: Int, _ take: (CapturedPacket, UInt32) -> Void) {
-        var bytes = [UInt8](repeating: 0, count: 128)
+        var bytes = [UInt8](repeating: 0, count: 256)
         for _ in 0..<limit {
             var index: UInt32 = 0
-            let count = Int(clinux_capture_read(number, &bytes, 128, &index))
+            let count = Int(clinux_capture_read(number, &bytes, bytes.count, &index))
             if count < 0 { return }
             guard let packet = CapturedPacket(Array(bytes[..<count])) else { continue }
             if packet.kind == .query || destination.isAny || packet.destination.mapped == destination.mapped {
@@ -55,6 +55,8 @@ package struct CapturedPacket: Equatable, Sendable {
     package let ttl: Int
     /// The length of the IP packet.
     package let byteCount: Int
+    /// The start of a datagram's payload, as far as it was captured. That is enough for a sender's RTCP.
+    package let payload: [UInt8]
 
     /// The packet that begins with `bytes`; `nil` for anything else, and for later fragments.
     package init?(_ bytes: [UInt8]) {
@@ -84,5 +86,7 @@ package struct CapturedPacket: Equatable, Sendable {
         destination = address(isIPv4 ? 16 : 24, port: next == 17 ? UInt16(number(start + 2, 2)) : 0)
         ttl = Int(bytes[isIPv4 ? 8 : 7])
         byteCount = Int(isIPv4 ? number(2, 2) : number(4, 2) + 40)
+        // A short Ethernet frame has padding behind the IP packet.
+        payload = Array(bytes.prefix(byteCount).dropFirst(start + 8))
     }
 }

@@ -88,8 +88,11 @@ struct StreamDiagnosis {
                     "stop one, or give it another address or port"
                         + (canChoose ? "; or choose one with source=\(main.address.host)" : "")))
         }
-        found += [signature, buffer(for: main), fragmentation(of: main, flow), loss(of: main), stop]
-            .compactMap { $0 }
+        let repair = RepairDiagnosis(seen, of: main)
+        found += [signature, buffer(for: main), fragmentation(of: main, flow), repair.finding].compactMap {
+            $0
+        }
+        found += [loss(of: main, remedy: repair.lossRemedy), stop].compactMap { $0 }
         found += health(of: main)
         if let name = seen.chosen, let querier = seen.queriers[name] {
             found.append(.ok("\(querier.host) sends membership queries on \(name)"))
@@ -136,7 +139,7 @@ struct StreamDiagnosis {
         "send with --ts-packets \(max(1, min(7, (mtu - headerByteCount - 42) / 188))), or raise the MTU"
     }
 
-    private func loss(of sender: SenderTally) -> Finding? {
+    private func loss(of sender: SenderTally, remedy: String) -> Finding? {
         let (lost, sent) = (sender.lostCount - seen.overflowCount, sender.lostCount + sender.packetCount)
         guard lost > 0 else { return nil }
         if sender.losesInBursts {
@@ -145,9 +148,7 @@ struct StreamDiagnosis {
                 "the network lost \(lost) of \(sent) packets, in bursts of the sender that a link cannot queue",
                 "send with --smoothing 700ms, or use smaller keyframes or a faster link")
         }
-        return .warning(
-            .loss, "the network lost \(lost) of \(sent) packets",
-            "raise --latency to give retransmissions time, or send with --fec")
+        return .warning(.loss, "the network lost \(lost) of \(sent) packets", remedy)
     }
 
     private func health(of sender: SenderTally) -> [Finding] {
@@ -227,7 +228,7 @@ struct StreamDiagnosis {
         let arriving = "packets from \(flow.source.host) arrive on \(flow.interface)"
         // The loose mode is strict on an interface without an address; the counter tells.
         if mode != 0, back?.interface != flow.interface,
-            mode == 1 || back == nil || seen.reversePathDropCount > 0
+            mode == 1 || back == nil || seen.drops.reversePathCount > 0
         {
             let reason = back.map { "the route back leads by \($0.interface)" } ?? "there is no route back"
             return .problem(
@@ -293,18 +294,19 @@ struct StreamDiagnosis {
         if seen.hasCapture { return nil }
         let filtering = seen.interfaces.filter { $0.isUp && $0.reversePathFilter != 0 && $0.name != "lo" }
             .map(\.name)
-        if !filtering.isEmpty, seen.reversePathDropCount >= StreamDiagnosis.leastCounted {
+        let drops = seen.drops.beyond(seen.backgroundDrops)
+        if !filtering.isEmpty, drops.reversePathCount >= StreamDiagnosis.leastCounted {
             return .problem(
                 .reversePathFilter,
-                "rp_filter dropped \(seen.reversePathDropCount) packets, probably the stream's",
+                "rp_filter dropped \(drops.reversePathCount) packets, probably the stream's",
                 "add a route to the sender by the stream's interface; or run: \(filterOff(filtering))")
         }
-        guard isGroup, seen.filteredCount >= StreamDiagnosis.leastCounted + 2 * seen.interfaces.count else {
+        guard isGroup, drops.filteredCount >= StreamDiagnosis.leastCounted + 2 * seen.interfaces.count else {
             return nil
         }
         return .problem(
             .firewall,
-            "\(seen.filteredCount) multicast packets arrived, and this host's firewall probably dropped them",
+            "\(drops.filteredCount) multicast packets arrived, and this host's firewall probably dropped them",
             openPorts)
     }
 

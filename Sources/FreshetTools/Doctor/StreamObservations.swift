@@ -59,10 +59,14 @@ struct StreamObservations {
     var queriers: [String: SocketAddress] = [:]
     /// By host; a host without a route is missing.
     var routes: [SocketAddress: ReturnRoute] = [:]
-    /// Meanwhile, of all this host's traffic: packets that the reverse-path filter dropped…
-    var reversePathDropCount = 0
-    /// …and multicast packets that passed it and did not reach UDP.
-    var filteredCount = 0
+    /// What the kernel dropped of all this host's traffic while the probe last listened.
+    var drops = DropCounts()
+    /// The same before that, while the probe was not in the group. It is measured only without a capture.
+    var backgroundDrops = DropCounts()
+    /// Whether retransmission works; `nil` if the URL has no RTCP port, or if that could not be opened.
+    var repair: RepairCheck?
+    /// Why the RTCP port could not be opened.
+    var controlFailure: SystemCallError?
 }
 
 /// What one sender's datagrams add up to.

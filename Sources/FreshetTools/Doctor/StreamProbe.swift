@@ -6,7 +6,7 @@ internal import FreshetTrust
 internal import FreshetWire
 
 /// Listens as a receiver would. If nothing comes, it joins the group on every interface and for every source. Where it may,
-/// it also captures packets before the kernel's filters. It sends nothing but membership reports.
+/// it also captures packets before the kernel's filters. It sends only membership reports and a few NACKs.
 final class StreamProbe {
     /// One socket.
     private final class Listener {
@@ -26,6 +26,8 @@ final class StreamProbe {
 
     /// The most senders and flows told apart, and interfaces searched.
     private static let tableLimit = 64
+    /// How long it measures the drops of other traffic, and how long it waits for the outcome of a ``RepairCheck``.
+    private static let extraDuration = Nanoseconds.seconds(2)
 
     private let url: StreamURL
     private let doctor: Doctor
@@ -35,6 +37,7 @@ final class StreamProbe {
     /// Checks the first sender's stream, until a datagram is not made of TS packets.
     private var monitor: HealthMonitor? = HealthMonitor()
     private let capture: PacketCapture?
+    private var repair: RepairProbe?
     /// Declared last, so that it goes last: the readers hold its packets.
     private let pool = PacketPool(slotCount: 64 * (2 * StreamProbe.tableLimit + 2))
 
@@ -50,26 +53,23 @@ final class StreamProbe {
         let interfaces = try NetworkInterface.list()
         for interface in interfaces { note(interface) }
         seen.hasCapture = capture != nil
-        let (start, counters) = (MonotonicClock.now, KernelCounters.current)
-        if openReceiver() { try listen(for: duration) }
+        let start = MonotonicClock.now
+        if openReceiver() { seen.drops = try listen(for: duration) }
         if seen.senders.isEmpty, url.address.isMulticast {
+            if !seen.hasCapture, seen.drops.hasDrops { try measureBackground() }
             for interface in interfaces.filter(\.isUp).prefix(StreamProbe.tableLimit) {
                 search(interface.name)
             }
-            try listen(for: duration)
+            seen.drops = try listen(for: duration)
         }
-        let (end, after) = (MonotonicClock.now, KernelCounters.current)
+        if repair?.check.isPending == true {
+            _ = try listen(for: StreamProbe.extraDuration) { repair?.check.isPending == true }
+        }
+        let end = MonotonicClock.now
         seen.duration = end - start
         if !seen.senders.isEmpty { seen.health = monitor.peek { $0.health } }
         seen.finalSilence = end - (seen.senders.map(\.last).max() ?? end)
-        seen.reversePathDropCount = after.growth(of: "TcpExtIPReversePathFilter", since: counters)
-        seen.filteredCount =
-            url.address.family == .ipv4
-            ? after.growth(of: "IpExtInMcastPkts", since: counters)
-                - after.growth(of: "UdpInDatagrams", "UdpInErrors", "UdpIgnoredMulti", since: counters)
-            : after.growth(of: "Ip6InMcastPkts", since: counters)
-                - after.growth(
-                    of: "Udp6InDatagrams", "Udp6InErrors", "Udp6IgnoredMulti", "Icmp6InMsgs", since: counters)
+        seen.repair = repair?.check
         for host in seen.flows.map(\.source) + [url.source].compactMap({ $0 }) {
             guard let route = try? Route(to: host) else { continue }
             seen.routes[host] = .init(interface: names[route.interfaceIndex] ?? "", gateway: route.gateway)
@@ -103,10 +103,18 @@ final class StreamProbe {
             seen.bufferByteCount = listening.bufferByteCount
             seen.isHeldElsewhere = listening.membership?.isHeldElsewhere ?? false
             listeners.append(Listener(listening, at: url.address, interface: nil))
+            openRepair()
             return true
         } catch {
             seen.listenFailure = error
             return false
+        }
+    }
+
+    private func openRepair() {
+        guard url.scheme != .udp, url.hasControl != false, let address = url.controlAddress else { return }
+        do { repair = try RepairProbe(url, at: address, interface: seen.chosen ?? url.interface) } catch {
+            seen.controlFailure = error
         }
     }
 
@@ -122,13 +130,29 @@ final class StreamProbe {
         }
     }
 
-    private func listen(for duration: Nanoseconds) throws(SystemCallError) {
+    /// Leaves the group for a while. The kernel counts a group's packets only while this host is a member, so what it
+    /// drops meanwhile is other traffic.
+    private func measureBackground() throws(SystemCallError) {
+        listeners = []
+        repair = nil
+        seen.backgroundDrops = try listen(for: StreamProbe.extraDuration)
+        _ = openReceiver()
+    }
+
+    /// Reads all sockets for `duration`, or until `goesOn` is false. Returns what the kernel has dropped meanwhile.
+    private func listen(for duration: Nanoseconds, while goesOn: () -> Bool = { true })
+        throws(SystemCallError) -> DropCounts
+    {
         var descriptors = listeners.map { $0.listening.socket.number }
         if let number = capture.peek({ $0.number }) { descriptors.append(number) }
-        try doctor.watch(descriptors, until: MonotonicClock.now + duration) {
-            for listener in listeners { read(listener) }
-            _ = capture.peek { $0.read(limit: 256) { note($0, on: names[$1] ?? "interface \($1)") } }
-            return true
+        if let repair { descriptors.append(repair.number) }
+        return try DropCounts.measure(url.address.family) { () throws(SystemCallError) in
+            try doctor.watch(descriptors, until: MonotonicClock.now + duration) {
+                for listener in listeners { read(listener) }
+                _ = capture.peek { $0.read(limit: 256) { note($0, on: names[$1] ?? "interface \($1)") } }
+                repair?.advance(at: MonotonicClock.now)
+                return goesOn()
+            }
         }
     }
 
@@ -164,6 +188,9 @@ final class StreamProbe {
             header = nil
         }
         let ssrc = header?.ssrc
+        if let header {
+            repair?.check.noteMedia(ssrc: header.ssrc, sequence: header.sequenceNumber, from: sender)
+        }
         if seen.senders.count < StreamProbe.tableLimit,
             !seen.senders.contains(where: { $0.address == sender && $0.ssrc == ssrc })
         {
@@ -193,6 +220,9 @@ final class StreamProbe {
 
     private func note(_ packet: CapturedPacket, on interface: String) {
         if packet.kind == .query { return seen.queriers[interface] = packet.source }
+        if packet.destination.port == url.controlAddress?.port, interface == seen.chosen ?? interface {
+            repair?.check.noteCaptured(packet.payload.span.bytes, from: packet.source)
+        }
         // Other ports of this host's own address are other programs'.
         guard url.address.isMulticast || packet.destination.port == url.address.port else { return }
         update(interface, packet.source, port: packet.destination.port) {

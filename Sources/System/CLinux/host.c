@@ -99,7 +99,7 @@ int clinux_capture_open(int family, const uint8_t *ip) {
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, is_v4 ? IPPROTO_IGMP : IPPROTO_HOPOPTS, 2, 0),
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, is_v4 ? 16 : 36),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ntohl(last), 0, ip ? 1 : 0),
-        BPF_STMT(BPF_RET | BPF_K, 128),
+        BPF_STMT(BPF_RET | BPF_K, 256),
         BPF_STMT(BPF_RET | BPF_K, 0),
     };
     struct sock_fprog filter = {.len = sizeof steps / sizeof *steps, .filter = steps};

@@ -83,6 +83,74 @@ struct DoctorTests {
         }
     }
 
+    @Test(
+        "A blocked RTCP port is named at either end, unless the sender offers no repair",
+        .needsTunedHost(.capabilities, "the doctor sees dropped RTCP only with CAP_NET_RAW"))
+    func rtcp() async throws {
+        try await Turnstile.shared.pass {
+            let network = try await HostNetwork(
+                DoctorTests.hosts + """
+
+                    for port in $(seq 5100 100 5700); do drop v input "udp dport $port numgen inc mod 10 0"; done
+                    drop v input 'udp dport { 5101, 5201, 5601 }'
+                    drop s input 'udp dport 5301'
+                    drop s input 'ip daddr 10.2.0.1 udp sport 5401'
+                    drop v output 'udp sport 5701'
+                    """)
+            let input = try await TestMedia.generated("long-0.2.ts")
+            func group(_ port: Int) -> String { "rtp://239.1.0.1:\(port)" }
+            func local(_ port: Int) -> String { "rtp://10.2.0.2:\(port)" }
+            let send = [Freshet.path, "send", input, "--loop", "--speed", "4", "--interface", "e1"]
+            let destinations =
+                [5000, 5100, 5300, 5500].map(group) + [5200, 5400, 5700, 5800].map(local)
+                + ["rist://10.2.0.2:5900", "rtp://232.1.0.1:6000"]
+            let senders = [
+                try network.start("s", program: send + destinations.flatMap { ["--to", $0] }),
+                try network.start("s", program: send + ["--to", group(5600), "--history", "0"]),
+            ]
+            let open = [
+                group(5000) + "?interface=media0", local(5800), "rist://10.2.0.2:5900",
+                "rtp://232.1.0.1:6000?interface=media0&source=10.2.0.1",
+            ]
+            let cases =
+                open.map { ($0, "the sender answers NACKs", 0) } + [
+                    (group(5100) + "?interface=media0", "port 5101, and this host's firewall", 1),
+                    (local(5200), "port 5201, and this host's firewall", 1),
+                    (group(5300) + "?interface=media0", "port 5301; a firewall at the sender", 1),
+                    (local(5400), "a firewall at the sender", 1),
+                    (group(5500) + "?interface=media0", "raise --latency", 0),
+                    (group(5600) + "?interface=media0", "offers no retransmissions", 0),
+                    (local(5700), "this host cannot send NACKs", 1),
+                ]
+            let first = try await network.start("v", "record", open[0], "/dev/null", "--duration", "1").end()
+            #expect(first.status == 0, "\(first)")
+            let doctors = try cases.map { try network.start("v", "doctor", $0.0, "--for", "4s") }
+            for (doctor, (_, words, status)) in zip(doctors, cases) {
+                let ended = try await doctor.end()
+                #expect(ended.output.contains(words) && ended.status == status, "\(ended)\n\(ended.output)")
+                #expect(!ended.output.contains(status == 0 ? "firewall" : "--latency"), "\(ended.output)")
+            }
+            #expect(senders.allSatisfy { !$0.hasEnded })
+        }
+    }
+
+    @Test("Without CAP_NET_RAW, the drops of another group are not blamed for a silent one")
+    func otherDrops() async throws {
+        try await Turnstile.shared.pass {
+            let network = try await HostNetwork(DoctorTests.hosts + "\ndrop v input 'ip daddr 239.1.0.3'")
+            let input = try await TestMedia.generated("cbr-0.2.ts")
+            let group = "rtp://239.1.0.3:5004?interface="
+            let sender = try network.start("s", "send", input, "--loop", "--speed", "4", "--to", group + "e1")
+            let receiver = try network.start("v", "record", group + "media0", "/dev/null")
+            try await wait(for: "the receiver's notice", within: 30) {
+                receiver.errors.contains("nothing has come")
+            }
+            try await expect(
+                [("rtp://239.1.0.9:5004?interface=media0", "nothing came")], on: network, isPrivileged: false)
+            #expect(!sender.hasEnded && !receiver.hasEnded)
+        }
+    }
+
     @Test("In a tree, a wrong pin, a closed port and blocked UDP are named")
     func tree() async throws {
         try await Turnstile.shared.pass {

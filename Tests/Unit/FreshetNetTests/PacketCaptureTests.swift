@@ -29,6 +29,12 @@ import Testing
         )
     }
 
+    @Test func `the payload ends with the IP packet`() {
+        var bytes = ipv4(Self.udp + [1, 2, 0, 0])
+        bytes.replaceSubrange(2..<4, with: [0, 30])
+        #expect(CapturedPacket(bytes)?.payload == [1, 2])
+    }
+
     @Test func `later fragments, membership reports, TCP and packets cut short are left out`() {
         let others = [ipv4(fragment: [0, 0x80]), ipv4(next: 2, [0x22, 0, 0, 0, 0, 0, 0, 0]), ipv4(next: 6)]
         let cut = [ipv4(), ipv6(next: 44, [17, 0, 0, 1, 0, 0, 0, 5] + Self.udp)].flatMap { bytes in

@@ -140,11 +140,23 @@ import Testing
         var seen = try observations()
         seen.hasCapture = false
         #expect(causes(seen) == [.silence, .ttl, .unprivileged])
-        seen.filteredCount = 300
+        seen.drops.filteredCount = 300
         #expect(causes(seen) == [.firewall])
         seen.interfaces[0].reversePathFilter = 1
-        seen.reversePathDropCount = 300
+        seen.drops.reversePathCount = 300
         #expect(causes(seen) == [.reversePathFilter])
+    }
+
+    @Test(arguments: [(300, false), (420, false), (900, true)])
+    func `drops that go on outside the group are not blamed on the stream`(count: Int, isStream: Bool) throws
+    {
+        var seen = try observations()
+        seen.hasCapture = false
+        seen.backgroundDrops = DropCounts(reversePathCount: 150, filteredCount: 150, duration: .seconds(2))
+        seen.drops = DropCounts(reversePathCount: count, filteredCount: count, duration: .seconds(4))
+        #expect(causes(seen).first == (isStream ? .firewall : .silence))
+        seen.interfaces[0].reversePathFilter = 1
+        #expect(causes(seen).first == (isStream ? .reversePathFilter : .silence))
     }
 
     @Test func `no route, an interface that is down and a missing source are named`() throws {
