@@ -9,6 +9,9 @@ package final class HTTPConnection {
     package struct Settings: Sendable {
         /// How long a whole request or handshake may take, and how long a connection may be idle before a request.
         package var requestTimeout = Nanoseconds.seconds(5)
+        /// How long a server waits for each step of TLS, and then for the first byte of a request, whose own time begins
+        /// after that. Without it, ``requestTimeout`` counts from the connection's start.
+        package var handshakeTimeout: Nanoseconds?
         /// The longest WebSocket message of the peer.
         package var messageByteLimit = 16 << 10
         let date: @Sendable () -> String
@@ -58,6 +61,8 @@ package final class HTTPConnection {
 
     /// Why this end has closed the connection; `nil` where there is nothing to say.
     package private(set) var problem: String?
+    /// True when it was closed because the peer had not begun a request in time.
+    package private(set) var hasTimedOut = false
     /// The peer's close frame.
     package private(set) var peerClose: WebSocketClose?
     /// The port is for HTTPS, and the client speaks plain HTTP. Its request is refused.
@@ -77,7 +82,7 @@ package final class HTTPConnection {
     /// A server's connection, accepted at `now`.
     package init(_ settings: Settings, at now: Instant) {
         self.settings = settings
-        deadline = now + settings.requestTimeout
+        deadline = now + (settings.handshakeTimeout ?? settings.requestTimeout)
     }
 
     /// A client's connection, which opens a WebSocket for `handler`. Its masks come from `random`.
@@ -101,6 +106,17 @@ package final class HTTPConnection {
         default: false
         }
     }
+
+    /// True from a complete request to the end of its response.
+    package var isAnswering: Bool {
+        switch phase {
+        case .pending, .body, .stream, .webSocket: true
+        case .request, .upgrade, .lingering, .closed: false
+        }
+    }
+
+    /// True when another request may follow the last response.
+    package var isPersistent: Bool { exchange.isPersistent }
 
     /// True for an open WebSocket.
     package var isWebSocket: Bool { if case .webSocket = phase { true } else { false } }
@@ -158,6 +174,18 @@ package final class HTTPConnection {
         if let refusal = exchange.refusal(inPlaceOf: response) { refuse(refusal) } else { begin(response) }
     }
 
+    /// Has the next response say `Connection: close`, and be the last.
+    package func endAfterResponse() { exchange.isPersistent = false }
+
+    /// Stops waiting for a request. A client that has begun one, or has had no response yet, must then be given one by
+    /// ``respond(with:)``. Between requests the connection is shut down, and that call is ignored.
+    package func abandonRequest() {
+        guard case .request(let reader) = phase else { return }
+        exchange = Exchange(reader?.message ?? HTTPMessage())
+        exchange.isPersistent = false
+        enter(reader == nil && hasServed ? .body : .pending)
+    }
+
     /// Notes whether output waits for the peer, and whether that has taken any since the last call.
     package func noteOutput(isBlocked: Bool, hasProgressed: Bool, at now: Instant) {
         if !isBlocked {
@@ -169,6 +197,12 @@ package final class HTTPConnection {
 
     /// The connection has waited for its caller for `delay`, which does not count against the peer.
     package func postponeDeadline(by delay: Nanoseconds) { deadline = deadline.map { $0 + delay } }
+
+    /// The TLS handshake has made a step, so the peer gets the time for its next one.
+    package func noteHandshakeStep(at now: Instant) {
+        guard let timeout = settings.handshakeTimeout, case .request(nil) = phase else { return }
+        deadline = now + timeout
+    }
 
     /// Enforces the deadlines. Returns true if one has passed.
     package func expire(at now: Instant) -> Bool {
@@ -182,6 +216,9 @@ package final class HTTPConnection {
             // Only between requests is this an orderly end.
             exchange.isPersistent = false
             enter(.body)
+        case .request(nil):
+            hasTimedOut = true
+            close()
         case .upgrade: close(because: "it has not answered within \(seconds) s")
         default: close()
         }
@@ -230,8 +267,8 @@ package final class HTTPConnection {
         input.consume { $0.prefix(while: \.isLineEnd).count }
         if input.isEmpty { return nil }
         let reader = MessageReader()
-        // The first request's time counts from the connection's start, and a later one's from its own.
-        enter(.request(reader), until: hasServed ? now + settings.requestTimeout : deadline)
+        let countsFromStart = !hasServed && settings.handshakeTimeout == nil
+        enter(.request(reader), until: countsFromStart ? deadline : now + settings.requestTimeout)
         hasServed = true
         return reader
     }

@@ -20,9 +20,6 @@ package final class Service {
     private static let repeatInterval = Nanoseconds.milliseconds(500)
     /// Clients are written to at this interval. A write costs about as much whatever its size.
     private static let writeInterval = Nanoseconds.milliseconds(40)
-    /// Connections beside the clients of streams: pages, the API, HLS, refusals.
-    private static let spareConnectionCount = 256
-
     private static let certificateInterval = Nanoseconds.seconds(86_400)
 
     private let path: String
@@ -78,7 +75,7 @@ package final class Service {
 
     private func policy(of configuration: ServiceConfiguration) -> HTTPServer.Policy {
         HTTPServer.Policy(
-            connectionLimit: configuration.clientLimit * 5 / 4 + Service.spareConnectionCount,
+            connectionLimit: HTTPService.connectionLimit(forClients: configuration.clientLimit),
             identity: configuration.http.identity, proxies: configuration.http.proxies)
     }
 

@@ -42,8 +42,6 @@ public struct HTTPServeStage: Stage, ~Copyable {
     private static let stallSpan = Nanoseconds.seconds(2)
     private static let drainSpan = Nanoseconds.seconds(30)
     private static let stopSpan = Nanoseconds.seconds(1)
-    /// Connections beside those that watch: the page, the counters, HLS, refusals.
-    private static let spareConnectionCount = 32
     /// The server has a loop for so many of its `clients`.
     private static let clientsPerLoop = 256
 
@@ -82,7 +80,7 @@ public struct HTTPServeStage: Stage, ~Copyable {
     /// Serves from now on.
     public mutating func start(context: inout StageContext) throws(StageError) {
         let policy = HTTPServer.Policy(
-            connectionLimit: clientLimit + HTTPServeStage.spareConnectionCount,
+            connectionLimit: HTTPService.connectionLimit(forClients: clientLimit),
             identity: try tlsFiles?.read())
         let opened = try HTTPService(
             at: place, policy: policy, handle: board.server,

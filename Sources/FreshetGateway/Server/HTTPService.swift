@@ -37,6 +37,10 @@ package final class HTTPService: Sendable {
     /// One for each processor that the process may use, and at most eight.
     package static var defaultLoopCount: Int { min(8, Processors.available.count) }
 
+    /// The connection limit of a server for `clientLimit` clients of streams. One address may have four fifths of it,
+    /// and HLS players and the files of pages need connections too.
+    package static func connectionLimit(forClients clientLimit: Int) -> Int { clientLimit * 5 / 4 + 1024 }
+
     /// The port that it listens on.
     package var port: Int { server.port }
 

@@ -1,5 +1,5 @@
 package import FreshetCore
-internal import FreshetNet
+package import FreshetNet
 internal import Synchronization
 
 /// Decides whether the process has memory for another remuxer. Any thread may ask.
@@ -21,8 +21,8 @@ package final class ServerHandle: Sendable {
     /// The server from now on.
     func set(_ server: HTTPServer?) { self.server.withLock { $0 = server } }
 
-    /// The connections that its server has closed at once for lack of descriptors.
-    package var shedCount: Int { server.withLock { $0?.shedCount ?? 0 } }
+    /// The connections of its server, and those that it has turned away.
+    package var connectionCounts: ConnectionCounts { server.withLock { $0?.counts ?? ConnectionCounts() } }
 
     /// The port that its server listens on; 0 without one.
     package var port: Int { server.withLock { $0?.port ?? 0 } }
@@ -48,11 +48,4 @@ package final class ServerHandle: Sendable {
 
     /// Has that server look after its clients.
     package func wakeOtherServer() { wakeOther.withLock { $0?() } }
-}
-
-extension HTTPAnswer {
-    /// Status 503 for a lack of room, with the seconds after which a client may ask again.
-    static func retryLater(_ text: String) -> HTTPAnswer {
-        sentence(503, text).with(header: "retry-after", "5")
-    }
 }

@@ -1,37 +1,54 @@
 package import FreshetCore
 internal import FreshetNet
 
-/// Says when an HTTP server has turned clients away for lack of descriptors or of time: each at most once a minute.
+/// Says when an HTTP server has turned clients away, or has lost them in the handshake: each at most once a minute.
 package struct ServerWarnings {
-    /// How much of a counter has been reported.
-    private struct Reported {
-        var count = 0
-        var deadline = Instant.zero
-
-        /// How much `total` has grown, when that is due to be said.
-        mutating func news(of total: @autoclosure () -> Int, at now: Instant) -> Int? {
-            guard now >= deadline, case let total = total(), total > count else { return nil }
-            deadline = now + .seconds(60)
-            return total - exchange(&count, with: total)
-        }
-    }
-
-    private var shed = Reported()
-    private var refused = Reported()
+    private var refused = LogThrottle()
+    private var evicted = LogThrottle()
+    private var handshakes = LogThrottle()
+    private var overload = LogThrottle()
 
     /// Nothing has been reported.
     package init() {}
 
     /// The next line for the log about `server`.
     package mutating func next(of server: ServerHandle, at now: Instant) -> String? {
-        if let count = shed.news(of: server.shedCount, at: now) {
+        next(of: server.connectionCounts, at: now)
+            ?? overload.news(of: server.overloadRefusalCount, at: now).map { count in
+                "the HTTP server is overloaded, and has refused \(count) new \(count == 1 ? "viewer" : "viewers") "
+                    + "with status 503; it needs more cores or threads, or peers"
+            }
+    }
+
+    /// The next line about the connections of `counts`.
+    mutating func next(of counts: ConnectionCounts, at now: Instant) -> String? {
+        if let count = refused.news(of: counts.refused.values.reduce(0, +), at: now) {
             return
-                "\(count) HTTP \(count == 1 ? "connection was" : "connections were") closed at the limit of "
-                + "\(ProcessUsage.withoutDescriptors.descriptors.limit) open files; raise it with LimitNOFILE or ulimit -n"
+                "\(count) HTTP \(Self.connectionsWere(count)) refused with status 503 at \(Self.limit(of: counts))"
         }
-        return refused.news(of: server.overloadRefusalCount, at: now).map { count in
-            "the HTTP server is overloaded, and has refused \(count) new \(count == 1 ? "viewer" : "viewers") "
-                + "with status 503; it needs more cores or threads, or peers"
+        if let count = evicted.news(of: counts.evicted.values.reduce(0, +), at: now) {
+            return "\(count) idle HTTP \(Self.connectionsWere(count)) closed at \(Self.limit(of: counts))"
+        }
+        return handshakes.news(of: counts.failedHandshakeCount, at: now).map { count in
+            "\(count) TLS \(count == 1 ? "handshake has" : "handshakes have") failed; "
+                + "the last was with \(counts.lastHandshakeFailure)"
+        }
+    }
+
+    private static func connectionsWere(_ count: Int) -> String {
+        count == 1 ? "connection was" : "connections were"
+    }
+
+    private static func limit(of counts: ConnectionCounts) -> String {
+        switch counts.lastLimit {
+        case .connections:
+            "the limit of \(counts.connectionLimit) connections, which grows with that of clients"
+        case .address:
+            "one address's share of \(counts.connectionLimit) connections; "
+                + "raise the limit of clients, or name a proxy in trusted-proxies"
+        case .openFiles:
+            "the limit of \(ProcessUsage.withoutDescriptors.descriptors.limit) open files; "
+                + "raise it with LimitNOFILE or ulimit -n"
         }
     }
 }

@@ -24,6 +24,9 @@ package final class WatchHandler: HTTPHandler {
     /// The response to `request`.
     package func answer(_ request: HTTPRequest) -> HTTPAnswer { route(request).forAnyOrigin }
 
+    /// True for the counters.
+    package func mayUseReserve(_ request: HTTPRequest) -> Bool { request.path == "/stats.json" }
+
     private func route(_ request: HTTPRequest) -> HTTPAnswer {
         guard request.isReading else { return .methods("GET, HEAD, OPTIONS", for: request) }
         routes.releaseIdle()
@@ -46,6 +49,7 @@ package final class WatchHandler: HTTPHandler {
     private var statistics: [UInt8] {
         let board = routes.board
         let counts = board.counts
+        let connections = board.server.connectionCounts
         var writer = JSONWriter()
         writer.object { writer in
             writer.member("open", board.isOpen.load(ordering: .relaxed))
@@ -57,6 +61,9 @@ package final class WatchHandler: HTTPHandler {
             writer.member("clientLimit", clientLimit)
             writer.member("served", counts.served)
             writer.member("refused", counts.refused)
+            writer.member("refusedConnections", connections.refused.values.reduce(0, +))
+            writer.member("evictedConnections", connections.evicted.values.reduce(0, +))
+            writer.member("failedHandshakes", connections.failedHandshakeCount)
             writer.member("bytesOut", counts.sentBytes)
             writer.member("dropped", counts.skippedBytes)
             writer.member("mp4", servesMP4)

@@ -1,44 +1,54 @@
 import Glibc
 
-/// Takes the connections of a port, and closes at once those for which the process has no descriptor to spare.
+/// Takes the connections of a port. While there is no room for them, they wait in the listen backlog.
 final class Acceptor {
     /// Connections that are accepted before the loop does other work.
     private static let turnLimit = 32
 
     private let listener: TCPListener
+    private let hasRoom: () -> Bool
+    private let makeRoom: () -> Void
     private let admit: (TCPConnection, ConnectionLoop) -> Void
-    private let noteShed: () -> Void
-    /// Descriptors from this number on are left to the rest of the process, such as a recording's next file.
-    private let descriptorLimit: Int
-    /// It is given up to refuse a connection when there is no other. Otherwise that would wake the loop for ever.
+    /// It is given up for a connection when the process has no other descriptor.
     private var spare = try? Wakeup()
 
-    /// An acceptor that passes the connections of `listener` to `admit`, on the loop's thread.
+    /// An acceptor that passes the connections of `listener` to `admit` while `hasRoom` is true, and calls `makeRoom`
+    /// when one has to wait. All are called on the loop's thread.
     init(
-        _ listener: TCPListener, noteShed: @escaping () -> Void = {},
-        admit: @escaping (TCPConnection, ConnectionLoop) -> Void
+        _ listener: TCPListener, hasRoom: @escaping () -> Bool = { true },
+        makeRoom: @escaping () -> Void = {}, admit: @escaping (TCPConnection, ConnectionLoop) -> Void
     ) {
         self.listener = listener
+        self.hasRoom = hasRoom
+        self.makeRoom = makeRoom
         self.admit = admit
-        self.noteShed = noteShed
-        let limit = sysconf(Int32(_SC_OPEN_MAX))
-        descriptorLimit = limit - min(limit / 16, 256)
     }
 
     /// The descriptor to watch.
     var number: Int32 { listener.number }
 
-    func accept(on loop: ConnectionLoop) {
+    /// To be called when a connection waits. Returns false if that has to go on waiting.
+    func accept(on loop: ConnectionLoop) -> Bool {
+        if spare == nil { spare = try? Wakeup() }
+        var acceptedCount = 0
         do {
-            for _ in 0..<Self.turnLimit {
-                guard let socket = try listener.accept() else { return }
-                if socket.number < descriptorLimit { admit(socket, loop) } else { noteShed() }
+            while acceptedCount < Self.turnLimit, hasRoom() {
+                guard let socket = try listener.accept() else { return true }
+                acceptedCount += 1
+                admit(socket, loop)
             }
         } catch {
-            guard error.errno.code == EMFILE || error.errno.code == ENFILE else { return }
-            spare = nil
-            if (try? listener.accept()) != nil { noteShed() }
-            spare = try? Wakeup()
+            guard error.errno.code == EMFILE || error.errno.code == ENFILE else { return true }
+            if acceptedCount == 0, acceptWithSpare(on: loop) { return true }
         }
+        if acceptedCount == 0 { makeRoom() }
+        return acceptedCount > 0
+    }
+
+    private func acceptWithSpare(on loop: ConnectionLoop) -> Bool {
+        spare = nil
+        guard let socket = try? listener.accept() else { return false }
+        admit(socket, loop)
+        return true
     }
 }

@@ -22,6 +22,8 @@ final class ConnectionLoop {
     private static let handshakeSlice = Nanoseconds.milliseconds(2)
     /// How often deadlines are checked, and sources are asked without a signal.
     private static let checkInterval = Nanoseconds.milliseconds(500)
+    /// How long the port is not watched after the acceptor has had no room.
+    private static let acceptInterval = Nanoseconds.milliseconds(10)
     /// The most polls of one turn.
     private static let pollLimit = 8
     private static let wakeupTag = UInt64.max
@@ -47,6 +49,8 @@ final class ConnectionLoop {
     private var lastID: UInt64 = 0
     private var checkDeadline = Instant.zero
     private var stopDeadline: Instant?
+    /// When the port is watched again.
+    private var acceptDeadline: Instant?
 
     /// A loop that resumes streams at most every `streamInterval`, and takes the connections of `acceptor`.
     init(streamInterval: Nanoseconds, acceptor: Acceptor?, reportOverload: @escaping (Bool) -> Void)
@@ -63,10 +67,11 @@ final class ConnectionLoop {
     }
 
     /// Takes over a connection. Its `owner` is not called before this returns.
+    @discardableResult
     func add(
         _ transport: Transport, _ http: HTTPConnection, owner: any ConnectionOwner,
         subscriber: (any HTTPSubscriber)? = nil
-    ) {
+    ) -> SocketConnection {
         lastID += 1
         let connection = SocketConnection(id: lastID, transport, http, owner: owner, subscriber: subscriber)
         let interest = connection.interest
@@ -78,6 +83,7 @@ final class ConnectionLoop {
             )
         } catch { connection.close(.other(error.message)) }
         resume(connection)
+        return connection
     }
 
     /// Has `connection` visited in its turn.
@@ -115,6 +121,7 @@ final class ConnectionLoop {
         let now = MonotonicClock.now
         if let time = alarm?.time, time <= now { alarm.take()?.task(self) }
         if now >= checkDeadline { check(at: now) }
+        if let acceptDeadline, now >= acceptDeadline { pauseAccepting(until: nil) }
         let roundDeadline = subscriptions.resumeDue(at: now, batchInterval: load.batchInterval) {
             resume($0, at: now)
         }
@@ -126,7 +133,7 @@ final class ConnectionLoop {
         reportOverload(load.isOverloaded)
         guard ready.isEmpty, handshakes.begun.isEmpty, handshakes.new.isEmpty else { return .zero }
         let timers = earliest(earliest(alarm?.time, stopDeadline), checked.isEmpty ? nil : checkDeadline)
-        return earliest(earliest(roundDeadline, load.deadline), timers)
+        return earliest(earliest(roundDeadline, load.deadline), earliest(timers, acceptDeadline))
     }
 
     private func handleEvents(count firstCount: Int, at now: Instant) {
@@ -139,7 +146,9 @@ final class ConnectionLoop {
     }
 
     private func handle(_ event: Poller.Ready, at now: Instant) {
-        if event.tag == Self.acceptorTag { acceptor?.accept(on: self) }
+        if event.tag == Self.acceptorTag, acceptor?.accept(on: self) == false {
+            pauseAccepting(until: now + Self.acceptInterval)
+        }
         guard let connection = connections[event.tag] else { return }
         let transport = connection.transport
         if event.isBroken, !connection.interest.reads || transport.isHandshaking {
@@ -163,6 +172,13 @@ final class ConnectionLoop {
         }
         connection.read(at: now)
         visit(connection, at: now)
+    }
+
+    private func pauseAccepting(until deadline: Instant?) {
+        acceptDeadline = deadline
+        guard let acceptor else { return }
+        // A change needs no resource, so it cannot fail for a descriptor that is registered.
+        try? poller.modify(acceptor.number, tag: Self.acceptorTag, reading: deadline == nil)
     }
 
     /// Visits connections for one slice, and returns the time after that.
@@ -231,7 +247,8 @@ final class ConnectionLoop {
         }
     }
 
-    private func remove(_ connection: SocketConnection) {
+    /// Closes `connection` at once.
+    func remove(_ connection: SocketConnection) {
         guard connections.removeValue(forKey: connection.id) != nil else { return }
         checked[connection.id] = nil
         // Closing alone would not do while a child process that is starting has a copy of the descriptor.

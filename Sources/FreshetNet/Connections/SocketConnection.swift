@@ -4,6 +4,8 @@ import FreshetCore
 protocol ConnectionOwner: AnyObject {
     /// A server must answer `request`, now or later.
     func received(_ request: HTTPMessage, on connection: SocketConnection)
+    /// The kernel has the last byte of the response, and no further request is complete.
+    func answered(_ connection: SocketConnection)
     /// A client's WebSocket is open.
     func opened(_ connection: SocketConnection)
     /// The last call for `connection`.
@@ -12,6 +14,7 @@ protocol ConnectionOwner: AnyObject {
 
 extension ConnectionOwner {
     func received(_ request: HTTPMessage, on connection: SocketConnection) {}
+    func answered(_ connection: SocketConnection) {}
     func opened(_ connection: SocketConnection) {}
 }
 
@@ -41,6 +44,12 @@ final class SocketConnection {
     private(set) var isBlocked = false
     /// What its loop keeps about it.
     var schedule = ConnectionSchedule()
+    /// When the kernel last took bytes for the peer. A server begins with the time at which the peer connected.
+    var lastSend = Instant.zero
+    /// The writer's count at that time.
+    private var lastSentByteCount = 0
+    /// Its owner has a request, and has not been told that this is answered.
+    private var isAnswering = false
 
     init(
         id: UInt64, _ transport: Transport, _ http: HTTPConnection, owner: any ConnectionOwner,
@@ -57,6 +66,19 @@ final class SocketConnection {
         Interest(
             reads: http.wantsInput && !(isBlocked && transport.writer.unsentByteCount > Self.unsentByteLimit),
             writes: isBlocked || transport.isConnecting)
+    }
+
+    /// True when it can go on only after the peer has sent or read something.
+    var waitsForPeer: Bool {
+        (isBlocked || !http.isAnswering) && schedule.readySince == nil && schedule.handshakeSince == nil
+    }
+
+    /// Sends what can be sent at once before a close: `refusal` if the peer waits for an answer, and the end of TLS.
+    func giveWay(with refusal: HTTPAnswer, at now: Instant) {
+        guard !transport.isHandshaking, !isBlocked else { return }
+        http.abandonRequest()
+        respond(with: refusal)
+        _ = advance(at: now)
     }
 
     /// Answers the last request. The caller must have the loop visit the connection.
@@ -77,10 +99,16 @@ final class SocketConnection {
 
     /// Reads from the socket once.
     func read(at now: Instant) {
+        let wasHandshaking = transport.isHandshaking
+        let sentBefore = transport.writer.sentByteCount
         do {
             if try !transport.read(deliver: http.receive) { http.receiveEnd(at: now) }
             http.lacksTLS = transport.lacksTLS
         } catch { close(error) }
+        // Bytes that trickle in are no step, since they get no answer.
+        if wasHandshaking, !transport.isHandshaking || transport.writer.sentByteCount != sentBefore {
+            http.noteHandshakeStep(at: now)
+        }
     }
 
     /// Does what can be done without waiting, within a limit. Returns true if there is more.
@@ -102,6 +130,14 @@ final class SocketConnection {
         }
         // A client counts until the kernel has its last byte.
         if isFlushed, !http.hasSource { subscriber = nil }
+        if writer.sentByteCount != lastSentByteCount {
+            lastSentByteCount = writer.sentByteCount
+            lastSend = now
+        }
+        if isAnswering, isFlushed, !http.isAnswering {
+            isAnswering = false
+            owner.answered(self)
+        }
         return hasMore && isFlushed
     }
 
@@ -111,7 +147,9 @@ final class SocketConnection {
             switch try transport.send(by: { http.advance(into: &$0, at: now) }) {
             case .wait: return false
             case .again: break
-            case .request(let request): owner.received(request, on: self)
+            case .request(let request):
+                isAnswering = true
+                owner.received(request, on: self)
             case .opened: owner.opened(self)
             case .shutDown:
                 transport.shutDown()

@@ -1,28 +1,41 @@
+import FreshetCore
 import Synchronization
 
-/// Admits the connections of an ``HTTPServer``, and spreads them over its loops.
+/// Admits the connections of an ``HTTPServer``, spreads them over its loops, and counts those that it turns away.
 final class ConnectionAdmission: Sendable {
-    /// A connection's place. It is free again when neither the connection nor a request of it is left.
+    /// Counts a connection as open until neither the connection nor a request of it is left.
     final class Ticket: Sendable {
-        let peer: SocketAddress
+        let loopIndex: Int
         /// That of its loop.
         let inbox: LoopInbox
-        private let release: @Sendable () -> Void
+        private let admission: ConnectionAdmission
 
-        fileprivate init(peer: SocketAddress, inbox: LoopInbox, release: @escaping @Sendable () -> Void) {
-            self.peer = peer
+        fileprivate init(loopIndex: Int, inbox: LoopInbox, admission: ConnectionAdmission) {
+            self.loopIndex = loopIndex
             self.inbox = inbox
-            self.release = release
+            self.admission = admission
         }
 
-        deinit { release() }
+        deinit { admission.release(loopIndex: loopIndex) }
+    }
+
+    /// Names a connection among those of all loops.
+    struct Key: Hashable {
+        let loopIndex: Int
+        let id: UInt64
     }
 
     private struct State {
         var policy: HTTPServer.Policy
-        var places = SharedPlaces(limit: 0)
+        var places = ConnectionPlaces<Key>()
+        var descriptors = DescriptorBudget()
         var loops: [(thread: ConnectionThread, connectionCount: Int)] = []
-        var shedCount = 0
+        var counts = ConnectionCounts()
+
+        mutating func updateLimits() {
+            places.wanted = (policy.connectionLimit, policy.reserveCount)
+            places.descriptorCount = descriptors.capacity
+        }
     }
 
     private let state: Mutex<State>
@@ -36,9 +49,17 @@ final class ConnectionAdmission: Sendable {
 
     var threads: [ConnectionThread] { state.withLock { $0.loops.map(\.thread) } }
 
-    var shedCount: Int { state.withLock { $0.shedCount } }
+    var counts: ConnectionCounts {
+        state.withLock { state in
+            state.updateLimits()
+            state.counts.openCount = state.places.openCount
+            state.counts.connectionLimit = state.places.placeCount
+            return state.counts
+        }
+    }
 
-    func noteShed() { state.withLock { $0.shedCount += 1 } }
+    /// True when another connection may be accepted.
+    var hasRoom: Bool { withPlaces { $0.hasRoom } }
 
     /// Makes `count` loops. A connection that the first accepts meanwhile waits for the others.
     func start(_ count: Int, by make: (Int) throws(SystemCallError) -> ConnectionThread)
@@ -49,29 +70,55 @@ final class ConnectionAdmission: Sendable {
         }
     }
 
-    /// A place on the loop with the fewest connections that is not overloaded; `nil` when `peer` gets none.
-    func admit(_ peer: SocketAddress) -> Ticket? {
+    /// Runs `body` with the places, whose limits are up to date.
+    func withPlaces<Result: Sendable>(_ body: (inout ConnectionPlaces<Key>) -> Result) -> Result {
         state.withLock { state in
-            let loads = state.loops.map { ($0.thread.isOverloaded ? 1 : 0, $0.connectionCount) }
-            guard let index = loads.indices.min(by: { loads[$0] < loads[$1] }) else { return nil }
-            state.places.limit = state.policy.connectionLimit
-            let isProxy = state.policy.proxies.contains(peer)
-            guard isProxy ? state.places.takeForProxy() : state.places.hasRoom(for: peer) else { return nil }
-            if !isProxy { state.places.take(for: peer) }
-            state.loops[index].connectionCount += 1
-            return Ticket(
-                peer: peer, inbox: state.loops[index].thread.inbox
-            ) {
-                // The trusted proxies may have changed meanwhile.
-                self.release(peer, isProxy: isProxy, loopIndex: index)
-            }
+            state.descriptors.update(connectionCount: state.places.openCount, at: MonotonicClock.now)
+            state.updateLimits()
+            return body(&state.places)
         }
     }
 
-    private func release(_ peer: SocketAddress, isProxy: Bool, loopIndex: Int) {
+    /// Gives `socket` to the loop with the fewest connections that is not overloaded; `nil` when no loop has started.
+    func admit(_ socket: TCPConnection) -> Ticket? {
+        state.withLock { state in
+            let loads = state.loops.map { ($0.thread.isOverloaded ? 1 : 0, $0.connectionCount) }
+            guard let index = loads.indices.min(by: { loads[$0] < loads[$1] }) else { return nil }
+            state.loops[index].connectionCount += 1
+            state.places.openCount += 1
+            state.descriptors.noteAccepted(socket.number, connectionCount: state.places.openCount)
+            return Ticket(loopIndex: index, inbox: state.loops[index].thread.inbox, admission: self)
+        }
+    }
+
+    func noteRefusal(at limit: ConnectionCounts.Limit) {
+        state.withLock { state in
+            state.counts.refused[limit, default: 0] += 1
+            state.counts.lastLimit = limit
+        }
+    }
+
+    func noteEviction() {
+        state.withLock { state in
+            let limit = state.places.limit
+            state.counts.evicted[limit, default: 0] += 1
+            state.counts.lastLimit = limit
+        }
+    }
+
+    /// The TLS handshake of `peer` has failed for `cause`; `nil` when the peer has not gone on in time.
+    func noteFailedHandshake(of peer: SocketAddress, cause: String?) {
+        state.withLock { state in
+            state.counts.failedHandshakeCount += 1
+            if cause == nil { state.counts.timedOutHandshakeCount += 1 }
+            state.counts.lastHandshakeFailure = "\(peer.host): \(cause ?? "it has not gone on in time")"
+        }
+    }
+
+    private func release(loopIndex: Int) {
         state.withLock { state in
             state.loops[loopIndex].connectionCount -= 1
-            if isProxy { state.places.giveBackFromProxy() } else { state.places.giveBack(from: peer) }
+            state.places.openCount -= 1
         }
     }
 }

@@ -62,6 +62,11 @@ package struct HTTPAnswer {
             status: status, type: "text/plain; charset=utf-8", body: Array((SafeText.line(text) + "\n").utf8))
     }
 
+    /// Status 503 for a lack of room, with the seconds after which a client may ask again.
+    package static func retryLater(_ text: String) -> HTTPAnswer {
+        sentence(503, text).with(header: "retry-after", "5")
+    }
+
     /// A response whose body is streamed.
     package static func stream(type: String, _ stream: any HTTPStream) -> HTTPAnswer {
         HTTPAnswer(status: 200, body: .stream(stream)).with(header: "content-type", type)
@@ -113,9 +118,15 @@ package protocol HTTPHandler: AnyObject, Sendable {
     /// True when the answer may take long to make, and does not depend on the client's address. Equal requests for a report
     /// that wait together get the same answer.
     func isReport(_ request: HTTPRequest) -> Bool
+
+    /// True when `request` is answered even while players have all connections: health, metrics and the API. The answer
+    /// must not be a stream. This is called on any thread.
+    func mayUseReserve(_ request: HTTPRequest) -> Bool
 }
 
 extension HTTPHandler {
     /// None is.
     package func isReport(_ request: HTTPRequest) -> Bool { false }
+    /// None may.
+    package func mayUseReserve(_ request: HTTPRequest) -> Bool { false }
 }

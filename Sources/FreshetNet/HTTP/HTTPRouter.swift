@@ -39,6 +39,9 @@ final class HTTPRouter: Sendable {
 
     deinit { stop() }
 
+    /// See ``HTTPHandler/mayUseReserve(_:)``.
+    func mayUseReserve(_ request: HTTPRequest) -> Bool { handler.mayUseReserve(request) }
+
     func submit(_ job: RouteJob) {
         (handler.isReport(job.request) ? reports : players).update { $0.jobs.append(job) }
     }

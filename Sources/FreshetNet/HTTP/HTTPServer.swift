@@ -7,8 +7,12 @@ package import FreshetCore
 package final class HTTPServer: Sendable {
     /// What may change while it runs. Open connections stay as they are.
     package struct Policy: Sendable {
-        /// The most connections, which their addresses share (``SharedPlaces``). More are closed as they come.
+        /// The most connections in use, which their addresses share (``ConnectionPlaces``). More get status 503.
         package var connectionLimit: Int
+        /// Further connections: those that are new, are being refused, or ask for health, metrics or the API.
+        package var reserveCount = 1024
+        /// How long a client of HTTPS may take for each step up to its request. Its host may be busy with a crowd.
+        package var handshakeTimeout = Nanoseconds.seconds(30)
         /// `nil` for plain HTTP.
         package var identity: TLSIdentity?
         /// Their forwarding headers are believed, and their connections are not limited by address.
@@ -53,17 +57,7 @@ package final class HTTPServer: Sendable {
         self.port = listener.port
         admission = ConnectionAdmission(policy)
         router = try HTTPRouter(handler)
-        let budget = ByteBudget(ProcessUsage.withoutDescriptors.memory.limit / 16)
-        let acceptor = Acceptor(listener, noteShed: admission.noteShed) { [admission, router] socket, _ in
-            guard let ticket = admission.admit(socket.peer) else { return }
-            ticket.inbox.perform { loop in
-                loop.add(
-                    Transport(
-                        socket, .server(admission.policy.identity), buffers: loop.buffers, budget: budget),
-                    HTTPConnection(HTTPConnection.Settings(), at: MonotonicClock.now),
-                    owner: ServedClient(ticket, admission: admission, router: router))
-            }
-        }
+        let acceptor = Self.acceptor(for: listener, admission: admission, router: router)
         try admission.start(loopCount) { index throws(SystemCallError) in
             try ConnectionThread(
                 name: "freshet-http-\(index)", streamInterval: writeInterval,
@@ -73,14 +67,45 @@ package final class HTTPServer: Sendable {
 
     deinit { stop() }
 
+    private static func acceptor(
+        for listener: TCPListener, admission: ConnectionAdmission, router: HTTPRouter
+    )
+        -> Acceptor
+    {
+        let budget = ByteBudget(ProcessUsage.withoutDescriptors.memory.limit / 16)
+        func makeRoom() {
+            for thread in admission.threads {
+                thread.inbox.perform { loop in
+                    if !admission.hasRoom { SilentConnections.evict(from: loop, at: MonotonicClock.now) }
+                }
+            }
+        }
+        func admit(_ socket: TCPConnection, _: ConnectionLoop) {
+            guard let ticket = admission.admit(socket) else { return }
+            ticket.inbox.perform { loop in
+                let policy = admission.policy
+                let now = MonotonicClock.now
+                var settings = HTTPConnection.Settings()
+                if policy.identity != nil { settings.handshakeTimeout = policy.handshakeTimeout }
+                let connection = loop.add(
+                    Transport(socket, .server(policy.identity), buffers: loop.buffers, budget: budget),
+                    HTTPConnection(settings, at: now),
+                    owner: ServedClient(ticket, admission: admission, router: router))
+                // Otherwise each silent connection in the backlog would hold the reserve for its full time.
+                connection.lastSend = now - socket.timeSinceSend
+            }
+        }
+        return Acceptor(listener, hasRoom: { admission.hasRoom }, makeRoom: makeRoom, admit: admit)
+    }
+
     /// The policy for new connections and requests.
     package var policy: Policy {
         get { admission.policy }
         set { admission.policy = newValue }
     }
 
-    /// The connections that it has closed at once for lack of descriptors.
-    package var shedCount: Int { admission.shedCount }
+    /// Its connections, and those that it has turned away.
+    package var counts: ConnectionCounts { admission.counts }
 
     /// True while no loop has time for more viewers.
     package var isOverloaded: Bool { admission.threads.allSatisfy(\.isOverloaded) }
@@ -93,45 +118,4 @@ package final class HTTPServer: Sendable {
         ConnectionThread.stop(admission.threads)
         router.stop()
     }
-}
-
-/// Passes the requests of one connection to the router, and the answers back.
-private final class ServedClient: ConnectionOwner {
-    /// The kernel takes no more for a page while so many bytes are unsent, so its session learns early that it is slow.
-    private static let webSocketUnsentLimit = 16 << 10
-
-    private let ticket: ConnectionAdmission.Ticket
-    private let admission: ConnectionAdmission
-    private let router: HTTPRouter
-    private weak var job: RouteJob?
-
-    init(_ ticket: ConnectionAdmission.Ticket, admission: ConnectionAdmission, router: HTTPRouter) {
-        self.ticket = ticket
-        self.admission = admission
-        self.router = router
-    }
-
-    func received(_ message: HTTPMessage, on connection: SocketConnection) {
-        let isSecure = connection.transport.isSecure
-        guard
-            let request = HTTPRequest(
-                message, from: ticket.peer, isSecure: isSecure, proxies: admission.policy.proxies)
-        else { return connection.respond(with: .sentence(400, "the path contains a zero byte")) }
-        let job = RouteJob(request) { [ticket, id = connection.id] answer in
-            // Safe to send: the handler does not use a stream or a session that it has returned.
-            nonisolated(unsafe) let answer = answer
-            ticket.inbox.perform { loop in
-                guard let connection = loop.connections[id] else { return }
-                if case .webSocket = answer.body {
-                    connection.transport.socket.set(.unsentLimit(Self.webSocketUnsentLimit))
-                }
-                connection.respond(with: answer)
-                loop.resume(connection)
-            }
-        }
-        self.job = job
-        router.submit(job)
-    }
-
-    func closed(_ connection: SocketConnection) { job?.cancel() }
 }

@@ -15,8 +15,11 @@ public struct SharedPlaces: Sendable {
 
     /// True when one more client at `address` may have a place.
     public func hasRoom(for address: SocketAddress) -> Bool {
-        counts[SharedPlaces.host(of: address), default: 0] < 4 * (limit - count)
+        count(of: address) < 4 * (limit - count)
     }
+
+    /// The places that clients at `address` have.
+    func count(of address: SocketAddress) -> Int { counts[SharedPlaces.host(of: address), default: 0] }
 
     /// A client at `address` takes a place.
     public mutating func take(for address: SocketAddress) {
@@ -32,12 +35,8 @@ public struct SharedPlaces: Sendable {
         count -= 1
     }
 
-    /// A proxy, which speaks for many addresses, takes a slot. Returns false when none is free.
-    mutating func takeForProxy() -> Bool {
-        guard count < limit else { return false }
-        count += 1
-        return true
-    }
+    /// A proxy, which speaks for many addresses, takes a slot.
+    mutating func takeForProxy() { count += 1 }
 
     /// A proxy gives its slot back.
     mutating func giveBackFromProxy() { count -= 1 }

@@ -48,6 +48,9 @@ package struct ProcessUsage: Sendable {
         setrlimit(resource, &limit)
     }
 
+    /// The open descriptors, and their limit.
+    static var currentDescriptors: Amount { (descriptorCount, limit(RLIMIT_NOFILE)) }
+
     private static func limit(_ resource: __rlimit_resource) -> Int {
         var limit = rlimit()
         return getrlimit(__rlimit_resource_t(resource.rawValue), &limit) == 0

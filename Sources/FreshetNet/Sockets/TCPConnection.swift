@@ -1,4 +1,5 @@
 import CLinux
+import FreshetCore
 
 /// A TCP connection that does not block. It is closed when it is released.
 package final class TCPConnection: Sendable {
@@ -31,6 +32,12 @@ package final class TCPConnection: Sendable {
 
     /// The bytes in the kernel that are unsent or unacknowledged.
     var queuedByteCount: Int { Int(max(0, clinux_tcp_queued_byte_count(number))) }
+
+    /// True when bytes wait to be read.
+    var hasInput: Bool { clinux_tcp_has_input(number) != 0 }
+
+    /// The time since data was last sent. For a new connection, that is how long it has waited in the listen backlog.
+    var timeSinceSend: Nanoseconds { .milliseconds(Int64(clinux_tcp_milliseconds_since_send(number))) }
 
     func set(_ option: TCPOption) { option.apply(to: number) }
 

@@ -1,6 +1,7 @@
 internal import FreshetCoordinator
 internal import FreshetCore
 package import FreshetEngine
+package import FreshetGateway
 internal import FreshetNet
 internal import FreshetOverlay
 internal import FreshetWeb
@@ -8,9 +9,10 @@ internal import FreshetWire
 
 extension Site {
     /// The site of `freshet coordinate --http`. The streams and the metrics need the coordinator's token, if it has one.
-    package convenience init(_ coordinator: CoordinatorService) {
+    package convenience init(_ coordinator: CoordinatorService, server: ServerHandle) {
         self.init(
-            page: .streams, metrics: { CoordinatorSite.write(coordinator.summary, into: &$1) },
+            page: .streams, server: server,
+            metrics: { CoordinatorSite.write(coordinator.summary, into: &$1) },
             health: { _, writer in
                 let summary = coordinator.summary
                 writer.member("streams", summary.streams.count)

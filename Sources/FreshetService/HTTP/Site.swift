@@ -1,6 +1,6 @@
 import FreshetCore
 import FreshetEngine
-import FreshetGateway
+package import FreshetGateway
 package import FreshetNet
 package import FreshetWeb
 package import FreshetWire
@@ -18,12 +18,15 @@ package final class Site: HTTPHandler {
     private let gate: Gate
     private let routes: [Route]
     private let page: WebFile.Page
+    private let server: ServerHandle
     private let start = WallTime.now
 
     /// A site with `page` at `/`, and `routes` beside its own. `metrics` writes `/metrics`. `health` writes the
-    /// members of `/healthz`, and returns whether all is well. Every request passes `gate` first.
+    /// members of `/healthz`, and returns whether all is well. Every request passes `gate` first. The site is
+    /// served by `server`.
     package init(
-        page: WebFile.Page, metrics: @escaping @Sendable (HTTPRequest, inout PrometheusWriter) -> Void,
+        page: WebFile.Page, server: ServerHandle,
+        metrics: @escaping @Sendable (HTTPRequest, inout PrometheusWriter) -> Void,
         health: @escaping @Sendable (HTTPRequest, inout JSONWriter) -> Bool,
         routes: [Route], gate: @escaping Gate = { $1() }
     ) {
@@ -32,6 +35,7 @@ package final class Site: HTTPHandler {
         self.health = health
         self.routes = routes
         self.page = page
+        self.server = server
     }
 
     /// The response to `request`.
@@ -40,6 +44,11 @@ package final class Site: HTTPHandler {
     /// True for the API, the metrics and the playlist, which grow with the channels and their viewers.
     package func isReport(_ request: HTTPRequest) -> Bool {
         ["api", "metrics", "channels.m3u"].contains(request.path.dropFirst().prefix { $0 != "/" })
+    }
+
+    /// True for the health check, the metrics and the API.
+    package func mayUseReserve(_ request: HTTPRequest) -> Bool {
+        request.path == "/healthz" || request.path == "/metrics" || request.path.hasPrefix("/api/")
     }
 
     private func route(_ request: HTTPRequest) -> HTTPAnswer {
@@ -57,6 +66,7 @@ package final class Site: HTTPHandler {
         case "/metrics":
             var writer = PrometheusWriter()
             metrics(request, &writer)
+            ConnectionMetrics.write(server.connectionCounts, into: &writer)
             writer.writeProcess(startedAt: start)
             return .content(type: "text/plain; version=0.0.4; charset=utf-8", body: Array(writer.text.utf8))
         case "/healthz":
@@ -81,7 +91,7 @@ extension Site {
         _ directory: ChannelDirectory, publishing: PublishDirectory, server: ServerHandle = ServerHandle()
     ) {
         self.init(
-            page: .channels,
+            page: .channels, server: server,
             metrics: { request, writer in
                 ChannelMetrics.write(directory.statuses(for: request.tokens), into: &writer)
                 directory.refusals.write(into: &writer)

@@ -2,6 +2,7 @@
 #include "clinux_tcp.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/ioctl.h>
@@ -20,8 +21,9 @@ int clinux_tcp_listen(const struct clinux_address *address) {
     if (family == AF_INET6) setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
     // Accepted sockets inherit it.
     setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    // The kernel reduces the backlog to net.core.somaxconn, which may be above the constant SOMAXCONN.
     if (bind(descriptor, (const struct sockaddr *)address->bytes, address->length) == 0
-        && listen(descriptor, SOMAXCONN) == 0) {
+        && listen(descriptor, INT_MAX) == 0) {
         return descriptor;
     }
     int error = errno;
@@ -57,6 +59,17 @@ int clinux_tcp_error(int descriptor) {
 int clinux_tcp_queued_byte_count(int descriptor) {
     int count = 0;
     return ioctl(descriptor, TIOCOUTQ, &count) < 0 ? -errno : count;
+}
+
+int clinux_tcp_has_input(int descriptor) {
+    int count = 0;
+    return ioctl(descriptor, FIONREAD, &count) == 0 && count > 0;
+}
+
+uint32_t clinux_tcp_milliseconds_since_send(int descriptor) {
+    struct tcp_info info = {0};
+    getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info});
+    return info.tcpi_last_data_sent;
 }
 
 int clinux_tcp_receive(int descriptor, void *bytes, size_t capacity) {

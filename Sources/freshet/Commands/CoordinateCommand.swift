@@ -115,10 +115,13 @@ struct CoordinateCommand {
                 }
             }
         } catch { throw PipelineError(error) }
+        let server = ServerHandle()
         var site: HTTPService?
         if let http {
             do {
-                site = try HTTPService(at: http, policy: .init(connectionLimit: 64), handler: Site(service))
+                site = try HTTPService(
+                    at: http, policy: .init(connectionLimit: 64), handle: server,
+                    handler: Site(service, server: server))
             } catch {
                 throw PipelineError(.failure, error.message)
             }
@@ -136,7 +139,12 @@ struct CoordinateCommand {
         }
         if let warning = service.addressWarning { Terminal.error("freshet: \(warning)") }
         Terminal.error("freshet: coordinating on port \(service.port)")
-        try signals.wait()
+        var warnings = ServerWarnings()
+        try signals.wait(every: .seconds(1)) { now in
+            while let text = warnings.next(of: server, at: now) {
+                Terminal.error("freshet: \(text)")
+            }
+        }
         service.stop()
         return CommandLineTool.Status.done
     }
@@ -196,6 +204,18 @@ struct Signals: ~Copyable {
     /// Takes them from now on.
     init() throws(PipelineError) {
         do { source = try SignalSource() } catch { throw PipelineError(.failure, error.message) }
+    }
+
+    /// Waits for one, and calls `body` at each `interval` meanwhile. It needs no further descriptor after its start.
+    func wait(every interval: Nanoseconds, _ body: (Instant) -> Void) throws(PipelineError) {
+        do {
+            var poller = try Poller()
+            try poller.add(source.number, tag: 1)
+            while source.next() == nil {
+                body(MonotonicClock.now)
+                _ = try poller.wait(until: MonotonicClock.now + interval)
+            }
+        } catch { throw PipelineError(.failure, error.message) }
     }
 
     /// Waits for one, at most until `deadline` or until `descriptor` is readable; true when one came.

@@ -4,6 +4,7 @@
 Usage: client.py PORT http|https CHECK
 """
 
+import contextlib
 import http.client
 import io
 import os
@@ -34,21 +35,26 @@ def frame(opcode: int, payload: bytes, is_final: bool = True) -> bytes:
     return bytes([is_final << 7 | opcode]) + size + b"\x55" * 4 + bytes(byte ^ 0x55 for byte in payload)
 
 
+def tls_context() -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    return context
+
+
 class Link:
     """A connection that begins by sending `data`."""
 
-    def __init__(self, data: bytes, is_plain: bool = False, buffer_size: int = 0) -> None:
+    def __init__(self, data: bytes, is_plain: bool = False, buffer_size: int = 0, host: str = "127.0.0.1") -> None:
         self.socket = socket.socket()
         self.socket.settimeout(20)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if buffer_size:
             self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, buffer_size)
+        self.socket.bind((host, 0))
         self.socket.connect(("127.0.0.1", PORT))
         if SCHEME == "https" and not is_plain:
-            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-            context.check_hostname = False
-            context.verify_mode = ssl.CERT_NONE
-            self.socket = context.wrap_socket(self.socket)
+            self.socket = tls_context().wrap_socket(self.socket)
         self.input: io.BufferedReader = self.socket.makefile("rb")
         self.headers = http.client.HTTPMessage()
         self.send(data)
@@ -254,6 +260,80 @@ def crowd() -> None:
         links.pop().close()
         expect([link.frame() for link in links], [(TEXT, b"woken")] * len(links))
     await_release()
+
+
+def take_all_places() -> list[Link]:
+    """Opens streams on the ten places of a small server. One address gets eight."""
+    links = []
+    for host, status in [("127.0.0.2", 200)] * 8 + [("127.0.0.2", 503)] + [("127.0.0.3", 200)] * 2:
+        links.append(Link(head("GET /stream"), host=host))
+        expect((host, links[-1].status()), (host, status))
+    return links
+
+
+def full() -> None:
+    links = take_all_places()
+    # These do not close their end, and are more than the reserve holds.
+    for _ in range(12):
+        link = Link(head("GET /"))
+        expect((link.status(), link.headers["retry-after"], link.headers["connection"]), (503, "5", "close"))
+        links.append(link)
+    link = Link(head("GET /health"))
+    expect((link.response()[0], link.headers["connection"]), (200, "close"))
+
+
+def idle() -> None:
+    links = []
+    for _ in range(10):
+        links.append(Link(head("GET /")))
+        expect(links[-1].response()[0], 200)
+    expect([link.headers["connection"] for link in (links[0], links[-1])], [None, "close"])
+    links += take_all_places()
+    expect([link.input.read() for link in links[:10]], [b""] * 10)
+
+
+def silent() -> None:
+    streams = take_all_places()
+    links = [Link(b"", is_plain=True) for _ in range(200)]
+    expect(Link(head("GET /health")).response()[0], 200)
+    expect(links[0].input.read()[:12], b"" if SCHEME == "https" else b"HTTP/1.1 503")
+    expect(select.select([stream.socket for stream in streams[:8]], [], [], 0)[0], [])
+
+
+def begin_handshake() -> tuple[Link, ssl.SSLObject, ssl.MemoryBIO, ssl.MemoryBIO]:
+    """Sends a ClientHello, and waits for the start of the answer."""
+    incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+    session = tls_context().wrap_bio(incoming, outgoing)
+    with contextlib.suppress(ssl.SSLWantReadError):
+        session.do_handshake()
+    link = Link(outgoing.read(), is_plain=True)
+    link.input.peek(1)
+    return link, session, incoming, outgoing
+
+
+def slow_handshake() -> None:
+    link, session, incoming, outgoing = begin_handshake()
+    # The handshake pauses for longer than a request may take.
+    expect(Link(b"GET / HT").status(), 408)
+    steps = [session.do_handshake, lambda: session.write(head("GET /")), lambda: session.read(12)]
+    while steps:
+        try:
+            result = steps[0]()
+            del steps[0]
+        except ssl.SSLWantReadError:
+            received = link.send(outgoing.read()).input.read1()
+            expect(received != b"", True)
+            incoming.write(received)
+    expect(result, b"HTTP/1.1 200")
+
+
+def failed_handshakes() -> None:
+    # A TCP check and a request are no failures.
+    expect(Link(b"", is_plain=True).half_close().input.read(), b"")
+    expect(get("/"), b"GET a / ")
+    begin_handshake()[0].half_close().input.read()
+    Link(b"\x16\x03\x01\x00\x04oops", is_plain=True).input.read()
+    begin_handshake()[0].input.read()
 
 
 globals()[CHECK]()

@@ -48,6 +48,51 @@ struct ServeLimitTests {
         }
     }
 
+    @Test func `viewers beyond the limit of open files get status 503, and operators their answers`()
+        async throws
+    {
+        try await Turnstile.shared.pass {
+            let served = try await Served(
+                "channels: { tv: { source: '\(TestMedia.clip("clip.ts"))', loop: true } }", in: try Scratch(),
+                launcher: ["prlimit", "--nofile=128"])
+            try await served.channel("tv", is: "running")
+            let viewers = try Running("python3", ["-c", ServeLimitTests.viewers, "\(served.port)"])
+            try await wait(for: "the viewers' answers", within: 60) {
+                viewers.output.contains("\n") || viewers.hasEnded
+            }
+            let statuses = viewers.output.split(whereSeparator: \.isWhitespace)
+            #expect(statuses.count == 200 && Set(statuses) == ["200", "503"], "\(viewers.errors)")
+            #expect(try await served.request("/healthz").status == 200)
+            #expect(try await served.request("/api/overview").status == 200)
+            let refusedCount = statuses.count { $0 == "503" }
+            let metric = "freshet_http_refused_connections_total{limit=\"open_files\"} \(refusedCount)\n"
+            #expect(try await served.request("/metrics").body.contains(metric))
+            try await wait(for: "the refusals in the log", within: 30) {
+                served.process.errors.contains("refused with status 503 at the limit of 128 open files")
+            }
+            #expect(!viewers.hasEnded)
+        }
+    }
+
+    /// Opens 200 streams, each from an address of its own, prints their statuses, and goes on reading.
+    private static let viewers = """
+        import select, socket, sys
+        address = ("127.0.0.1", int(sys.argv[1]))
+        links = []
+        for number in range(200):
+            links.append(socket.create_connection(address, 50, (f"127.0.2.{number + 1}", 0)))
+            links[-1].sendall(b"GET /tv/stream.ts HTTP/1.1\\r\\nHost: a\\r\\n\\r\\n")
+        statuses = []
+        for link in links[:]:
+            statuses.append(link.recv(12)[9:].decode())
+            if statuses[-1] != "200":
+                links.remove(link)
+                link.close()
+        print(*statuses, flush=True)
+        while all(link.recv(65536) for link in select.select(links, [], [])[0]):
+            pass
+        """
+
     @Test func `channels share all descriptors but their sockets and one more`() async throws {
         let (scratch, group) = (try Scratch(), Place.group())
         func members(_ count: Int) -> String {

@@ -49,6 +49,43 @@ import Testing
         #expect(peer.connection.isClosed)
     }
 
+    @Test(arguments: [true, false])
+    func `each step of a handshake has its own time, and the request's begins after it`(sendsRequest: Bool) {
+        var settings = Peer.settings
+        settings.handshakeTimeout = .seconds(30)
+        peer.connection = HTTPConnection(settings, at: .zero)
+        peer.wait(29)
+        peer.connection.noteHandshakeStep(at: peer.now)
+        peer.wait(29)
+        if sendsRequest { peer.feed("GET".utf8) }
+        peer.wait(4)
+        #expect(peer.output.isEmpty && peer.connection.hasTimedOut == !sendsRequest)
+        peer.wait(1)
+        #expect(peer.status == (sendsRequest ? 408 : nil))
+    }
+
+    @Test func `a response that is to be the last says so`() {
+        peer.feed(head("GET /").utf8)
+        peer.connection.endAfterResponse()
+        peer.respond(.bytes([]))
+        #expect(peer.text.contains("connection: close") && peer.steps.contains(.shutDown))
+    }
+
+    @Test(arguments: [(false, "", 503), (false, "GET", 503), (true, "GET", 503), (true, "", nil)])
+    func `an abandoned request is answered, and an idle connection only shut down`(
+        hasServed: Bool, start: String, status: Int?
+    ) {
+        if hasServed {
+            peer.feed(head("GET /").utf8)
+            peer.respond(.bytes([]))
+            peer.output = []
+        }
+        peer.feed(start.utf8)
+        peer.connection.abandonRequest()
+        peer.respond(.bytes([]), status: 503)
+        #expect(peer.status == status && peer.steps.contains(.shutDown))
+    }
+
     @Test func `a client is closed when it has taken nothing for thirty seconds`() {
         peer.feed(head("GET /").utf8)
         peer.respond(.stream(Letters()))

@@ -93,5 +93,7 @@ final class CheckedHandler: HTTPHandler {
         }
     }
 
+    func mayUseReserve(_ request: HTTPRequest) -> Bool { request.path == "/health" }
+
     private func text(_ text: String) -> HTTPAnswer { .content(type: "text/plain", body: Array(text.utf8)) }
 }

@@ -70,14 +70,52 @@ import Testing
         ], ["http", "https"])
     func `a client's check passes`(check: String, scheme: String) async throws {
         try await withServer { server in
-            let scratch = try Scratch()
-            if scheme == "https" {
-                let files = try await TestCertificate("a", in: scratch)
-                server.policy.identity = try TLSIdentity(certificatePath: files.chain, keyPath: files.key)
-            }
-            let script = Repository.path("Tests/Support/HTTP/client.py")
-            let outcome = try await run("python3", [script, "\(server.port)", scheme, check], within: 120)
-            withExtendedLifetime(scratch) { #expect(outcome.status == 0, "\(outcome)") }
+            if check == "deadline" { server.policy.handshakeTimeout = .seconds(5) }
+            try await expectPass(of: check, on: server, scheme: scheme)
+        }
+    }
+
+    private func expectPass(of check: String, on server: HTTPServer, scheme: String) async throws {
+        let scratch = try Scratch()
+        if scheme == "https" {
+            let files = try await TestCertificate("a", in: scratch)
+            server.policy.identity = try TLSIdentity(certificatePath: files.chain, keyPath: files.key)
+        }
+        let script = Repository.path("Tests/Support/HTTP/client.py")
+        let outcome = try await run("python3", [script, "\(server.port)", scheme, check], within: 120)
+        withExtendedLifetime(scratch) { #expect(outcome.status == 0, "\(outcome)") }
+    }
+
+    @Test(arguments: [("full", 12), ("idle", 0), ("silent", 0)], ["http", "https"])
+    func `a full server answers everybody, and counts whom it turns away`(
+        check: (name: String, refusedCount: Int), scheme: String
+    ) async throws {
+        try await withServer(connectionLimit: 10) { server in
+            server.policy.reserveCount = 8
+            server.policy.handshakeTimeout = .seconds(600)
+            try await expectPass(of: check.name, on: server, scheme: scheme)
+            let counts = server.counts
+            #expect(counts.refused[.address] == 1 && counts.refused[.connections] ?? 0 == check.refusedCount)
+            if check.name == "silent" { #expect(counts.evicted[.connections] ?? 0 > 0) }
+            try await wait(for: "the end of all connections", within: 60) { server.counts.openCount == 0 }
+        }
+    }
+
+    @Test func `a handshake may take longer than a request`() async throws {
+        try await withServer { server in
+            try await expectPass(of: "slow_handshake", on: server, scheme: "https")
+            #expect(server.counts.failedHandshakeCount == 0)
+        }
+    }
+
+    @Test func `handshakes that are abandoned, invalid or too slow are counted`() async throws {
+        try await withServer { server in
+            server.policy.handshakeTimeout = .seconds(5)
+            try await expectPass(of: "failed_handshakes", on: server, scheme: "https")
+            try await wait(for: "the end of all connections", within: 60) { server.counts.openCount == 0 }
+            let counts = server.counts
+            #expect(counts.failedHandshakeCount == 3 && counts.timedOutHandshakeCount == 1)
+            #expect(counts.lastHandshakeFailure == "127.0.0.1: it has not gone on in time")
         }
     }
 
@@ -99,13 +137,14 @@ import Testing
             server.policy.proxies = TrustedProxies([try #require(Subnet("127.0.0.2"))])
             let descriptors = try (0..<11).map { _ in try call(server.port, from: "127.0.0.2") }
             defer { for descriptor in descriptors { close(descriptor) } }
-            let request = "GET / HTTP/1.1\r\n\r\n"
-            let areServed = descriptors.map { descriptor in
-                var byte: UInt8 = 0
-                return send(descriptor, request, request.utf8.count, Int32(MSG_NOSIGNAL)) > 0
-                    && recv(descriptor, &byte, 1, 0) == 1
+            let request = "GET /stream HTTP/1.1\r\nHost: a\r\n\r\n"
+            let statuses = descriptors.map { descriptor in
+                var answer = [UInt8](repeating: 0, count: 12)
+                send(descriptor, request, request.utf8.count, Int32(MSG_NOSIGNAL))
+                recv(descriptor, &answer, answer.count, 0)
+                return String(decoding: answer.suffix(3), as: UTF8.self)
             }
-            #expect(areServed == [Bool](repeating: true, count: 10) + [false])
+            #expect(statuses == [String](repeating: "200", count: 10) + ["503"])
         }
     }
 

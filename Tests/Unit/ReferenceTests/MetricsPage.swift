@@ -30,6 +30,10 @@ enum MetricsPage {
         add(to: &page) {
             CoordinatorSite.write(CoordinatorSummary(cluster: ClusterState(address: "")), into: &$0)
         }
+        page.add("## Connections")
+        page.add(
+            "Both commands have these metrics of their HTTP server's [connections](sizing.md#connections).")
+        add(to: &page) { ConnectionMetrics.write(ConnectionCounts(), into: &$0) }
         page.add("## Process")
         page.add("Both commands have these metrics.")
         add(to: &page) { $0.writeProcess(startedAt: .now) }

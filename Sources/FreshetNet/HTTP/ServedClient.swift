@@ -1,0 +1,142 @@
+import FreshetCore
+
+/// One connection of an ``HTTPServer``: finds a place for each request, passes that to the router, and the answer back.
+/// It belongs to the thread of the connection's loop.
+final class ServedClient: ConnectionOwner {
+    private enum Standing {
+        case reserve
+        /// It has a place for this address, which is `nil` for a proxy. The trusted proxies may change meanwhile.
+        case busy(SocketAddress?)
+        case idle
+    }
+
+    /// The kernel takes no more for a page while so many bytes are unsent, so its session learns early that it is slow.
+    private static let webSocketUnsentLimit = 16 << 10
+
+    private let ticket: ConnectionAdmission.Ticket
+    private let admission: ConnectionAdmission
+    private let router: HTTPRouter
+    private var standing = Standing.reserve
+    private var isEvicted = false
+    private weak var job: RouteJob?
+
+    init(_ ticket: ConnectionAdmission.Ticket, admission: ConnectionAdmission, router: HTTPRouter) {
+        self.ticket = ticket
+        self.admission = admission
+        self.router = router
+    }
+
+    /// True while it has no place.
+    var isInReserve: Bool { if case .reserve = standing { true } else { false } }
+
+    func received(_ message: HTTPMessage, on connection: SocketConnection) {
+        leavePlace(of: connection)
+        let peer = connection.transport.socket.peer
+        let proxies = admission.policy.proxies
+        guard
+            let request = HTTPRequest(
+                message, from: peer, isSecure: connection.transport.isSecure, proxies: proxies)
+        else { return respond(with: .sentence(400, "the path contains a zero byte"), on: connection) }
+        if let limit = takePlace(for: proxies.contains(peer) ? nil : peer), !router.mayUseReserve(request) {
+            admission.noteRefusal(at: limit)
+            return respond(with: Self.refusal(at: limit), on: connection)
+        }
+        let job = RouteJob(request) { [ticket, id = connection.id] answer in
+            // Safe to send: the handler does not use a stream or a session that it has returned.
+            nonisolated(unsafe) let answer = answer
+            ticket.inbox.perform { loop in
+                guard let connection = loop.connections[id] else { return }
+                (connection.owner as? ServedClient)?.respond(with: answer, on: connection)
+                loop.resume(connection)
+            }
+        }
+        self.job = job
+        router.submit(job)
+    }
+
+    func answered(_ connection: SocketConnection) {
+        leavePlace(of: connection, staysIdle: connection.http.isPersistent)
+    }
+
+    func closed(_ connection: SocketConnection) {
+        job?.cancel()
+        leavePlace(of: connection)
+        if connection.transport.isHandshaking { noteFailedHandshake(of: connection) }
+    }
+
+    /// Closes `connection`, which is idle or silent, to make room. Returns false if its client has just sent something.
+    func evict(_ connection: SocketConnection, from loop: ConnectionLoop) -> Bool {
+        guard connection.waitsForPeer, !connection.transport.socket.hasInput else { return false }
+        isEvicted = true
+        admission.noteEviction()
+        connection.giveWay(with: Self.refusal(at: .connections), at: MonotonicClock.now)
+        loop.remove(connection)
+        return true
+    }
+
+    private static func refusal(at limit: ConnectionCounts.Limit) -> HTTPAnswer {
+        let cause =
+            limit == .address
+            ? "too many connections from your address" : "the server has too many connections"
+        return HTTPAnswer.retryLater("\(cause); try again later").forAnyOrigin
+    }
+
+    private func respond(with answer: HTTPAnswer, on connection: SocketConnection) {
+        if case .webSocket = answer.body {
+            connection.transport.socket.set(.unsentLimit(Self.webSocketUnsentLimit))
+        }
+        if isInReserve || !admission.withPlaces(\.allowsIdle) { connection.http.endAfterResponse() }
+        connection.respond(with: answer)
+    }
+
+    /// Returns the limit that leaves no place for `address`.
+    private func takePlace(for address: SocketAddress?) -> ConnectionCounts.Limit? {
+        switch admission.withPlaces({ $0.take(for: address) }) {
+        case .refusal(let limit): return limit
+        case .place(let evicted):
+            standing = .busy(address)
+            guard let evicted else { return nil }
+            admission.threads[evicted.loopIndex].inbox.perform { loop in
+                guard let connection = loop.connections[evicted.id] else { return }
+                (connection.owner as? ServedClient)?.loseIdlePlace(connection, on: loop)
+            }
+            return nil
+        }
+    }
+
+    private func loseIdlePlace(_ connection: SocketConnection, on loop: ConnectionLoop) {
+        // It may have had another request meanwhile.
+        guard case .idle = standing else { return }
+        leavePlace(of: connection)
+        _ = evict(connection, from: loop)
+    }
+
+    private func leavePlace(of connection: SocketConnection, staysIdle: Bool = false) {
+        let key = ConnectionAdmission.Key(loopIndex: ticket.loopIndex, id: connection.id)
+        switch standing {
+        case .reserve: return
+        case .idle:
+            admission.withPlaces { $0.endIdle(key) }
+            standing = .reserve
+        case .busy(let address):
+            admission.withPlaces { places in
+                places.giveBack(from: address)
+                if staysIdle { places.beginIdle(key) }
+            }
+            standing = staysIdle ? .idle : .reserve
+        }
+    }
+
+    private func noteFailedHandshake(of connection: SocketConnection) {
+        let peer = connection.transport.socket.peer
+        let hasBegun = connection.transport.isSecure || connection.schedule.handshakeSince != nil
+        if connection.http.hasTimedOut || isEvicted && hasBegun {
+            admission.noteFailedHandshake(of: peer, cause: nil)
+        } else if hasBegun {
+            // Not counted is a client that closes without a word, as a load balancer's TCP check does.
+            var cause = "it has closed the connection"
+            if case .other(let text) = connection.failure { cause = text }
+            admission.noteFailedHandshake(of: peer, cause: cause)
+        }
+    }
+}
