@@ -1,4 +1,4 @@
-internal import FreshetCore
+package import FreshetCore
 public import FreshetNet
 internal import FreshetTrust
 internal import FreshetCoordinator
@@ -63,6 +63,9 @@ public final class CoordinatorService: Sendable {
 
     /// The TCP port.
     public var port: Int { server.port }
+
+    /// A line for the log about connections that were turned away; at most one a minute.
+    package func nextWarning(at now: Instant) -> String? { server.nextWarning(at: now) }
 
     /// A warning if it listens on all of IPv4, and this host has only IPv6.
     package var addressWarning: String? {

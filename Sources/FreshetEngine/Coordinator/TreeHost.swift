@@ -25,6 +25,7 @@ final class TreeHost {
     private var local: LocalTrees.Tree?
     private var service: CoordinatorService?
     private var closing: BackgroundJob<Void>?
+    private var warningDeadline = Instant.zero
     private let fileRule: FileRule
     private let runHost: RunHost?
 
@@ -124,6 +125,13 @@ final class TreeHost {
         // A service's log is kept, and must not hold the token.
         let line = "join with \(url)"
         context.report(.notice(runHost == nil ? SafeText.exempt(line) : line))
+    }
+
+    /// Reports the connections that its own coordinator has turned away.
+    func reportWarning(context: inout StageContext) {
+        guard context.now >= warningDeadline else { return }
+        warningDeadline = context.now + .seconds(1)
+        if let warning = service?.nextWarning(at: context.now) { context.report(.notice(warning)) }
     }
 
     /// Where the source itself connects. Loopback outlasts a change of this host's address.

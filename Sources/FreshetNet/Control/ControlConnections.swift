@@ -3,7 +3,7 @@ import Synchronization
 
 /// The connections of a ``ControlServer``, and the events that wait for its owner.
 final class ControlConnections: ConnectionOwner, @unchecked Sendable {
-    // Safe to share: `state` is behind its mutex; what follows it belongs to the loop's thread.
+    // Safe to share: `admission` and `state` are behind mutexes; what follows them belongs to the loop's thread.
     private struct State {
         /// The open WebSockets, and how many of their messages are among the events.
         var sessions: [UInt32: (session: ControlSession, waitingCount: Int)] = [:]
@@ -13,23 +13,26 @@ final class ControlConnections: ConnectionOwner, @unchecked Sendable {
     let wakeup: Wakeup
     private let limits: ControlServerLimits
     private let identity: TLSIdentity
+    private let admission: Mutex<ControlAdmission>
     private let state: Mutex<State>
     /// The connections that the owner has been told of.
     private var known: [UInt32: SocketConnection] = [:]
     private var numbers: [UInt64: UInt32] = [:]
     private var lastNumber: UInt32 = 0
-    private var countByHost: [SocketAddress: Int] = [:]
 
     init(_ limits: ControlServerLimits, identity: TLSIdentity) throws(SystemCallError) {
         self.limits = limits
         self.identity = identity
         wakeup = try Wakeup()
+        admission = Mutex(ControlAdmission(limits))
         state = Mutex(State(events: EventQueue(wakeup)))
     }
 
     // MARK: Any thread
 
     var openCount: Int { state.withLock { $0.sessions.count } }
+
+    func nextWarning(at now: Instant) -> String? { admission.withLock { $0.nextWarning(at: now) } }
 
     func session(_ number: UInt32) -> ControlSession? { state.withLock { $0.sessions[number]?.session } }
 
@@ -47,15 +50,14 @@ final class ControlConnections: ConnectionOwner, @unchecked Sendable {
     // MARK: The loop's thread
 
     func admit(_ socket: TCPConnection, to loop: ConnectionLoop) {
-        let host = SharedPlaces.host(of: socket.peer)
-        guard loop.connections.count < limits.connectionCount,
-            countByHost[host, default: 0] < limits.connectionsPerAddress
-        else { return socket.set(.resetOnClose) }
-        countByHost[host, default: 0] += 1
+        let now = MonotonicClock.now
+        guard admission.withLock({ $0.admit(socket.peer, descriptor: socket.number, at: now) }) else {
+            return socket.set(.resetOnClose)
+        }
         let settings = ControlProtocol.settings(messageByteLimit: limits.messageByteCount)
         loop.add(
             Transport(socket, .server(identity), buffers: loop.buffers),
-            HTTPConnection(settings, at: MonotonicClock.now),
+            HTTPConnection(settings, at: now),
             owner: self)
     }
 
@@ -92,8 +94,8 @@ final class ControlConnections: ConnectionOwner, @unchecked Sendable {
     }
 
     func closed(_ connection: SocketConnection) {
-        let host = SharedPlaces.host(of: connection.transport.socket.peer)
-        countByHost[host] = countByHost[host].flatMap { $0 > 1 ? $0 - 1 : nil }
+        let peer = connection.transport.socket.peer
+        admission.withLock { $0.release(peer) }
         guard let number = numbers.removeValue(forKey: connection.id) else { return }
         known[number] = nil
         state.withLock { state in

@@ -1,4 +1,4 @@
-import FreshetCore
+package import FreshetCore
 
 /// What happens to a ``ControlServer``.
 public enum ControlServerEvent: Equatable, Sendable {
@@ -17,8 +17,9 @@ public enum ControlServerEvent: Equatable, Sendable {
 public struct ControlServerLimits: Equatable, Sendable {
     /// Connections at once; more are turned away as they come.
     public var connectionCount = 16_384
-    /// Of these from one address.
-    public var connectionsPerAddress = 256
+    /// Of these from one address. With 0, the addresses share them as ``SharedPlaces`` does, so that a whole office
+    /// behind one NAT is admitted and still leaves room for others.
+    public var connectionsPerAddress = 0
     /// Bytes of a message. Longer ones close their connection.
     public var messageByteCount = 65_536
     /// Messages of one connection that wait to be taken; with more, nothing is read from it for the moment. Those in the
@@ -88,6 +89,9 @@ public final class ControlServer: Sendable {
 
     /// Connections that are open.
     public var connectionCount: Int { connections.openCount }
+
+    /// A line for the log about connections that were turned away; at most one a minute.
+    package func nextWarning(at now: Instant) -> String? { connections.nextWarning(at: now) }
 
     /// The next event; `nil` when there is none.
     public func next() -> ControlServerEvent? { connections.popEvent() }

@@ -21,8 +21,9 @@ struct CoordinateCommand {
                     Option(
                         "connections", .integer(1...1_000_000), default: "16384", "most connections at once"),
                     Option(
-                        "per-address", .integer(1...1_000_000), default: "256",
-                        "most connections from one address"),
+                        "per-address", .integer(1...1_000_000),
+                        "most connections from one address (default: four fifths of those that others leave free)"
+                    ),
                 ].grouped("Limits")
                 + [
                     Option(
@@ -141,7 +142,7 @@ struct CoordinateCommand {
         Terminal.error("freshet: coordinating on port \(service.port)")
         var warnings = ServerWarnings()
         try signals.wait(every: .seconds(1)) { now in
-            while let text = warnings.next(of: server, at: now) {
+            while let text = service.nextWarning(at: now) ?? warnings.next(of: server, at: now) {
                 Terminal.error("freshet: \(text)")
             }
         }

@@ -22,6 +22,29 @@ struct CoordinateTests {
         return (running, url)
     }
 
+    @Test(
+        "One address leaves descriptors to the others, and the log says so",
+        arguments: ["coordinate", "send"])
+    func crowdedAddress(command: String) async throws {
+        try await Turnstile.shared.pass {
+            let source = command == "send" ? [TestMedia.clip("clip.ts"), "--loop", "--name", "show"] : []
+            let running = try Running(
+                "prlimit", ["--nofile=128", Freshet.path, command, "--listen", "127.0.0.1:0"] + source,
+                environment: ["XDG_STATE_HOME": scratch.path])
+            let port = try #require(URL(string: try await running.joinURLs()[0])?.port)
+            let connect = "for n in {1..150}; do exec {c}<>/dev/tcp/127.0.0.1/\(port); done; exec sleep 60"
+            let crowd = try Running("bash", ["-c", connect])
+            try await wait(for: "the refusals in the log", within: 30) {
+                running.errors.contains("the last was from 127.0.0.1, at one address's share of")
+            }
+            let page = try await run(
+                "curl", ["-sSk", "--interface", "127.0.0.2", "https://127.0.0.1:\(port)/streams"])
+            #expect(page.status == 0, "\(page)")
+            try await crowd.stop(SIGTERM)
+            _ = try await running.stop()
+        }
+    }
+
     @Test("A source needs the URL of the source, and then viewers have every byte")
     func sources() async throws {
         try await Turnstile.shared.pass {

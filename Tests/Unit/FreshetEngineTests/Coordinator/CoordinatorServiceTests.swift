@@ -234,7 +234,8 @@ import Testing
         service.stop()
     }
 
-    @Test func `three hundred members from as many addresses are all placed within the depth`() throws {
+    @Test(arguments: [false, true])
+    func `three hundred members are all placed within the depth`(sharesAddress: Bool) throws {
         let service = try start { $0.tree.depthLimit = 6 }
         let source = try source(of: service)
         let thread = try ControlThread(connectionLimit: 310)
@@ -242,7 +243,7 @@ import Testing
         for index in 0..<300 {
             let client = try ServiceClient(
                 service.joinURL(name: "show"), seed: UInt64(index), thread: thread,
-                from: "127.1.\(index / 200).\(1 + index % 200)")
+                from: sharesAddress ? "127.1.0.1" : "127.1.\(index / 200).\(1 + index % 200)")
             viewers.append(client)
         }
         for (index, viewer) in viewers.enumerated() { try viewer.join(.viewer, port: UInt16(10_000 + index)) }
