@@ -28,6 +28,7 @@ enum Monitoring {
             guard let parent = tree.members.index(of: report.parent), parent != member else { continue }
             if tree.forest.parent(member, stripe) != parent {
                 if tree.members[member].moves.hasMoved(within: staleReportInterval, now: tree.now)
+                    || tree.members[member].trial.isUnserved && tree.isStarving(member, stripe)
                     || tree.members[member].trial.wasDropped(by: report.parent, now: tree.now)
                 {
                     continue

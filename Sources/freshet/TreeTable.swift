@@ -75,8 +75,8 @@ struct TreeTable {
         let rows = zip(pages, trees).flatMap { TreeTable.rows(TreeTable.addCaches(of: $0, to: $1)) }
         rowCount = rows.count
         summary =
-            TreeTable.summary(pages, Array(trees.joined())) + TreeTable.renditions(pages)
-            + TreeTable.sites(pages)
+            TreeTable.summary(pages, Array(trees.joined())) + TreeTable.starved(Array(trees.joined()))
+            + TreeTable.renditions(pages) + TreeTable.sites(pages)
         let names = rows.map { row in
             String(repeating: " ", count: min(row.indent, TreeTable.indentLimit))
                 + (TreeTable.number(row.member["member"]) ?? "-")
@@ -225,11 +225,24 @@ struct TreeTable {
 
     /// Names the first few members at which damage begins.
     private static func damageOrigin(_ members: [JSONValue]) -> String {
-        let names = members.filter { $0["firstDamaged"] == .boolean(true) }.map {
+        let first = members.filter { $0["firstDamaged"] == .boolean(true) }
+        return first.isEmpty ? "" : ", first at \(names(of: first))"
+    }
+
+    /// For each cause, a line that explains it and one with the members that it starves.
+    private static func starved(_ members: [JSONValue]) -> [String] {
+        let byCause = Dictionary(grouping: members) { string($0["explanation"]) ?? "" }
+        return byCause.filter { !$0.key.isEmpty }.sorted { $0.key < $1.key }.flatMap { explanation, starved in
+            ["starved: \(names(of: starved))", "cause: \(explanation)"]
+        }
+    }
+
+    /// The first few of `members`.
+    private static func names(of members: [JSONValue]) -> String {
+        let names = members.prefix(3).map {
             isSource($0) ? "the source" : "member \(number($0["member"]) ?? "-")"
         }
-        let rest = names.count > 3 ? " and \(names.count - 3) more" : ""
-        return names.isEmpty ? "" : ", first at \(names.prefix(3).joined(separator: ", "))\(rest)"
+        return names.joined(separator: ", ") + (members.count > 3 ? " and \(members.count - 3) more" : "")
     }
 
     // MARK: Cells

@@ -1,42 +1,63 @@
 import FreshetCore
 
-/// What trials have shown of the source's uplink, and how many children may be on trial at once. That number doubles as in
-/// TCP's slow start. After a failure it is halved, and the trials follow each other more slowly.
+/// What trials have shown of the source's uplink, and when the next may begin. Each pass allows two more, as in TCP's
+/// slow start. After a failure, trials go in slow rounds of half the failed number, until the source has more children
+/// than it has failed with.
 struct SourceGrowth {
-    /// After a failure, trials begin at this interval. It is longer than most GOPs and token buckets.
-    private static let roundInterval = Nanoseconds.milliseconds(2_500)
-    /// A failure limits the trials for so long.
-    private static let cautionInterval = Nanoseconds.seconds(60)
+    private struct Failure {
+        /// The children of the source when it failed.
+        let childCount: Int
+        let roundSize: Int
+        let at: Instant
+    }
+
+    /// The first round begins when the loss is repaired. Each lasts longer than most GOPs and token buckets.
+    private static let recoveryInterval = Nanoseconds.milliseconds(2_500)
+    private static let roundInterval = Nanoseconds.seconds(5)
+    private static let firstRoundSize = 2
 
     /// The slots that the uplink has carried.
     var provenCount = 0
-    private var failure: (window: Int, at: Instant)?
-    /// When the last round of trials since the failure began, and how many children it has.
-    private var round = (start: Instant.zero, count: 0)
+    private var failure: Failure?
+    /// When the present round ends, and how many more trials may begin in it.
+    private var round = (deadline: Instant.zero, freeCount: SourceGrowth.firstRoundSize)
     /// All children suffer from a failed trial, so the wait is longer than a site's.
     private var backOff = TrialBackOff(firstWait: .seconds(8))
 
     /// True while the uplink counts as full, because it has not carried one more child.
     func isFull(now: Instant) -> Bool { now < backOff.deadline }
 
-    /// True if a trial may begin beside `pendingCount` others, while `establishedCount` children have passed theirs.
-    func admits(pendingCount: Int, establishedCount: Int, now: Instant) -> Bool {
-        guard let failure, now - max(failure.at, backOff.deadline) < Self.cautionInterval else {
-            return pendingCount < max(1, establishedCount)
+    var hasFailed: Bool { failure != nil }
+
+    /// So many children of `childCount` have passed the first part of their trials.
+    mutating func notePasses(_ count: Int, childCount: Int, now: Instant) {
+        guard failure == nil, count > 0 else { return }
+        round = (
+            now + Self.roundInterval, min(round.freeCount + 2 * count, max(childCount, Self.firstRoundSize))
+        )
+    }
+
+    /// True if a trial may begin beside `childCount` children. No round ends unless the stream `flows`. A few
+    /// children whose wait `isUrgent` need not wait for a pass.
+    mutating func admitTrial(childCount: Int, flows: Bool, isUrgent: Bool, now: Instant) -> Bool {
+        if now >= round.deadline, flows {
+            if let last = failure, childCount >= last.childCount { failure = nil }
+            round = (
+                now + Self.roundInterval, failure?.roundSize ?? max(round.freeCount, Self.firstRoundSize)
+            )
         }
-        return now - round.start < Self.roundInterval ? round.count < failure.window : pendingCount == 0
+        guard round.freeCount > (isUrgent && failure == nil ? -Self.firstRoundSize : 0) else { return false }
+        round.freeCount -= 1
+        return true
     }
 
-    mutating func noteTrial(now: Instant) {
-        if now - round.start >= Self.roundInterval { round = (now, 0) }
-        round.count += 1
-    }
-
-    /// The uplink has not carried `childCount` children more than `slotCount` slots.
-    mutating func noteFailure(of childCount: Int, above slotCount: Int, now: Instant) {
-        provenCount = min(provenCount, slotCount)
-        failure = (max(1, childCount / 2), now)
-        round = (now, .max / 2)
-        if childCount <= 1 { backOff.noteFailure(now: now) }
+    /// The uplink has not carried `droppedCount` children beside the `keptCount` others.
+    mutating func noteFailure(droppedCount: Int, keptCount: Int, now: Instant) {
+        // A failure soon after another is the same overload.
+        let formerCount = failure.flatMap { now - $0.at < Self.roundInterval ? $0.childCount : nil }
+        let childCount = max(formerCount ?? 0, keptCount + max(1, droppedCount))
+        failure = Failure(childCount: childCount, roundSize: max(1, (childCount - keptCount) / 2), at: now)
+        round = (now + Self.recoveryInterval, 0)
+        if droppedCount <= 1 { backOff.noteFailure(now: now) }
     }
 }

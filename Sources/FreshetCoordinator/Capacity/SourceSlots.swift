@@ -1,8 +1,8 @@
 import FreshetCore
 import FreshetWire
 
-/// The slots that a source without a stated limit has beyond the default. Each begins as a trial, which the source itself
-/// ends if its uplink fills. They are only for members that need them, so a free one is reserved.
+/// The limit of a source that states none. It rises for members that need the source, and falls when the uplink fills. Each
+/// new slot begins as a trial. A free slot beyond the default is reserved for such members.
 enum SourceSlots {
     enum Outcome {
         case placed
@@ -41,9 +41,8 @@ enum SourceSlots {
         let (stripe, stripeCount) = (search.stripe, tree.forest.stripeCount)
         let needed = (Int(tree.forest[source, stripe].childCount) + 1) * stripeCount
         if needed > tree.members[source].slots.limit || tree.members[source].slots.unusedCount <= 0 {
-            let outcome = mayAdd(member, to: source, stripe, in: tree)
+            let outcome = admit(member, to: source, stripe, in: &tree)
             guard outcome == .placed else { return outcome }
-            tree.sourceGrowth.noteTrial(now: tree.now)
             setLimit(max(needed, Int(tree.members[source].slots.childCount) + 1), of: source, in: &tree)
         }
         tree.setParent(member, stripe, to: source)
@@ -64,20 +63,19 @@ enum SourceSlots {
         return tree.isRemote(child) || count >= baseCount(of: source, in: tree)
     }
 
-    private static func mayAdd(_ member: Int, to source: Int, _ stripe: Int, in tree: borrowing TreeModel)
+    /// Whether `member` may have a new slot now. Most children must receive well.
+    private static func admit(_ member: Int, to source: Int, _ stripe: Int, in tree: inout TreeModel)
         -> Outcome
     {
         if areExhausted(in: tree) { return .refused }
         if tree.isRebuilding { return .waits }
-        let pendingCount = tree.children(of: source).count {
-            $0 != member && TrialResults.isAwaited($0, at: source, in: tree)
-        }
-        let establishedCount = Int(tree.forest[source, stripe].childCount) - pendingCount
-        guard
-            tree.sourceGrowth.admits(
-                pendingCount: pendingCount, establishedCount: establishedCount, now: tree.now)
-        else { return .waits }
-        return overloadedChildren(of: source, stripe, in: tree) == nil ? .placed : .refused
+        let children = tree.forest.children(source, stripe)
+        let wellCount = children.count { tree.members[$0].health.isWell || !tree.isRemote($0) }
+        guard 2 * wellCount >= children.count else { return .refused }
+        let isAdmitted = tree.sourceGrowth.admitTrial(
+            childCount: children.count, flows: tree.expectsMedia(member),
+            isUrgent: tree.members[member].trial.hadSlowParent(now: tree.now), now: tree.now)
+        return isAdmitted ? .placed : .waits
     }
 
     private static func setLimit(_ limit: Int, of source: Int, in tree: inout TreeModel) {
@@ -96,13 +94,18 @@ enum SourceSlots {
     /// The source has dropped `childCount` children, which the model has detached.
     static func noteFailure(of childCount: Int, at source: Int, in tree: inout TreeModel) {
         let count = widestCount(of: source, in: tree) * tree.forest.stripeCount
-        tree.sourceGrowth.noteFailure(of: childCount, above: count, now: tree.now)
+        tree.sourceGrowth.provenCount = min(tree.sourceGrowth.provenCount, count)
+        tree.sourceGrowth.noteFailure(
+            droppedCount: childCount, keptCount: count / tree.forest.stripeCount, now: tree.now)
+        LoadShedding.excuseDescendants(of: source, in: &tree)
         setLimit(count, of: source, in: &tree)
     }
 
     /// Keeps the children that the source had under an earlier coordinator.
     static func adoptChildren(in tree: inout TreeModel) {
-        guard let source = tree.source, isElastic(source, in: tree) else { return }
+        guard let source = tree.source, isElastic(source, in: tree), !tree.sourceGrowth.hasFailed else {
+            return
+        }
         noteProof(at: source, in: &tree)
         let count = widestCount(of: source, in: tree) * tree.forest.stripeCount
         if count > tree.members[source].slots.limit { setLimit(count, of: source, in: &tree) }
@@ -135,15 +138,15 @@ enum SourceSlots {
         return (used - 1 - lostPerMille / 1000) * tree.forest.stripeCount
     }
 
-    /// The congested children, if they show that the source's uplink is full: they are in several sites, have received
-    /// well before, and are at least half of those that the uplink feeds.
+    /// The congested children, if they show that the source's uplink is full: they are in several sites, and are
+    /// at least half of those that the uplink feeds.
     private static func overloadedChildren(of source: Int, _ stripe: Int, in tree: borrowing TreeModel)
         -> [Int]?
     {
         let remote = tree.forest.children(source, stripe).filter {
             tree.isRemote($0) && tree.members[$0].reception.paths.fed == .tree
         }
-        let congested = remote.filter { tree.members[$0].health.isAvoided && tree.members[$0].health.wasWell }
+        let congested = remote.filter { tree.members[$0].health.isAvoided }
         let areSeveral = congested.contains {
             !SiteCongestion.shareLink($0, congested[0], from: source, in: tree)
         }
@@ -157,8 +160,11 @@ enum SourceSlots {
         guard tree.members[member].slots.adjustedLimit > 0, widestCount(of: member, in: tree) > kept else {
             return false
         }
-        let surplus = tree.stripes.flatMap { tree.forest.children(member, $0).dropLast(kept) }
-        LoadShedding.excuseDescendants(of: member, in: &tree)
+        let surplus = tree.stripes.flatMap { stripe in
+            let children = tree.forest.children(member, stripe)
+            let lossy = children.filter { !tree.members[$0].health.isWell }
+            return (lossy + children.filter { tree.members[$0].health.isWell }).dropLast(kept)
+        }
         TrialResults.dismiss(Set(surplus).sorted(), from: member, in: &tree)
         return true
     }

@@ -12,10 +12,12 @@ struct TrialBackOff {
 
     init(firstWait: Nanoseconds = .seconds(4)) { self.firstWait = firstWait }
 
-    var hasFailed: Bool { failureCount > 0 }
+    func hasFailed(now: Instant) -> Bool { failureCount > 0 && now - deadline < Self.memory }
 
     mutating func noteFailure(now: Instant) {
-        if now - deadline >= Self.memory { failureCount = 0 }
+        // Several children may fail in one overload.
+        if now < deadline { return }
+        if !hasFailed(now: now) { failureCount = 0 }
         deadline = now + firstWait * Int64(1 << min(failureCount, Self.doublingLimit))
         failureCount += 1
     }

@@ -51,8 +51,11 @@ enum TrialResults {
     static func note(_ report: TrialReport, from parent: Int, in tree: inout TreeModel) {
         tree.census.advance(to: tree.now)
         guard report != TrialReport() else { return }
-        if tree.isRemote(parent), !SiteExports.isLimited(parent, in: tree),
-            !(report.passed.isEmpty && report.failed.isEmpty)
+        if parent == tree.source {
+            tree.sourceGrowth.notePasses(
+                report.passed.count, childCount: Int(tree.forest[parent, 0].childCount), now: tree.now)
+        } else if !(report.passed.isEmpty && report.failed.isEmpty),
+            !SiteExports.hasFailed(at: parent, in: tree)
         {
             tree.census.note(hasPassed: report.failed.isEmpty)
         }
@@ -70,7 +73,7 @@ enum TrialResults {
         }
         if !report.proven.isEmpty, parent == tree.source { SourceSlots.noteProof(at: parent, in: &tree) }
         if !report.proven.isEmpty, parent != tree.source { SiteExports.noteProof(at: parent, in: &tree) }
-        if !report.passed.isEmpty { tree.orphans.retry(at: tree.now) }
+        if !report.passed.isEmpty || !report.failed.isEmpty { tree.orphans.retry(at: tree.now) }
         guard !report.failed.isEmpty else { return }
         // Trials that have begun since the parent's decision would fail too.
         let failed = children.filter {

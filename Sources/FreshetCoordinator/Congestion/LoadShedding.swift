@@ -69,7 +69,7 @@ enum LoadShedding {
     static func moveSafely(_ member: Int, _ search: ParentSearch, in tree: inout TreeModel) -> Bool {
         var search = search
         search.height = tree.forest.height(of: member, search.stripe)
-        guard Placement.placeSafely(member, search, in: &tree) == .placed else { return false }
+        guard CautiousPlacement.place(member, search, in: &tree) == .placed else { return false }
         tree.tally.regraftCount += 1
         Placement.completeMove(member, search.stripe, in: &tree)
         return true

@@ -67,6 +67,10 @@ struct Failover {
             !tree.members[member].trial.wasDropped(by: tree.members[parent].id, now: tree.now),
             let site = tree.members[parent].site.id
         else { return }
+        // A member whose own UDP is blocked would count against every parent.
+        if tree.awaitsTrial(member, stripe), !tree.members[member].trial.isCutOff(now: tree.now) {
+            tree.census.note(hasPassed: false)
+        }
         tree.members[member].trial.noteUnreachable(site, now: tree.now)
     }
 

@@ -13,7 +13,10 @@ struct FailureDetector {
     static func probe(_ member: Int, allowing allowance: Nanoseconds = .zero, in tree: inout TreeModel) {
         guard member != tree.source, tree.members[member].ping.deadline == nil else { return }
         Signalling.ping(member, in: &tree)
-        tree.members[member].ping.deadline = tree.now + tree.configuration.pingTimeout + allowance
+        // The queue of a full uplink may be at the coordinator's own host.
+        let roundTrip = Nanoseconds.microseconds(Int64(tree.members[member].ping.roundTripMicroseconds))
+        tree.members[member].ping.deadline =
+            tree.now + max(tree.configuration.pingTimeout, roundTrip * 2) + allowance
         tree.members.watch(member)
     }
 

@@ -21,6 +21,8 @@ struct MemberTrial: Sendable {
     var stripes = StripeSet()
     /// Those of them on which it has passed the first part of the trial.
     var passedStripes = StripeSet()
+    /// It has waited for a parent when the stream began.
+    var hasWaited = false
     /// It has been refused a parent, and has not received well since.
     var isUnserved = false
     /// Until then it takes no other member's slot, because its last attempt has failed.
@@ -43,7 +45,7 @@ struct MemberTrial: Sendable {
         startedAt = now
     }
 
-    /// True while the first result of its trial on `stripe` is expected. A trial does not advance unless the stream `flows`.
+    /// True while the first result of its trial on `stripe` is expected. No trial advances unless the stream `flows`.
     func isPending(on stripe: Int, flows: Bool, now: Instant) -> Bool {
         stripes.has(stripe) && !passedStripes.has(stripe)
             && (!flows || startedAt.isWithin(Self.resultTimeout, before: now))

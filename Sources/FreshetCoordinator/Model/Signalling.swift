@@ -187,6 +187,7 @@ enum Signalling {
             inside: tree.members.alternateAddress(of: child, for: parent), stripes: primary,
             backupStripes: backup, isGone: isRemoved)
         message.isPaced = !primary.union(backup).isEmpty && needsPacing(from: parent, to: child, in: tree)
+        message.hasWaited = tree.members[child].trial.hasWaited && !tree.members[child].health.wasWell
         message.trialWitnesses = TrialResults.witnesses(for: child, at: parent, in: tree)
         return message
     }

@@ -150,8 +150,8 @@ struct TreeModel: ~Copyable {
         members[member].connection != nil && isAlive(member) && !isStarving(member, stripe)
     }
 
-    /// True if the uplink of `member` is stated, is the source's, or carries the stream to a child. A member of a release without trials
-    /// could never prove its uplink.
+    /// True if the uplink of `member` is stated, is the source's, or carries the stream to a child. A member of a release
+    /// without trials could never prove its uplink.
     func isUplinkTrusted(_ member: Int) -> Bool {
         if members[member].slots.isStated || !members[member].trial.testsUplink || !isRemote(member) {
             return true

@@ -3,9 +3,6 @@ import FreshetWire
 
 /// Finds a parent for a member that must have one, by ever weaker conditions, and completes moves.
 enum Placement {
-    /// A member that starves for so long has tried several parents, and may be out of reach for all but the source.
-    private static let unreachableInterval = Nanoseconds.milliseconds(1_500)
-
     /// Gives new members parents and backups on every stripe, and tells them.
     static func placeNew(_ members: [Int], in tree: inout TreeModel) {
         // All get parents first. Otherwise backups would reserve the slots near the source.
@@ -34,42 +31,18 @@ enum Placement {
             return true
         }
         tree.orphans.add([.init(member: tree.members[member].id, stripe: stripe)], now: tree.now)
+        if !tree.expectsMedia(member) { tree.members[member].trial.hasWaited = true }
         StarvationReview.noteOrphan(member, stripe, in: &tree)
         return false
-    }
-
-    /// Gives `member` a parent whose uplink is known to carry the stream, or else a new slot at the source.
-    static func placeSafely(_ member: Int, _ search: ParentSearch, in tree: inout TreeModel)
-        -> SourceSlots.Outcome
-    {
-        var search = search
-        search.staysInSite = false
-        search.addsExports = false
-        search.uplink = prefersSource(member, search.stripe, in: tree) ? .stated : .proven
-        return search.attach(member, in: &tree) ? .placed : SourceSlots.place(member, search, in: &tree)
-    }
-
-    /// True if another slow parent is likely, or would trip the circuit breaker of a member that is back from a pause.
-    static func avoidsUnprovenParents(_ member: Int, in tree: borrowing TreeModel) -> Bool {
-        tree.census.expectsSlowUplinks || tree.members[member].trial.hadSlowParent(now: tree.now)
-            || tree.members[member].hasResumed && !tree.members[member].health.wasWell && !tree.isRebuilding
-    }
-
-    /// True for a site's entry, and for a member that others have failed to reach, if the source may get a slot for it.
-    private static func prefersSource(_ member: Int, _ stripe: Int, in tree: borrowing TreeModel) -> Bool {
-        guard let source = tree.source, SourceSlots.isElastic(source, in: tree) else { return false }
-        let starved = tree.members[member].starvation.duration(on: stripe, now: tree.now) ?? .zero
-        return tree.uplinkSite(of: member) != nil || starved >= unreachableInterval
     }
 
     private static func placeOutside(_ member: Int, _ search: ParentSearch, in tree: inout TreeModel) -> Bool
     {
         var search = search
         let stripe = search.stripe
-        if prefersSource(member, stripe, in: tree) || avoidsUnprovenParents(member, in: tree) {
-            let outcome = placeSafely(member, search, in: &tree)
-            if outcome != .refused { return outcome == .placed }
-        }
+        let cautious = CautiousPlacement.placeIfNeeded(member, search, in: &tree)
+        if cautious != .refused { return cautious == .placed }
+        defer { CautiousPlacement.notePlacement(of: member, stripe, in: &tree) }
         if search.within(depth: tree.targetDepth).attach(member, in: &tree) { return true }
         tree.noteTooDeep(member)
         if search.attach(member, in: &tree) { return true }
@@ -123,28 +96,12 @@ enum Placement {
     /// Moves `member` and its subtree to another parent, and tells it.
     static func reassign(_ member: Int, _ stripe: Int, awayFrom former: Int?, in tree: inout TreeModel) {
         guard member != tree.source else { return }
-        if let former, staysAtSource(member, stripe, former, in: &tree) {
+        if former == tree.source, CautiousPlacement.staysAtSource(member, stripe, in: &tree) {
             return announce(member, stripe, in: &tree)
         }
         tree.tally.regraftCount += 1
         tree.setParent(member, stripe, to: nil)
         if reattach(member, stripe, awayFrom: former, in: &tree) { announce(member, stripe, in: &tree) }
-    }
-
-    /// A source with default options keeps a child that is to leave it, unless a proven parent has a slot. A child that has
-    /// never received from the source tries any other.
-    private static func staysAtSource(_ member: Int, _ stripe: Int, _ former: Int, in tree: inout TreeModel)
-        -> Bool
-    {
-        guard former == tree.source, tree.forest.parent(member, stripe) == former,
-            SourceSlots.isElastic(former, in: tree), tree.members[former].slots.unusedCount >= 0,
-            tree.site(of: member).map({ tree.sites[$0].entries[stripe].count == 1 }) ?? true
-        else { return false }
-        let starved = tree.members[member].starvation.duration(on: stripe, now: tree.now) ?? .zero
-        if starved >= unreachableInterval, !tree.members[member].health.wasWell { return false }
-        var search = ParentSearch.moving(member, stripe, excluding: [former], in: tree)
-        search.uplink = prefersSource(member, stripe, in: tree) ? .stated : .proven
-        return search.best(for: member, in: &tree) == nil
     }
 
     /// As ``place(_:_:awayFrom:in:)``, and counts as a move.

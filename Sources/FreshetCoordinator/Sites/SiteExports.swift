@@ -2,17 +2,22 @@ import FreshetCore
 import FreshetWire
 
 /// Exports: the stripes that a site's members send to children outside. They all share one budget, and are the last
-/// choice of a search. A site exports more than it has before only on trial, and only to a member that has no other parent.
+/// choice of a search. A site exports more than it has before only on trial, to a member that has no other parent.
 enum SiteExports {
-    /// True if a child outside would load the uplink of the site of `member`. A relay that states its capacity is there
-    /// for that purpose, and so is any member that states it and is alone in its site. A single viewer counts as a site once
-    /// its uplink has proved too slow.
+    /// True if a child outside would load the uplink of the site of `member`. A relay that states its capacity is there for
+    /// that purpose. A single viewer counts as a site if it states nothing and its site is named or private, or once its
+    /// uplink has failed a test.
     static func isLimited(_ member: Int, in tree: borrowing TreeModel) -> Bool {
-        guard tree.members[member].slots.isStated else {
-            guard let site = tree.members[member].site.index else { return false }
-            return tree.uplinkSite(of: member) != nil || tree.sites[site].exportBackOff.hasFailed
+        if tree.members[member].slots.isStated {
+            if tree.members[member].role != .viewer { return false }
+            return tree.members[member].site.sharesUplink || hasFailed(at: member, in: tree)
         }
-        return tree.members[member].site.sharesUplink && tree.members[member].role != .relay
+        return tree.uplinkSite(of: member) != nil || hasFailed(at: member, in: tree)
+    }
+
+    /// True if the uplink of the site of `member` has lately failed a test.
+    static func hasFailed(at member: Int, in tree: borrowing TreeModel) -> Bool {
+        tree.members[member].site.index.map { tree.sites[$0].exportBackOff.hasFailed(now: tree.now) } ?? false
     }
 
     static func isExport(to child: Int, _ stripe: Int, in tree: borrowing TreeModel) -> Bool {
@@ -53,18 +58,20 @@ enum SiteExports {
     static func isUnproven(at parent: Int, in tree: borrowing TreeModel) -> Bool {
         guard tree.members[parent].trial.testsUplink, tree.isRemote(parent),
             let site = tree.members[parent].site.index,
-            !tree.members[parent].slots.isStated || isLimited(parent, in: tree)
+            tree.members[parent].role == .viewer || !tree.members[parent].slots.isStated
         else { return false }
         return tree.sites[site].exportCount >= tree.sites[site].provenExportCount
     }
 
-    /// True unless the site of `parent` awaits the trial of a child other than `member`.
+    /// True unless the site of `parent` awaits the trial of a child other than `member`. After a failure, it awaits the
+    /// whole trial.
     static func mayTry(_ member: Int, at parent: Int, in tree: borrowing TreeModel) -> Bool {
         guard let site = tree.members[parent].site.index,
             let child = tree.members.index(of: tree.sites[site].trialChild), child != member
         else { return true }
+        let hasFailed = hasFailed(at: parent, in: tree)
         return !tree.stripes.contains {
-            tree.awaitsTrial(child, $0)
+            (hasFailed ? tree.members[child].trial.stripes.has($0) : tree.awaitsTrial(child, $0))
                 && tree.forest.parent(child, $0).flatMap { tree.members[$0].site.index } == site
         }
     }
@@ -133,10 +140,10 @@ enum SiteExports {
             search.addsExports = false
             // The export works, and a parent that needs a trial may not.
             search.uplink = .proven
-            if LoadShedding.move(member, search, in: &tree) || tree.uplinkSite(of: member) == nil { continue }
+            if LoadShedding.move(member, search, in: &tree) || tree.site(of: member) == nil { continue }
             // The source's slots go to entries first.
             let isMoved = Placement.takeSourceSlot(member, stripe, in: &tree) {
-                $1.uplinkSite(of: $0) == nil && $1.forest[$0, stripe].childCount == 0
+                $1.site(of: $0) == nil && $1.forest[$0, stripe].childCount == 0
             }
             if isMoved { Placement.completeMove(member, stripe, in: &tree) }
         }

@@ -140,9 +140,13 @@ enum StreamPage {
         writer.member("connected", record.connection != nil)
         writer.member("seconds", (now - record.joined).count / 1_000_000_000)
         writer.member("rate", record.reception.kilobits)
-        let isStarved = stream.coordinator.isStarved(record.id)
-        writer.member("received", isStarved ? 0 : record.reception.inTimePerMille)
-        if isStarved { writer.member("starved", true) }
+        let cause = stream.coordinator.starvationCause(of: record.id)
+        writer.member("received", cause == nil ? record.reception.inTimePerMille : 0)
+        if let cause {
+            writer.member("starved", true)
+            writer.member("cause", cause.rawValue)
+            writer.member("explanation", cause.explanation)
+        }
         if stream.coordinator.isCongested(record.id) { writer.member("congested", true) }
         if stream.coordinator.isDamaged(record.id) { writer.member("damaged", true) }
         if stream.coordinator.isFirstDamaged(record.id) { writer.member("firstDamaged", true) }

@@ -29,6 +29,8 @@ struct RepairPeer: Sendable {
     /// The same between the last two looks, and how often somebody has looked.
     var takenMissedCount = 0
     var takeCount = 0
+    /// Until the deadline, its requests for packets before this one are not answered.
+    var skip = (before: Int64.min, deadline: Instant.zero)
     var congestion = PeerCongestion()
 
     /// Requests of a plain RIST receiver that were answered since `askedSince` packets had been sent, and the share of

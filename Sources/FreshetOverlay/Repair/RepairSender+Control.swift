@@ -27,7 +27,7 @@ extension RepairSender {
     }
 
     /// Where `peer` stands in the table; it is put there when it is new.
-    private mutating func place(of peer: Peer, _ now: Instant) -> Int {
+    mutating func place(of peer: Peer, _ now: Instant) -> Int {
         if let place = roll.firstIndex(of: peer) {
             peers[place].lastHeard = now
             return place
@@ -128,6 +128,7 @@ extension RepairSender {
         _ sequence: Int64, _ entry: RepairEntry, _ spacing: Nanoseconds, _ window: Nanoseconds, _ place: Int,
         _ now: Instant
     ) {
+        if sequence < peers[place].skip.before, now < peers[place].skip.deadline { return }
         peers[place].noteMissed(packetCount: packetCount, now: now)
         let roundTrip = peers[place].toldRoundTrip
         peers[place].pacer.noteRequest(sequence, roundTrip: roundTrip, now: now)

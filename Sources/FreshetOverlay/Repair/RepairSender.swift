@@ -7,6 +7,9 @@ public import FreshetWire
 /// SSRC set. What a peer can cause is bounded: work by the length of its datagrams and an allowance, bytes by a share
 /// of the media, places in the queue by their number; and one peer's excess is nobody else's loss.
 public struct RepairSender: ~Copyable {
+    /// A gap that is skipped has left the history after this time.
+    private static let skipInterval = Nanoseconds.seconds(4)
+
     /// What a sender keeps and allows.
     public struct Configuration: Sendable {
         /// How long a packet is kept.
@@ -194,6 +197,12 @@ public struct RepairSender: ~Copyable {
     func missedCounts(of peer: Peer) -> (total: Int, lastTaken: Int?) {
         guard let place = roll.firstIndex(of: peer) else { return (0, nil) }
         return (peers[place].missedTotal, peers[place].takeCount > 1 ? peers[place].takenMissedCount : nil)
+    }
+
+    /// `peer` goes on at packet `sequence`, after a gap that is longer than the history. Retransmitting a part of that gap
+    /// would only fill the uplink.
+    mutating func skipGap(before sequence: Int64, for peer: Peer, now: Instant) {
+        peers[place(of: peer, now)].skip = (sequence, now + Self.skipInterval)
     }
 
     /// `peer` is gone: it is told nothing any more, and whoever has its number next begins anew.

@@ -166,6 +166,9 @@ public struct HopRepair: ~Copyable {
         }
     }
 
+    /// True while the stream waits in a queue on its way here, or stays lost in spite of repair.
+    var isThrottled: Bool { throttle.isActive }
+
     /// Limits NACKs.
     mutating func setThrottle(_ setting: RepairThrottle.Setting) {
         throttle = setting

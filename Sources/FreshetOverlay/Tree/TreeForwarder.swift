@@ -5,8 +5,8 @@ internal import FreshetWire
 struct TreeForwarder {
     /// A child that joins so soon after the first packet gets the stream from its beginning.
     private static let openingSpan = Nanoseconds.seconds(2)
-    /// The same for a child on trial, which may have waited for the trials of others.
-    private static let trialOpeningSpan = Nanoseconds.seconds(4)
+    /// The same for a child that has waited for the trials of others.
+    private static let waitedOpeningSpan = Nanoseconds.seconds(4)
     private static let pacedLimit = 16_384
 
     var replay = HistoryReplay()
@@ -21,10 +21,14 @@ struct TreeForwarder {
     var isScaled = false
     /// The children whose links cross a site's uplink.
     private var paced: Set<MemberID> = []
+    /// The children that have waited for a parent since the stream began, and have not been served yet.
+    private var waited: Set<MemberID> = []
 
     /// The coordinator announces or withdraws a child.
     mutating func note(_ message: ForwardMessage) {
         if paced.count >= TreeForwarder.pacedLimit { paced.removeAll() }
+        if waited.count >= TreeForwarder.pacedLimit { waited.removeAll() }
+        if message.hasWaited, !message.stripes.isEmpty { waited.insert(message.child) }
         if message.isPaced {
             paced.insert(message.child)
         } else if message.isGone || !message.stripes.isEmpty {
@@ -53,23 +57,28 @@ struct TreeForwarder {
         replay.missing(sequence, stripe) { _ = node.send(packet.bytes, on: Int($0), by: output) }
     }
 
-    /// Starts a child at packet `first`, or else at the last keyframe. `oldest` is the oldest packet in the history.
+    /// Starts the child on `link` at packet `first`, or else at the last keyframe.
     mutating func serve(
-        _ child: MemberID, on link: Int, _ stripes: StripeSet, from first: Int64?, oldest: Int64?,
-        isOnTrial: Bool = false, stripeCount: Int = 1, now: Instant
+        _ link: Int, _ requested: StripeSet, from first: Int64?, isOnTrial: Bool, _ node: borrowing TreeNode,
+        _ history: inout RepairSender, now: Instant
     ) {
         haveChildrenChanged = true
+        // FEC has no history, and is forwarded live from the start.
+        let stripes = requested.intersection(StripeSet(first: node.stripeCount))
         if stripes.isEmpty { return }
+        let (child, oldest) = (node.member(of: link) ?? .none, history.keptNumbers?.lowerBound)
         // Viewers that the source waited for get everything, however long their handshakes take.
-        let openingSpan = isOnTrial ? TreeForwarder.trialOpeningSpan : TreeForwarder.openingSpan
+        let openingSpan =
+            waited.remove(child) != nil ? TreeForwarder.waitedOpeningSpan : TreeForwarder.openingSpan
         let isOpening = !isScaled && firstPacketAt.map { now - $0 < openingSpan } ?? false
         let keyframe = isOpening ? .min : start.sequence ?? oldest ?? .min
         // A rising pace would fill the queue that a trial watches. But a stripe must soon be level with the others.
-        let isSteady = isOnTrial && stripes.count == stripeCount
+        let isSteady = isOnTrial && stripes.count == node.stripeCount
         let pace: HistoryReplay.Pace =
             isScaled && first == nil ? .slow : !paced.contains(child) ? .fast : isSteady ? .slow : .rising
         // All the history would load an uplink for seconds, and still leave a gap.
         let isOutOfReach = pace != .fast && first ?? .max < oldest ?? .min
+        if isOutOfReach { history.skipGap(before: keyframe, for: Peer(UInt32(link)), now: now) }
         replay.begin(
             UInt16(link), stripes, from: isOutOfReach ? keyframe : first ?? keyframe, pace: pace, now: now)
     }

@@ -312,14 +312,9 @@ package struct TreePath: ~Copyable {
         case .linkMoved, .childrenChanged: forwarder.haveChildrenChanged = true
         case .linkClosed(let link): forwarder.forget(link)
         case .serve(let link, let stripes, let first):
-            let oldest = repair.sender.keptNumbers?.lowerBound
-            // FEC has no history, and is forwarded live from the start.
-            let media = stripes.intersection(StripeSet(first: node.stripeCount))
-            let child = node.member(of: link) ?? .none
+            let isOnTrial = uplink.isOnTrial(node.member(of: link) ?? .none)
             forwarder.serve(
-                child, on: link, media, from: first, oldest: oldest, isOnTrial: uplink.isOnTrial(child),
-                stripeCount: node.stripeCount,
-                now: context.now)
+                link, stripes, from: first, isOnTrial: isOnTrial, node, &repair.sender, now: context.now)
         case .parentReplaced(_, let noticed, let replaced):
             let times = (noticed.count / 1_000_000, replaced.count / 1_000_000)
             context.report(
@@ -384,7 +379,7 @@ package struct TreePath: ~Copyable {
         // A child hears of a change before the packets that follow from it, here and below.
         transmit()
         output.flush(now: now)
-        uplink.advance(&node, repair.sender, forwarder, now: now)
+        uplink.advance(&node, repair, forwarder, now: now)
         if let deadline = node.nextDeadline, deadline <= now { node.advance(to: now) }
         handleEvents(context: &context)
         transmit()

@@ -86,8 +86,8 @@ extension HostBlueprint {
         var tree = TreePath.Configuration()
         tree.node.join.stream = CoordinatorPlan.stream
         tree.node.join.addresses = [address(of: host, path: paths(of: host)[0], .tree)]
-        tree.node.join.childLimit = UInt32(children)
-        tree.node.join.forwards = children > 0
+        tree.node.join.childLimit = UInt32(children ?? 0)
+        tree.node.join.forwards = children != 0
         tree.repair.latency = scenario.latency
         if host != source, plan(of: host).via == .both {
             tree.multicast = plan(of: host).isBridge ? .bridge : .receive
@@ -95,7 +95,8 @@ extension HostBlueprint {
             configuration.queueLimit = 64
         }
         // The defaults reserve memory for a thousand children.
-        tree.repair.childLimit = 32 + children * 8 * (scenario.coordinator?.stripeCount ?? 1)
+        tree.repair.childLimit =
+            32 + (children ?? (host == source ? 125 : 4)) * 8 * (scenario.coordinator?.stripeCount ?? 1)
         configuration.tree = tree
         return configuration
     }

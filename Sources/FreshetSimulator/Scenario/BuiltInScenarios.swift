@@ -18,6 +18,7 @@ public enum BuiltInScenarios {
             ("hybrid-bridge", text(PackageResources.hybrid_bridge_json5)),
             ("hybrid-scale", text(PackageResources.hybrid_scale_json5)),
             ("sites", text(PackageResources.sites_json5)),
+            ("branches", text(PackageResources.branches_json5)),
             ("tree-churn", text(PackageResources.tree_churn_json5)),
             ("tree-churn-long", text(PackageResources.tree_churn_long_json5)),
             ("tree-prm", text(PackageResources.tree_prm_json5)),

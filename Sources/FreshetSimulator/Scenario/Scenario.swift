@@ -142,8 +142,8 @@ public struct HostPlan: Sendable {
 
     /// How they get the stream.
     package var via = Via.group
-    /// How many children each accepts in the tree.
-    package var children = 4
+    /// How many children each accepts in the tree; `nil` leaves that to the coordinator.
+    package var children: Int? = 4
     /// They volunteer to be their segment's bridge.
     package var isBridge = false
     /// Their name; that of several ends with a number.

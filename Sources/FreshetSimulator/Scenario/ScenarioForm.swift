@@ -59,7 +59,8 @@ enum ScenarioForm {
                 "via", .choice(HostPlan.Via.allCases.map(\.rawValue)), default: "",
                 "how a receiver gets the stream; left out: both with a coordinator, else group"),
             StageParameter(
-                "children", .integer(0...1000), default: "4", "how many children it accepts in the tree"),
+                "children", .integer(0...1000), default: "4",
+                "how many children it accepts in the tree; without it the coordinator decides"),
             StageParameter("bridge", .flag, default: "false", "it volunteers to be its segment's bridge"),
             StageParameter("drift", .integer(0...1000), default: "0", "its clock's error, up to, in ppm"),
             StageParameter(

@@ -103,7 +103,7 @@ extension Scenario {
         plan.count = words.integer("count") ?? 1
         plan.segments = words.text("on").split(separator: ",").map(String.init)
         plan.via = HostPlan.Via(rawValue: words.text("via")) ?? (coordinator == nil ? .group : .both)
-        plan.children = words.integer("children") ?? plan.children
+        plan.children = words.isGiven("children") ? words.integer("children") : nil
         if coordinator == nil, plan.via != .group || words.isGiven("children") {
             throw TextError(
                 "\(plan.name) is in a tree, so the scenario needs a coordinator: {}", at: value.location)

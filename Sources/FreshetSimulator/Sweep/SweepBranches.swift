@@ -45,8 +45,8 @@ struct SweepBranches {
         switch supply {
         case .unlimited: return sites.count
         case .children(let count): direct = count
-        // History comes a quarter faster than the stream.
-        case .uplink(let line): direct = max(1, (line.percent * 100 / video.peakPercent - 25) / 100)
+        // A copy needs a tenth more for repair and control, and a new child a third more for its history.
+        case .uplink(let line): direct = max(1, (line.percent * 100 / video.peakPercent - 33) / 110)
         }
         let exporters = Set(viewers.filter(\.forwards).map(\.site)).count {
             !sites[$0].isSpoke && !sites[$0].hasNAT && sites[$0].upstream?.percent ?? 0 >= 1000

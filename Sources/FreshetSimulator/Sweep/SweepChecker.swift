@@ -32,11 +32,14 @@ final class SweepChecker {
     private var finalCounts: [Int32: Int]?
     private var finalProblem: (invariant: Invariant, host: Int32, detail: String)?
     private var wasSettled = false
+    private var shortage: SweepShortage?
+    private var spanDeadline = Instant.zero
 
     init(_ plan: SweepPlan, clock: SimulatedTCP) {
         self.plan = plan
         self.clock = clock
         uplinks = SweepUplinks(plan)
+        shortage = SweepShortage(plan)
     }
 
     private var now: Instant { clock.now }
@@ -50,6 +53,16 @@ final class SweepChecker {
     /// True if a fault that `matters` was under way at some time in the last `span`.
     private func hadFault(within span: Nanoseconds, _ matters: (SweepPlan.Fault) -> Bool) -> Bool {
         plan.faults.contains { $0.span.lowerBound <= now && $0.span.upperBound > now - span && matters($0) }
+    }
+
+    /// True if a home that forwards on too slow a line has just joined. Only a child can find that out.
+    private var hasUntriedSlowHome: Bool {
+        viewers.map(\.record).contains {
+            let site = plan.site(of: $0.host)
+            return site?.kind == .homes && site?.upstream?.percent ?? 100 < 100
+                && $0.options.childCount == nil
+                && now - $0.startedAt < .seconds(10)
+        }
     }
 
     private func note(_ text: String, of host: Int32) {
@@ -107,7 +120,7 @@ final class SweepChecker {
             note(text, of: host)
             if text.contains("changing from") { record?.hasSwitched = true }
             if text.contains("changing from source"),
-                !hadFault(within: .seconds(20), { $0.kind != .blockFeed })
+                !hadFault(within: .seconds(20), { $0.kind != .blockFeed }), !hasUntriedSlowHome
             {
                 fail(.paths, host, "it leaves the source's stream although no link is slow")
             }
@@ -211,12 +224,12 @@ final class SweepChecker {
         {
             fail(.copies, -1, problem)
         }
+        guard shortage == nil else { return checkShortage() }
         guard now >= plan.end - SweepChecker.finalSpan, !wasSettled else { return }
         finalCounts =
             finalCounts ?? Dictionary(viewers.map { ($0.record.host, $0.record.outputCount) }) { $1 }
         // A move holds two slots for a moment, so one good look is enough.
-        let servesAll = plan.branches.map { $0.servableCount(of: plan.video) == $0.sites.count } ?? true
-        finalProblem = (servesAll ? slotProblem() : nil) ?? playProblem()
+        finalProblem = slotProblem() ?? playProblem()
         wasSettled = finalProblem == nil
         guard now >= plan.end - .milliseconds(600), let (invariant, host, detail) = finalProblem else {
             return
@@ -314,9 +327,6 @@ final class SweepChecker {
         let span = now - (plan.end - SweepChecker.finalSpan)
         guard span >= .seconds(2) else { return (.healing, -1, "too early to tell") }
         let idle = viewers.map(\.record).filter { !plays($0, in: span) }
-        if let branches = plan.branches, branches.servableCount(of: plan.video) < branches.sites.count {
-            return shortageProblem(idle, branches)
-        }
         return idle.first.map {
             let count = $0.outputCount - (finalCounts?[$0.host] ?? 0)
             let detail =
@@ -337,24 +347,25 @@ final class SweepChecker {
             && SweepPlan.interval * Int64(count + excess) >= (span - .milliseconds(500)) * 9 / 10
     }
 
-    /// The links cannot serve all sites. As many play as they can, and the coordinator knows who does not.
-    private func shortageProblem(_ idle: [ViewerRecord], _ branches: SweepBranches)
-        -> (Invariant, Int32, String)?
-    {
-        let count = branches.sites.count - Set(idle.compactMap(\.options.branch)).count
-        guard count >= branches.servableCount(of: plan.video) else {
-            return (
-                .capacity, -1,
-                "\(count) sites play, and the links can serve \(branches.servableCount(of: plan.video))"
-            )
+    /// Ends a span of the ``SweepShortage`` when that is due.
+    private func checkShortage() {
+        let start = plan.end - SweepShortage.span * Int64(SweepShortage.spanCount + 1)
+        guard now >= max(start, spanDeadline), now < plan.end else { return }
+        spanDeadline = now + SweepShortage.span
+        defer { finalCounts = Dictionary(viewers.map { ($0.record.host, $0.record.outputCount) }) { $1 } }
+        guard finalCounts != nil else { return }
+        let seen = viewers.map(\.record).map { record in
+            SweepShortage.Viewer(
+                host: record.host, branch: record.options.branch,
+                plays: plays(record, in: SweepShortage.span),
+                isShown: isShownInTrouble(record))
         }
-        let unnoticed = idle.first { record in
-            guard let member = record.member, let stream = coordinator?.stream else { return true }
-            return stream.coordinator.record(of: member) != nil && !stream.coordinator.isStarved(member)
-                && !stream.coordinator.isCongested(member)
-        }
-        return unnoticed.map {
-            (.capacity, $0.host, "it does not play, and the coordinator does not show that")
-        }
+        if let (host, detail) = shortage?.note(seen) { fail(.capacity, host, detail) }
+    }
+
+    private func isShownInTrouble(_ record: ViewerRecord) -> Bool {
+        guard let member = record.member, let stream = coordinator?.stream else { return false }
+        return stream.coordinator.record(of: member) == nil || stream.coordinator.isStarved(member)
+            || stream.coordinator.isCongested(member)
     }
 }

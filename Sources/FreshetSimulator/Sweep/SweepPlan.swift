@@ -111,6 +111,8 @@ struct SweepPlan {
         video = SweepVideo(hasWideLinks: sites.allSatisfy { $0.uplinkPercent == nil }, random: &ofVideo)
         let last = (faults.map(\.span.upperBound) + viewers.map(\.joinsAt)).reduce(sourceStartsAt, max)
         end = last + (faults.contains { $0.kind == .slow } ? SweepPlan.recovery : SweepPlan.recovery / 2)
+        // A limited source finds its capacity, and the sites that can export, one trial after another.
+        if !isWide { end = end + .seconds(40) }
         // The wait after steps up that have not lasted.
         if hasRenditions { end = end + .seconds(30) * Int64(faults.count { $0.kind == .slow } / 2) }
     }

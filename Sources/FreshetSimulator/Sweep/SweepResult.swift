@@ -28,6 +28,7 @@ package struct SweepResult: Sendable {
             ("runs", "runs of the source", checker.runs.count),
             ("delivered", "packets delivered", checker.records.reduce(0) { $0 + $1.outputCount }),
             ("lost", "packets counted as lost", checker.lostCount),
+            ("overload", "longest overload of an uplink, ms", checker.uplinks.longestOverloadCount * 500),
             ("pauses", "pauses", count("pausing for")),
             ("switches", "changes of rendition", count("changing from")),
             ("toCache", "changes to a cache", count("following a peer's cache")),

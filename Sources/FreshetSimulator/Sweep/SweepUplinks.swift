@@ -2,7 +2,8 @@ import FreshetCore
 import FreshetWire
 
 /// Counts the copies of the source's stream that are offered to each site's uplink. Retransmissions count only after
-/// the faults, when there is nothing left to repair but the steady loss.
+/// the faults, when there is nothing left to repair but the steady loss. They always count towards an overload, which is
+/// more than the uplink carries and must end soon.
 struct SweepUplinks {
     /// Copies are averaged over so many inspections, which is five seconds.
     private static let windowCount = 10
@@ -11,6 +12,8 @@ struct SweepUplinks {
     /// History comes faster where the uplink carries it.
     private static let faultPercents = 250...350
     private static let finalPercent = 125
+    /// An overload lasts for so many inspections at most. An entry that fails without a coordinator is fed for 7 s more.
+    private static let overloadLimit = 16
 
     private struct Count {
         var originals = 0
@@ -20,10 +23,14 @@ struct SweepUplinks {
     private let plan: SweepPlan
     /// For each site, the packets between two inspections, the newest last.
     private var counts: [[Count]]
+    /// For each site, for how many inspections it has been overloaded; and the most that any site has been.
+    private var overloadCounts: [Int]
+    private(set) var longestOverloadCount = 0
 
     init(_ plan: SweepPlan) {
         self.plan = plan
         counts = plan.sites.map { _ in [Count()] }
+        overloadCounts = plan.sites.map { _ in 0 }
     }
 
     /// `datagram` is offered to the link into `segment`.
@@ -47,12 +54,26 @@ struct SweepUplinks {
         }
     }
 
+    /// Judges the last second of a site. Returns for how many inspections it has been overloaded.
+    private mutating func noteOverload(of site: Int) -> Int {
+        guard let percent = plan.sites[site].uplinkPercent else { return 0 }
+        let offered = counts[site].suffix(2).reduce(0) { $0 + $1.all }
+        let isOverloaded = offered * 100 > percent * Self.packetsPerWindow * 2 / Self.windowCount
+        overloadCounts[site] = isOverloaded ? overloadCounts[site] + 1 : 0
+        longestOverloadCount = max(longestOverloadCount, overloadCounts[site])
+        return overloadCounts[site]
+    }
+
     /// Begins the next interval. Returns what is wrong with the window that ends here. `members` are the hosts that are
     /// in a tree; one that is alone in its site shares no link.
     mutating func inspect(members: [Int32], isFinal: Bool) -> String? {
         for (index, site) in plan.sites.enumerated() {
             if !isFinal, members.count(where: { plan.segment(of: $0) == index + 1 }) < 2 {
                 counts[index] = []
+            }
+            if noteOverload(of: index) > Self.overloadLimit {
+                return
+                    "the \(site.name) has been offered more than its uplink carries for \(Self.overloadLimit / 2) s"
             }
             let percent =
                 counts[index].reduce(0) { $0 + (isFinal ? $1.all : $1.originals) } * 100

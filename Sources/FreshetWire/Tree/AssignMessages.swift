@@ -103,6 +103,8 @@ public struct ForwardMessage: Equatable, Sendable {
     package var trialWitnesses: [MemberID]?
     /// The parent's uplink is full, and the child is dropped although it has no other parent.
     package var isDropped = false
+    /// The child has waited for a parent since the stream began, and is owed its beginning.
+    package var hasWaited = false
 
     /// Forward `stripes` to `child`.
     public init(
@@ -128,6 +130,7 @@ public struct ForwardMessage: Equatable, Sendable {
         stoppedStripes = try fields.stripes("stop", default: [])
         if fields.has("trial") { trialWitnesses = try fields.members("trial", countLimit: 16) }
         isDropped = try fields.boolean("drop", default: false)
+        hasWaited = try fields.boolean("waited", default: false)
     }
 
     func write(into writer: inout JSONWriter) {
@@ -141,6 +144,7 @@ public struct ForwardMessage: Equatable, Sendable {
         if !stoppedStripes.isEmpty { writer.member("stop", stoppedStripes.rawValue) }
         if let trialWitnesses { writer.member("trial", trialWitnesses.map(\.number)) }
         if isDropped { writer.member("drop", true) }
+        if hasWaited { writer.member("waited", true) }
     }
 }
 

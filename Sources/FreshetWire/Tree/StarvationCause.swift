@@ -6,7 +6,7 @@ package enum StarvationCause: String, CaseIterable, Sendable {
     package var explanation: String {
         switch self {
         case .childLimit:
-            "the source is at its limit of children (--children), and no member can forward more"
+            "the source is at its --children limit, and no member can forward more"
         case .sourceUplink: "the source's uplink is full, and no member can forward more"
         case .siteUplink: "the site's uplink is full, and no member of the site has a free slot"
         case .parentUplink: "the parent's uplink is too slow"

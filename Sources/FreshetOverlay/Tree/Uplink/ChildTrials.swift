@@ -4,8 +4,8 @@ internal import FreshetWire
 /// The trial of new children that may be more than the member's uplink carries. The stream to them is the test load.
 ///
 /// The member probes its paths to the newest of them and to some *witnesses*, which are other neighbours beyond its uplink.
-/// A queue on all of those paths, or new loss at two children, is the uplink's. The newest children are then dropped, while
-/// retransmission can still repair what the others have lost.
+/// A lasting queue on all of those paths is the uplink's, and so is new loss beside such a queue or at two children. The
+/// newest children are then dropped, while retransmission can still repair what the others have lost.
 struct ChildTrials {
     /// What the trials see of a child at one sample.
     struct Sample {
@@ -14,8 +14,6 @@ struct ChildTrials {
         /// Packets that it has requested in all, and in the last whole second if it was a child then.
         var requestedCount: Int
         var usualCount: Int?
-        /// Its requests show loss. They do not while it catches up on a stripe that is behind the others.
-        var showsLoss = true
     }
 
     private struct Child {
@@ -29,7 +27,7 @@ struct ChildTrials {
 
     private struct Witness {
         let member: MemberID
-        var queue = QueueProbe()
+        var queue: QueueProbe
         var loss = NACKMeter()
     }
 
@@ -60,6 +58,8 @@ struct ChildTrials {
     private var witnesses: [Witness] = []
     private var verdict = QueueVerdict()
     private var recoveryDeadline = Instant.zero
+    /// When the trials began, or the uplink was last found free of a queue.
+    private var clearAt = Instant.zero
 
     init(isSource: Bool) { self.isSource = isSource }
 
@@ -68,11 +68,16 @@ struct ChildTrials {
     func contains(_ member: MemberID) -> Bool { children.contains { $0.member == member } }
 
     /// Puts `member` on trial, unless it is already.
-    mutating func begin(_ member: MemberID, witnesses named: [MemberID]) {
-        if children.isEmpty { self = ChildTrials(isSource: isSource) }
+    mutating func begin(_ member: MemberID, witnesses named: [MemberID], now: Instant) {
+        if children.isEmpty {
+            self = ChildTrials(isSource: isSource)
+            clearAt = now
+        }
         if contains(member) { return }
         children.append(Child(member: member))
-        witnesses = (named + [member]).map { id in witnesses.first { $0.member == id } ?? Witness(member: id)
+        let queue = QueueProbe(initialDelay: witnesses.count > 1 ? delay(now: now) : .zero)
+        witnesses = (named + [member]).map { id in
+            witnesses.first { $0.member == id } ?? Witness(member: id, queue: queue)
         }
     }
 
@@ -80,8 +85,13 @@ struct ChildTrials {
 
     /// The member is sending history in a burst, which proves nothing about the stream's rate.
     mutating func noteBurst(now: Instant) {
+        // One burst after another is a load that the uplink must carry.
+        if now - clearAt > Self.recoveryIntervals.failure { return }
         recoveryDeadline = max(recoveryDeadline, now + Self.recoveryIntervals.burst)
     }
+
+    /// The member's own stream is interrupted or waits in a queue. Its probes and its children suffer from that too.
+    mutating func noteBadReception(now: Instant) { recoveryDeadline = now + Self.recoveryIntervals.failure }
 
     /// Calls `send` for each witness, which returns the nonce of the probe that it has sent.
     mutating func probe(now: Instant, _ send: (MemberID) -> UInt64?) {
@@ -120,14 +130,19 @@ struct ChildTrials {
         return isOverloaded(now: now) ? fail(now: now) : pass()
     }
 
+    /// The queueing delay that all paths have.
+    private func delay(now: Instant) -> Nanoseconds {
+        witnesses.lazy.compactMap { $0.queue.delay(now: now) }.min() ?? .zero
+    }
+
     private mutating func isOverloaded(now: Instant) -> Bool {
-        let delay = witnesses.lazy.compactMap { $0.queue.delay(now: now) }.min() ?? .zero
-        if verdict.isOverloaded(delay: delay, now: now) { return true }
+        if verdict.isOverloaded(delay: delay(now: now), now: now) { return true }
+        if !verdict.hasQueue { clearAt = now }
         if !isSource, children.contains(where: { $0.loss.span >= Self.lossLimits.single }) { return true }
         let lossyCount =
             witnesses.count { $0.loss.span >= Self.lossLimits.shared }
             + children.suffix(Self.newestCount).count { $0.loss.span >= Self.lossLimits.shared }
-        return lossyCount >= 2
+        return lossyCount + (verdict.hasQueue ? 1 : 0) >= 2
     }
 
     private mutating func fail(now: Instant) -> TrialReport {

@@ -22,7 +22,7 @@ struct NACKMeter {
 
     /// Takes the sample of one ``ChildTrials/interval``. Without one, the meter starts again and keeps the usual loss.
     mutating func note(_ sample: ChildTrials.Sample?) {
-        guard let sample, sample.showsLoss else { return (span, total, requested, sent) = (.zero, nil, 0, 0) }
+        guard let sample else { return (span, total, requested, sent) = (.zero, nil, 0, 0) }
         guard let former = exchange(&total, with: sample.requestedCount) else {
             let samplesPerSecond = Int(Nanoseconds.seconds(1).count / ChildTrials.interval.count)
             usual = usual ?? sample.usualCount.map { $0 * Self.unit * Self.memory / samplesPerSecond }

@@ -4,11 +4,17 @@ internal import FreshetCore
 /// with its age, so a queue that grows fast shows before the answers come back through it.
 struct QueueProbe {
     private static let pendingLimit = 64
+    /// Even by satellite a longer RTT includes a queue, which may have been there before the first probe.
+    private static let roundTripLimit = Nanoseconds.milliseconds(750)
 
     /// The probes since the last one that was answered, oldest first.
     private var pending: [(nonce: UInt64, sentAt: Instant)] = []
     private var lastRoundTrip = Nanoseconds.zero
     private var leastRoundTrip: Nanoseconds?
+    /// The delay that other paths through the same uplink have had when this one was first probed.
+    private let initialDelay: Nanoseconds
+
+    init(initialDelay: Nanoseconds = .zero) { self.initialDelay = initialDelay }
 
     mutating func noteSent(_ nonce: UInt64, now: Instant) {
         if pending.count < Self.pendingLimit { pending.append((nonce, now)) }
@@ -18,7 +24,8 @@ struct QueueProbe {
     mutating func noteAnswer(_ nonce: UInt64, arrival: Instant) -> Bool {
         guard let index = pending.firstIndex(where: { $0.nonce == nonce }) else { return false }
         lastRoundTrip = max(.zero, arrival - pending[index].sentAt)
-        leastRoundTrip = min(leastRoundTrip ?? lastRoundTrip, lastRoundTrip)
+        let firstGuess = min(Self.roundTripLimit, max(.zero, lastRoundTrip - initialDelay))
+        leastRoundTrip = min(leastRoundTrip ?? firstGuess, lastRoundTrip)
         pending.removeFirst(index + 1)
         return true
     }

@@ -52,7 +52,7 @@ final class UplinkTester {
             guard let member = node.member(of: link), witnesses.contains(member) else { continue }
             addresses[member] = node.address(of: link).map { [$0] }
         }
-        trials.begin(message.child, witnesses: witnesses)
+        trials.begin(message.child, witnesses: witnesses, now: now)
         guard wasEmpty else { return }
         formerPacketCount = node.tally.receivedCount
         trialDeadline = now + ChildTrials.interval
@@ -76,7 +76,7 @@ final class UplinkTester {
 
     /// Sends what is due, and tells `node` the results.
     func advance(
-        _ node: inout TreeNode, _ history: borrowing RepairSender, _ forwarder: borrowing TreeForwarder,
+        _ node: inout TreeNode, _ repair: borrowing HopRepair, _ forwarder: borrowing TreeForwarder,
         now: Instant
     ) {
         guard let deadline, deadline <= now else { return }
@@ -84,8 +84,11 @@ final class UplinkTester {
         if !trials.isEmpty, trialDeadline <= now {
             trialDeadline = now + ChildTrials.interval
             if forwarder.replay.jobs.contains(where: { $0.pace == .fast }) { trials.noteBurst(now: now) }
+            if repair.isThrottled || node.stripes.contains(where: \.isStarving) {
+                trials.noteBadReception(now: now)
+            }
             if now - forwarder.lastPacketAt < Self.pauseLimit {
-                report = judge(node, history, forwarder.replay, now: now)
+                report = judge(node, repair.sender, now: now)
             }
         }
         if let (nonce, count) = padding?.advance(to: now), let reflector = padding?.reflector {
@@ -97,18 +100,20 @@ final class UplinkTester {
         node.note(report, dropping: report.failed.compactMap { link(to: $0, node) }, now: now)
     }
 
-    private func judge(
-        _ node: borrowing TreeNode, _ history: borrowing RepairSender, _ replay: HistoryReplay, now: Instant
-    ) -> TrialReport {
+    private func judge(_ node: borrowing TreeNode, _ history: borrowing RepairSender, now: Instant)
+        -> TrialReport
+    {
         let packetCount =
             node.tally.receivedCount - exchange(&formerPacketCount, with: node.tally.receivedCount)
         let report = trials.judge(now: now) { member in
             guard let link = link(to: member, node), !node.stripesSent(to: link).isEmpty else { return nil }
+            // A child also requests the packets of a stripe that is only behind its others.
+            guard node.stripeCount == 1 else {
+                return ChildTrials.Sample(sentCount: packetCount, requestedCount: 0)
+            }
             let missed = history.missedCounts(of: Peer(UInt32(link)))
             return ChildTrials.Sample(
-                sentCount: packetCount * node.stripesFed(to: link).count / node.totalStripes,
-                requestedCount: missed.total, usualCount: missed.lastTaken,
-                showsLoss: node.stripeCount == 1 || !replay.isCatchingUp(UInt16(link)))
+                sentCount: packetCount, requestedCount: missed.total, usualCount: missed.lastTaken)
         }
         probe(node, now: now)
         return report

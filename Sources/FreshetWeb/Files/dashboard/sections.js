@@ -4,7 +4,7 @@ import { byId, setAttribute, setBadge, setCells, setChildren, setNote, setTable 
 import { count, counted, localTime, size } from "./format.js";
 import { html, setText } from "../player/page.js";
 import { describeSite, describeTreeSites, withPages } from "./sites.js";
-import { drawTree, withRenditions } from "./tree.js";
+import { describeStarvation, drawTree, withRenditions } from "./tree.js";
 
 /** @import { Output } from "./model.js" */
 /** @import { Page, Site } from "./sites.js" */
@@ -61,6 +61,7 @@ export function showAudience(tree, { sites, pages } = { sites: [], pages: [] }, 
   const members = pages.length > 0 ? withPages(relays, pages, stripe, rate) : relays;
   const unlisted = sites.reduce((sum, { viewers }) => sum + viewers, 0) - pages.length;
   const left = drawTree(byId("drawing"), members, stripe) + unlisted;
+  setNote(byId("causes"), describeStarvation(relays));
   byId("drawing").hidden = byId("legend").hidden = members.length === 0;
   const hint = pages.length > 0 ? "" : "; freshet top lists all";
   setNote(byId("undrawn"), error ?? (left > 0 ? `Not drawn: ${counted(left, "more member")}${hint}.` : ""));

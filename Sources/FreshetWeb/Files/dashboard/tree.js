@@ -16,6 +16,7 @@ import { svg } from "../player/page.js";
  * @property {string} [fed]
  * @property {boolean} [bridge]
  * @property {boolean} [starved]
+ * @property {string} [explanation] Why it is starved.
  * @property {boolean} [congested]
  * @property {boolean} [damaged]
  * @property {boolean} [firstDamaged] Its stream is damaged, and its parent's is not.
@@ -35,6 +36,8 @@ import { svg } from "../player/page.js";
 /** @typedef {{ x: number, y: number }} Position */
 
 const [WIDTH, HEIGHT, COLUMN, ROW] = [164, 38, 192, 46];
+/** So many starved members are named for each cause. */
+const NAMED_LIMIT = 5;
 const MEMBER_LIMIT = 200;
 /** @type {Record<string, string | undefined>} */
 const PATHS = { tree: "parent", group: "multicast", island: "island" };
@@ -100,6 +103,24 @@ export function describeMember(member) {
   if (member.firstDamaged && !starved) return "DAMAGED FIRST";
   const state = starved ? "STARVED" : congested ? "congested" : damage ?? `by ${PATHS[fed] ?? PATHS.tree}`;
   return [state, bridge && "bridge", lost > 0 && `lost ${lost}`].filter(Boolean).join(" · ");
+}
+
+/**
+ * A line for each cause of starvation, with the first few members that it affects.
+ * @param {Member[]} members
+ */
+export function describeStarvation(members) {
+  /** @type {Map<string, string[]>} */
+  const byCause = new Map();
+  for (const { explanation, address } of members) {
+    if (!explanation) continue;
+    if (!byCause.has(explanation)) byCause.set(explanation, []);
+    byCause.get(explanation)?.push(address);
+  }
+  return [...byCause].map(([explanation, addresses]) => {
+    const rest = addresses.length > NAMED_LIMIT ? ` and ${addresses.length - NAMED_LIMIT} more` : "";
+    return `Nothing reaches ${addresses.slice(0, NAMED_LIMIT).join(", ")}${rest}: ${explanation}.`;
+  }).join("\n");
 }
 
 /**

@@ -11,15 +11,21 @@ final class SiteBench {
     private(set) var now = Instant.zero + .seconds(100)
     private(set) var sent: [CoordinatorOutput] = []
 
-    init(stripes: Int = 1, sourceSlots: UInt32 = 4) {
+    init(
+        stripes: Int = 1, sourceSlots: UInt32 = 4,
+        configure: (inout CoordinatorConfiguration) -> Void = { _ in },
+        source: (inout JoinMessage) -> Void = { _ in }
+    ) {
         var configuration = CoordinatorConfiguration()
         configuration.stripeCount = stripes
+        configure(&configuration)
         coordinator = Coordinator(
             configuration: configuration, key: SipKey(low: 1, high: 2), random: PRNG(seed: 1))
         join(office: 0, slots: sourceSlots) {
             $0.role = .source
             $0.epoch = 2
             $0.streamKilobits = 1000
+            source(&$0)
         }
     }
 

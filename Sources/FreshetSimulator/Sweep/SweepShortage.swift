@@ -1,0 +1,50 @@
+import FreshetCore
+
+/// Judges the end of a fault sweep whose links cannot serve all sites. As many must play as the links can serve, and the
+/// coordinator must show who does not. The source keeps trying for more, so most spans count and not each.
+struct SweepShortage {
+    /// What is seen of one viewer at the end of a span.
+    struct Viewer {
+        let host: Int32
+        let branch: Int?
+        let plays: Bool
+        /// The coordinator shows it as starved or congested, or it has left the tree.
+        let isShown: Bool
+    }
+
+    static let span = Nanoseconds.seconds(2)
+    /// So many spans before the end of the stream are judged.
+    static let spanCount = 11
+    /// A viewer that does not play is shown within so many spans.
+    private static let unshownLimit = 4
+
+    private let siteCount: Int
+    private let servableCount: Int
+    private var playingCounts: [Int] = []
+    private var unshownCounts: [Int32: Int] = [:]
+
+    /// `nil` if the links of `plan` can serve all its sites.
+    init?(_ plan: SweepPlan) {
+        guard let branches = plan.branches else { return nil }
+        siteCount = branches.sites.count
+        servableCount = branches.servableCount(of: plan.video)
+        if servableCount == siteCount { return nil }
+    }
+
+    /// Takes the end of a span. Returns what is wrong, and with which host.
+    mutating func note(_ viewers: [Viewer]) -> (host: Int32, detail: String)? {
+        for viewer in viewers {
+            let count = viewer.plays || viewer.isShown ? 0 : unshownCounts[viewer.host, default: 0] + 1
+            unshownCounts[viewer.host] = count
+            if count > Self.unshownLimit {
+                return (viewer.host, "it does not play, and the coordinator does not show that")
+            }
+        }
+        let playing = Set(viewers.map(\.branch)).subtracting(viewers.filter { !$0.plays }.map(\.branch))
+        playingCounts.append(playing.count)
+        guard playingCounts.count == Self.spanCount else { return nil }
+        let median = playingCounts.sorted()[Self.spanCount / 2]
+        return median < servableCount
+            ? (-1, "\(median) sites play, and the links can serve \(servableCount)") : nil
+    }
+}
