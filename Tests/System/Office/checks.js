@@ -14,92 +14,121 @@ const FITTING_SHARE = 0.7;
 /** The uplink's bytes a second that are left for the stream. */
 const capacity = ({ uplink, tabs }) => uplink.rate - tabs.length * CONTROL_RATE;
 
-/** The tabs that share one copy, and those that need their own. */
-function partition({ tabs }) {
-  const running = tabs.filter((tab) => !tab.frozenEvents);
-  const peers = running.filter((tab) => tab.canPeer);
-  const forwarding = peers.filter((tab) => !tab.isMetered);
-  const sharing = peers.length > 1 && peers.length <= 4 * forwarding.length + 1 ? peers : [];
-  const alone = running.filter((tab) => sharing.length === 0 || !tab.canPeer);
-  return { sharing, alone, treeCount: Math.min(sharing.length, 1) };
+/** True when the line of `tab` carries `rate`. Where loss holds TCP below the source's rate, no page is sure to play. */
+function carries({ uplink, plan }, tab, rate) {
+  return rate <= FITTING_SHARE * tab.lineRate && plan.rate <= FITTING_SHARE * uplink.connectionRate;
 }
 
-/** How many copies of `rate` fit the uplink. */
-const fitting = (office, rate) => Math.max(1, Math.floor(FITTING_SHARE * capacity(office) / rate));
+/** The tabs that share one copy and those that need their own, if their connections can carry a copy. */
+function partition(office) {
+  const running = office.tabs.filter((tab) => !tab.frozenEvents);
+  const able = running.filter((tab) => carries(office, tab, office.plan.renditions.at(-1).rate));
+  const peers = able.filter((tab) => tab.canPeer);
+  const forwarding = peers.filter((tab) => !tab.isMetered);
+  const sharing = peers.length > 1 && peers.length <= 4 * forwarding.length + 1 ? peers : [];
+  const alone = able.filter((tab) => sharing.length === 0 || !tab.canPeer);
+  return { sharing, alone, treeCount: Math.min(sharing.length, 1), slowCount: running.length - able.length };
+}
 
-/** How many of the tabs that need their own copy must play. */
+/** How many copies of `rate` fit the uplink. A download takes as much as each copy does. */
+const fitting = (office, rate) => Math.max(1, Math.floor(FITTING_SHARE * capacity(office) / rate) - office.plan.downloads);
+
+/** How many of the tabs that need their own copy must play. Tabs on slow lines may hold copies too. */
 function expectedAlone(office) {
-  const { alone, treeCount } = partition(office);
-  return Math.min(alone.length, fitting(office, office.plan.renditions.at(-1).rate) - treeCount);
+  const { alone, treeCount, slowCount } = partition(office);
+  return Math.min(alone.length, fitting(office, office.plan.renditions.at(-1).rate) - treeCount - slowCount);
 }
 
 function sample({ watching, gateway }) {
   return { time: time.now, size: gateway.chunkSize, played: new Map(watching.map((tab) => [tab, tab.video.playedTime])) };
 }
 
-/** What was wrong since the sample `first`; undefined for nothing. */
-function problem(office, first, needsSource) {
-  const { plan, gateway } = office;
-  const span = time.now - first.time;
-  const { sharing, alone, treeCount } = partition(office);
-  const stands = (tab) => !tab.isHidden && tab.video.playedTime - first.played.get(tab) < PLAYED_SHARE * span;
-  const standing = sharing.filter(stands).map(({ number }) => number);
+/** True when `tab` has not played steadily since the sample `first`. */
+function stands(tab, first) {
+  const played = tab.video.playedTime - (first.played.get(tab) ?? tab.video.playedTime);
+  return !tab.isHidden && played < PLAYED_SHARE * (time.now - first.time);
+}
+
+/** What was wrong with the sharing pages since the sample `first`; undefined for nothing. */
+function sharingProblem(office, first) {
+  const { sharing } = partition(office);
+  const standing = sharing.filter((tab) => stands(tab, first)).map(({ number }) => number);
   if (standing.length > 0) return `${standing.length} of ${sharing.length} sharing pages stand: ${standing.slice(0, 5)}`;
+}
+
+/** The same for the other pages, and for the uplink. */
+function otherProblem(office, first, needsSource) {
+  const { plan, gateway } = office;
+  const { sharing, alone, treeCount, slowCount } = partition(office);
   const expected = expectedAlone(office);
-  const waiting = alone.filter(stands);
+  const waiting = alone.filter((tab) => stands(tab, first));
   if (alone.length - waiting.length < expected) return `${alone.length - waiting.length} pages play alone, not ${expected}`;
   const untold = waiting.find((tab) => tab.video.playedTime === first.played.get(tab) && !/is full/.test(tab.sentence));
   if (untold) return `page ${untold.number} waits, and says "${untold.sentence}"`;
-  const rate = (gateway.chunkSize - first.size) / span;
-  const needed = treeCount + alone.length;
+  const rate = (gateway.chunkSize - first.size) / (time.now - first.time);
+  const needed = treeCount + alone.length + slowCount;
   const copies = rate / plan.rate;
   if (copies > 1.1 * needed + 0.15) return `the uplink carries ${copies.toFixed(1)} copies, not ${needed}`;
   if (rate * 8 > plan.limit * 1.1) return "the stated limit is exceeded";
-  const lower = [...sharing, ...alone].find((tab) => tab.session?.run?.name !== "source");
+  // A hidden tab shows no picture, and does not probe for a better one.
+  const shown = [...sharing, ...alone].filter((tab) => !tab.isHidden && carries(office, tab, plan.rate));
+  // The large keyframes of other copies can fail the probes of a page that has stepped down by itself.
+  const isOwnChoice = (tab) => plan.burst > 0 && !tab.canPeer && tab.session?.wanted !== "source";
+  const lower = shown.find((tab) => tab.session?.run?.name !== "source" && !isOwnChoice(tab));
   if (needsSource && needed <= fitting(office, plan.rate) && lower) return `page ${lower.number} stays on a lower rendition`;
 }
 
-/** How many seconds an office may take to recover, when `size` bytes must pass beside the stream. */
+/** How many seconds the sharing pages and the others may take to recover, when `size` bytes must pass beside the stream. */
 export function allowance(office, fault, size) {
   const { plan } = office;
-  const transfer = size / (capacity(office) - plan.rate);
-  // Links take 8 s to fail, and a probe of a full uplink comes every 12 s.
-  if (partition(office).alone.length > 0) return 35 + plan.gop + transfer;
+  // A new link takes four messages from the gateway, and each waits in the queue that a download keeps full.
+  const transfer = size / (capacity(office) - plan.rate) + 4 * plan.downloads * plan.queue;
   // A site that has been full may be changing its rendition, which a successor does at a keyframe.
-  const quick = office.gateway.uplinkState === "open" ? { root: 3, hide: 1 } : {};
-  return (quick[fault] ?? (fault === "outage" ? 15 : 10) + plan.gop) + transfer;
+  // A page that was hidden has forgotten the jitter, and learns it again at the next large keyframe.
+  const quick = office.gateway.uplinkState === "open" ? { root: 3, hide: 1 + (plan.burst ? plan.gop : 0) } : {};
+  const usual = (fault === "outage" ? 15 : 10) + plan.gop;
+  if (partition(office).alone.length === 0) {
+    const limit = (quick[fault] ?? usual) + transfer;
+    return { sharing: limit, others: limit };
+  }
+  // A link to a page without UDP takes 8 s to fail, and a probe of a full uplink comes every 12 s.
+  return { sharing: usual + (plan.blocked > 0 ? 8 : 0) + transfer, others: 35 + plan.gop + transfer };
 }
 
-/** Returns the seconds until all is well. Throws if that is more than `limit`. */
-export async function recovery(office, limit, { needsSource = false } = {}) {
+/** Returns the seconds until all is well. Throws if the sharing pages or the others take longer than their `limits`. */
+export async function recovery(office, limits, { needsSource = false } = {}) {
   const start = time.now;
   const samples = [];
+  let haveSharingRecovered = false;
   for (;;) {
     samples.push(sample(office));
     await time.pass(STEP);
     if (office.gateway.forgeryCount > 0) throw new Error("an honest parent was reported for a forgery");
     if (samples.length < WINDOW / STEP) continue;
     const first = samples.shift();
-    const found = problem(office, first, needsSource);
+    const ofSharing = sharingProblem(office, first);
+    const found = ofSharing ?? otherProblem(office, first, needsSource);
     if (!found) return first.time - start;
+    haveSharingRecovered ||= !ofSharing;
+    const limit = haveSharingRecovered ? limits.others : limits.sharing;
     if (first.time - start >= limit) throw new Error(`${found}, after ${limit.toFixed(0)} s`);
   }
 }
 
 /**
- * Throws unless the sharing pages that play go on playing for `seconds`, through the gateway's probes. So must as many
- * of the other pages as the uplink carries, and at least one page.
+ * Throws unless all sharing pages go on playing for `seconds`, through the gateway's probes. So must as many of the other
+ * pages as the uplink carries. An office whose connections can carry a copy must show a picture.
  */
 export async function expectSteady(office, seconds) {
   const { played } = sample(office);
   const { sharing, alone } = partition(office);
-  const playing = sharing.filter((tab) => !tab.isHidden && tab.video.readyState === 4);
   const expected = expectedAlone(office);
   await time.pass(seconds);
   const stood = (tab) => seconds - (tab.video.playedTime - played.get(tab));
-  const longest = Math.max(0, ...playing.map(stood));
-  if (longest > STEADY_PAUSE) throw new Error(`a page stands for ${longest.toFixed(1)} s without a fault`);
-  const steady = alone.filter((tab) => tab.isHidden || stood(tab) <= STEADY_PAUSE);
+  const isSteady = (tab) => tab.isHidden || stood(tab) <= STEADY_PAUSE;
+  const unsteady = sharing.find((tab) => !isSteady(tab));
+  if (unsteady) throw new Error(`page ${unsteady.number} stands for ${stood(unsteady).toFixed(1)} s without a fault`);
+  const steady = alone.filter(isSteady);
   if (steady.length < expected) throw new Error(`${steady.length} pages go on playing alone, not ${expected}`);
-  if (playing.length === 0 && steady.every((tab) => tab.isHidden)) throw new Error("no page plays");
+  if (sharing.length + steady.length === 0 && alone.length > 0) throw new Error("no page plays");
 }

@@ -40,7 +40,7 @@ class Session {
     if (type === "share") this.page ??= gateway.numbered.push(this);
     if (message.reason === "forged") gateway.forgeryCount++;
     if (type === "received") {
-      this.#tell({ type, bytes: message.bytes * SCALE });
+      if (gateway.hasBudget) this.#tell({ type, bytes: message.bytes * SCALE });
     } else if (type === "padding") {
       if (gateway.uplinkState !== "full") this.pad(message.bytes * SCALE);
     } else if (type === "rendition") {
@@ -53,7 +53,7 @@ class Session {
       this.#tell({ type: "request", request: type === "park" ? "parked" : from === undefined ? "start" : "continuation" });
       if (isNew) this.update();
     } else {
-      this.#tell(message);
+      this.#tell(type === "share" ? { ...message, budget: gateway.hasBudget } : message);
     }
   }
 
@@ -118,7 +118,7 @@ class Session {
     const size = data.byteLength * SCALE;
     this.total += size;
     this.socket.deliver(data, size);
-    this.#tell({ type: "sent", size, total: this.total, due: microseconds(due) });
+    if (this.gateway.hasBudget) this.#tell({ type: "sent", size, total: this.total, due: microseconds(due) });
   }
 
   #tell(event) {
@@ -135,8 +135,8 @@ export class Gateway {
   trace = () => {};
   #tickCount = 0;
 
-  constructor(node, plan) {
-    Object.assign(this, { node, plan });
+  constructor(node, plan, hasBudget) {
+    Object.assign(this, { node, plan, hasBudget });
     this.start();
     time.every(TICK, () => this.isRunning && this.#tick());
   }

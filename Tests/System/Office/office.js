@@ -9,12 +9,17 @@ import { Connection, Uplink } from "./uplink.js";
 /** The bytes of a first page load. */
 export const PAGE_SIZE = 22000 + HANDSHAKE_SIZE;
 
+/** Viewers at home have lines of their own. Those of the first few and of some others are too slow for the stream. */
+function drawLine({ rate, homes }, { number, random }) {
+  if (!homes) return Infinity;
+  const isSlow = number <= homes.firstSlowCount || random() < homes.slowShare;
+  return rate * (isSlow ? random.between(0.2, 0.8) : random.logarithmic(2, 20));
+}
+
 class Tab {
   video = new Video();
   /** Its sockets and peer connections. */
   resources = new Set();
-  /** The most bytes a second that it takes from the gateway. */
-  rate = Infinity;
   isClosed = false;
   isHidden = false;
   /** While it is frozen, the events that wait. */
@@ -22,10 +27,18 @@ class Tab {
 
   constructor(office, traits) {
     Object.assign(this, { office, number: ++office.tabCount }, traits);
+    this.random = randomOf(office.plan.seed * 1000 + this.number + 3e9);
+    /** The bytes a second of its own line, and the most that it takes from the gateway now. */
+    this.lineRate = this.rate = drawLine(office.plan, this);
   }
 
   get canPeer() {
     return !this.isBlocked && !this.declines;
+  }
+
+  /** Its open peer connections. */
+  get links() {
+    return [...this.resources].filter(({ channel }) => channel?.readyState === "open");
   }
 
   close() {
@@ -61,19 +74,29 @@ export class Office {
   tabs = [];
   tabCount = 0;
   peerConnections = [];
+  #phaseCount = 0;
 
-  constructor(node, plan) {
+  /** Unless it `hasBudget`, the gateway sends a copy to every page that asks. */
+  constructor(node, plan, hasBudget) {
     time.reset();
     Math.random = randomOf(-plan.seed);
     this.plan = plan;
-    this.random = plan.random;
     this.uplink = new Uplink(plan.uplink);
-    this.gateway = new Gateway(node, plan);
+    this.uplink.downloadCount = plan.downloads;
+    this.gateway = new Gateway(node, plan, hasBudget);
   }
 
-  /** The tabs that take the stream from the gateway for others. */
+  /** Each phase has its own random numbers, so that it has the same fault with and without the budget. */
+  begin(phase) {
+    this.phase = phase;
+    this.random = randomOf(this.plan.seed * 1000 + ++this.#phaseCount + 2e9);
+  }
+
+  /** The running tabs that take the stream from the gateway and have no parent; those with the most children first. */
   get roots() {
-    return [...this.gateway.granted].filter(({ tab, isParked }) => tab.canPeer && !isParked).map(({ tab }) => tab);
+    const fed = [...this.gateway.granted].filter(({ isParked }) => !isParked).map(({ tab }) => tab);
+    const roots = fed.filter((tab) => tab.canPeer && !tab.frozenEvents && !tab.links.some(({ isChild }) => isChild));
+    return roots.sort((a, b) => b.links.length - a.links.length || a.number - b.number);
   }
 
   /** The tabs that should show a picture. */

@@ -10,7 +10,7 @@ const PAGE_LIMIT = 300;
 /** A root, and some of the other tabs. A forwarding tab stays. */
 function victims({ random, roots, watching }, share) {
   const spared = watching.findLast((tab) => tab.canPeer && !tab.isMetered && tab !== roots[0]);
-  return watching.filter((tab) => spared && tab !== spared && (tab === roots[0] || random() < share));
+  return watching.filter((tab) => (random() < share || tab === roots[0]) && spared && tab !== spared);
 }
 
 /** Each causes a fault, waits for its end, and returns the bytes that must then pass the uplink beside the stream. */
@@ -35,8 +35,8 @@ export const FAULTS = {
   },
 
   freeze(office) {
-    const tabs = victims(office, office.random.between(0, 0.2));
     const seconds = office.random.pick([1.5, 4, 12, 600]);
+    const tabs = victims(office, office.random.between(0, 0.2));
     for (const tab of tabs) tab.freeze(seconds);
     return tabs.length * 5 * LINK_SIZE;
   },
@@ -51,7 +51,7 @@ export const FAULTS = {
     const hasSuccessor = tabs.filter((tab) => tab.canPeer && !tab.isMetered && !tab.frozenEvents).length > 3;
     if (!root || !hasSuccessor) return 0;
     root.rate = plan.rate / 2;
-    time.after(20, undefined, () => root.rate = Infinity);
+    time.after(20, undefined, () => root.rate = root.lineRate);
     return 5 * LINK_SIZE;
   },
 
@@ -82,22 +82,51 @@ export const FAULTS = {
     gateway.start();
     return tabs.length * (HANDSHAKE_SIZE + RUN_SIZE + 1000);
   },
+
+  async download({ random, uplink }) {
+    const count = random.pick([1, 1, 1, 4]);
+    uplink.downloadCount += count;
+    await time.pass(random.between(8, 25));
+    uplink.downloadCount -= count;
+    return 0;
+  },
 };
 
-/**
- * The seconds of the stream's bytes that a keyframe holds, or 0 for an even stream. The other chunks keep half of the GOP's
- * bytes. It has random numbers of its own, so that the seeds that are named for a rare office keep that office.
- */
-function drawBurst(seed, gop) {
-  const random = randomOf(seed + 1e9);
-  return Math.min(random.pick([0, 0, 0, 0, 0.6, 1]), gop / 2);
+/** Each returns what differs from an ordinary `office`. */
+const VARIANTS = {
+  office: () => ({}),
+
+  /** Wi-Fi without peers, on an uplink that has capacity for all or nearly all. */
+  wireless(random) {
+    const pages = Math.round(random.logarithmic(5, 30));
+    return { pages, declining: 1, copies: Math.round(pages * random.logarithmic(0.8, 4)) };
+  },
+
+  /** A VPN without peers. Most have a wide link, so that only the viewers' own lines have a limit. */
+  homes(random) {
+    const pages = Math.round(random.logarithmic(5, 30));
+    const homes = { firstSlowCount: random.pick([0, 1, 2, 3]), slowShare: random.pick([0, 0.1, 0.5]) };
+    return { pages, declining: 1, homes, copies: random.pick([pages / 2, 200, 200, 200]) };
+  },
+
+  far: (random) => ({ delay: random.pick([0.04, 0.075]), loss: random.pick([0.001, 0.01]), hasBBR: random() < 0.7 }),
+};
+
+/** What the `office` has beside its first draws: a variant, large keyframes, and a download throughout. */
+function drawVariant(random, office) {
+  // The seconds of the stream's bytes that a keyframe holds. The other chunks keep half of the GOP's bytes.
+  const burst = Math.min(random.pick([0, 0, 0, 0, 0.6, 1]), office.gop / 2);
+  const name = random.pick(["office", "office", "office", "office", "wireless", "homes", "far"]);
+  const variant = { ...office, burst, loss: 0, ...VARIANTS[name](random) };
+  // Behind a longer queue each loss freezes the picture, with or without a budget. Such downloads are only faults.
+  return { ...variant, downloads: random() < 0.2 && variant.copies > 3 && variant.queue <= 0.5 ? 1 : 0 };
 }
 
 /** The plan of `seed`, with the values of `fixed`. Rates are in bytes a second, and `limit` in bits. */
 export function drawPlan(seed, fixed = {}) {
   const random = randomOf(seed);
   const rate = Math.round(random.between(250_000, 500_000) / 4) * 4;
-  const drawn = {
+  const office = {
     pages: Math.round(random.logarithmic(5, PAGE_LIMIT)),
     copies: Math.round(10 * random.logarithmic(1.5, 10)) / 10,
     gop: Math.round(random.logarithmic(1, 10.4)),
@@ -108,22 +137,21 @@ export function drawPlan(seed, fixed = {}) {
     isLimitStated: random() < 0.2,
     startsEarly: random() < 0.4,
     delay: random.pick([0.003, 0.01, 0.025, 0.06]),
-    queue: random.pick([0.05, 0.1, 0.3]),
+    queue: random.pick([0.05, 0.1, 0.3, 0.5, 1]),
     // A proxy holds far more than the gateway's own socket.
     socketSize: random.pick([100_000, 100_000, 1_000_000]),
     faults: Array.from({ length: 3 }, () => random.pick(Object.keys(FAULTS))),
-    ...fixed,
   };
-  drawn.burst ??= drawBurst(seed, drawn.gop);
+  const drawn = { ...drawVariant(random, office), ...fixed };
   const names = ["source", "480p", "240p"].slice(0, drawn.renditionCount);
   return {
     ...drawn,
     seed,
-    random,
     rate,
-    summary: Object.entries(drawn).filter(([, value]) => value).map((entry) => entry.join("=")).join(" "),
+    summary: Object.entries(drawn).filter(([, value]) => value)
+      .map(([name, value]) => `${name}=${JSON.stringify(value).replaceAll('"', "")}`).join(" "),
     renditions: names.map((name, index) => ({ name, rate: rate / 2 ** index })),
-    uplink: { rate: rate * drawn.copies, delay: drawn.delay, queue: drawn.queue },
+    uplink: { rate: rate * drawn.copies, delay: drawn.delay, queue: drawn.queue, loss: drawn.loss, hasBBR: drawn.hasBBR },
     limit: drawn.isLimitStated ? Math.round(rate * drawn.copies * 8 * 0.8) : undefined,
   };
 }

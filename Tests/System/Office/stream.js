@@ -1,5 +1,5 @@
 // The chunks of one run of one rendition, as the gateway keeps them.
-import { time } from "./time.js";
+import { randomOf, time } from "./time.js";
 
 export const CHUNK_SECONDS = 0.1;
 /** Each byte of a binary message stands for so many, which saves copying. */
@@ -17,9 +17,10 @@ export class Run {
   #level = 1;
 
   /** A keyframe holds the bytes of `burst` seconds, unless that is 0. `key` is the byte that signs its chunks. */
-  constructor(name, nominalRate, { gop, burst }, key) {
+  constructor(name, nominalRate, { gop, burst, seed }, key) {
     Object.assign(this, { name, nominalRate, key, gopCount: Math.round(gop / CHUNK_SECONDS) });
     this.keyframeWeight = burst ? burst * (this.gopCount - 1) / (gop - burst) : KEYFRAME_WEIGHT;
+    this.random = randomOf(seed + 4e9);
     this.id = Math.floor(Math.random() * 2 ** 32);
     this.initialization = this.#message([2, 0], 1400);
   }
@@ -29,7 +30,7 @@ export class Run {
     const isKeyframe = number % this.gopCount === 0;
     if (isKeyframe || number === 10) this.rate = number > 0 ? Math.round(this.nominalRate * this.#level) : undefined;
     if (isKeyframe) this.keyframe = number;
-    if (isKeyframe) this.#level = 0.95 + 0.1 * Math.random();
+    if (isKeyframe) this.#level = 0.95 + 0.1 * this.random();
     const weight = (isKeyframe ? this.keyframeWeight : 1) * this.gopCount / (this.gopCount - 1 + this.keyframeWeight);
     const data = this.#message([1, isKeyframe ? 5 : 4], this.nominalRate * CHUNK_SECONDS * this.#level * weight);
     new Uint8Array(data).fill(this.key, -64);

@@ -4,14 +4,25 @@ import { NodeProcess } from "./node.js";
 import { Office, PAGE_SIZE } from "./office.js";
 import { drawPlan, FAULTS, LINK_SIZE, RUN_SIZE } from "./plan.js";
 import { time } from "./time.js";
+import { Viewing } from "./viewing.js";
+
+/** With the budget, pages may play so much less of their time than without it. */
+const TOLERANCE = 0.02;
+/** The seconds from one fault to the next, at least. */
+const SHORTEST_PHASE = 20;
 
 const [program, ...words] = Deno.args;
 const node = new NodeProcess(program);
 /** The seconds of each recovery in offices whose pages all share, by the kind of fault. */
 const recoveries = {};
+/** For each seed, the share of their time that pages have played with the budget and without it. */
+const shares = [];
+
+const percent = (share) => `${(100 * share).toFixed(2)} %`;
 
 function trace(office) {
   const print = (...parts) => console.log(time.now.toFixed(2), ...parts);
+  print(office.gateway.hasBudget ? "with the budget:" : "without the budget:", office.plan.summary);
   office.gateway.trace = ({ tab }, direction, message) => {
     if (!["time", "report", "signal"].includes(message.type)) print(`page ${tab.number}`, direction, JSON.stringify(message));
   };
@@ -23,34 +34,73 @@ function trace(office) {
   });
 }
 
+function makeOffice(plan, hasBudget) {
+  const office = new Office(node, plan, hasBudget);
+  if (words.includes("--trace")) trace(office);
+  return office;
+}
+
 /** People come as fast as half of the spare rate lets their pages load. */
-async function start(office) {
+async function open(office) {
   const { plan, gateway, uplink } = office;
   const seconds = 1 + 2 * plan.pages * PAGE_SIZE / (uplink.rate - (plan.startsEarly ? plan.rate : 0));
   if (plan.startsEarly) gateway.startEncoder();
-  await time.pass(plan.random() * 10);
+  await time.pass(office.random() * 10);
   office.open(plan.pages, seconds);
   await time.pass(seconds + 1);
   if (!plan.startsEarly) gateway.startEncoder();
   return plan.pages * (RUN_SIZE + LINK_SIZE);
 }
 
+/** Returns when each phase has ended. */
 async function runFaults(office) {
+  const ends = [];
   for (const fault of ["start", ...office.plan.faults]) {
-    office.phase = fault;
-    const size = await (FAULTS[fault] ?? start)(office);
+    office.begin(fault);
+    const start = time.now;
+    const size = await (FAULTS[fault] ?? open)(office);
     const seconds = await recovery(office, allowance(office, fault, size));
     if (office.tabs.every((tab) => tab.canPeer)) (recoveries[fault] ??= []).push(seconds);
+    await time.pass(start + SHORTEST_PHASE - time.now);
+    ends.push(time.now);
   }
-  office.phase = "end";
+  office.begin("end");
   await expectSteady(office, office.gateway.uplinkState === "full" ? 15 : 3);
-  if (office.plan.renditionCount > 1) await recovery(office, 90, { needsSource: true });
+  if (office.plan.renditionCount > 1) await recovery(office, { sharing: 90, others: 90 }, { needsSource: true });
+  return [...ends.slice(0, -1), time.now];
+}
+
+/** Causes the same faults at the same times as a run whose phases had these `ends`, and checks nothing. */
+async function repeatFaults(office, ends) {
+  for (const [index, fault] of ["start", ...office.plan.faults].entries()) {
+    office.begin(fault);
+    await (FAULTS[fault] ?? open)(office);
+    await time.pass(ends[index] - time.now);
+  }
+}
+
+/** Runs the faults in `office`, and again without the budget. Throws if pages play clearly more without it. */
+async function compare(office) {
+  const { plan } = office;
+  const viewing = new Viewing(office);
+  const ends = await runFaults(office);
+  const share = viewing.playedShare();
+  const reference = makeOffice(plan, false);
+  const referenceViewing = new Viewing(reference);
+  await repeatFaults(reference, ends);
+  // Pages that wait for a stated limit do what the operator wants. A stream's rate varies by 5 %.
+  const copyLimit = plan.limit && Math.max(1, Math.floor(plan.limit / 8 / plan.renditions.at(-1).rate / 1.05));
+  const referenceShare = referenceViewing.playedShare(copyLimit);
+  shares.push([share, referenceShare]);
+  if (share >= referenceShare - TOLERANCE) return;
+  throw new Error(`pages play ${percent(share)} of the time, and ${percent(referenceShare)} without the budget`);
 }
 
 /** For ten minutes, viewers stay ten minutes on average and are replaced. Their first pictures count too. */
 async function runChurn(office) {
-  await start(office);
-  await recovery(office, 30);
+  office.begin("churn");
+  await open(office);
+  await recovery(office, { sharing: 30, others: 30 });
   const played = (tabs) => tabs.reduce((sum, tab) => sum + tab.video.playedTime, 0);
   const began = time.now;
   let total = -played(office.tabs);
@@ -62,7 +112,7 @@ async function runChurn(office) {
     await time.pass(-Math.log(1 - office.random()) * 600 / office.tabs.length);
   }
   const share = (total + played(office.tabs)) / office.tabs.length / (time.now - began);
-  console.log(`seed ${office.plan.seed}: pages play ${(100 * share).toFixed(2)} % of the time`);
+  console.log(`seed ${office.plan.seed}: pages play ${percent(share)} of the time`);
 }
 
 const CHURN = {
@@ -71,6 +121,9 @@ const CHURN = {
   gop: 2,
   burst: 0,
   delay: 0.01,
+  loss: 0,
+  downloads: 0,
+  homes: undefined,
   renditionCount: 1,
   blocked: 0,
   declining: 0,
@@ -85,10 +138,9 @@ const seeds = words.filter((word) => !word.startsWith("--")).flatMap((word) => {
 });
 let passedCount = 0;
 for (const seed of seeds) {
-  const office = new Office(node, drawPlan(seed, isChurn ? CHURN : {}));
-  if (words.includes("--trace")) trace(office);
+  const office = makeOffice(drawPlan(seed, isChurn ? CHURN : {}), true);
   try {
-    await (isChurn ? runChurn : runFaults)(office);
+    await (isChurn ? runChurn : compare)(office);
     passedCount++;
   } catch (error) {
     const reason = error.constructor === Error ? error.message : error.stack;
@@ -99,6 +151,10 @@ for (const [fault, times] of Object.entries(recoveries).sort()) {
   times.sort((a, b) => a - b);
   const [median, high, longest] = [0.5, 0.9, 1].map((share) => times[Math.ceil(share * times.length) - 1]);
   console.log(`${fault}: recovery in ${median.toFixed(1)} s; 90 % in ${high.toFixed(1)} s; longest ${longest.toFixed(1)} s`);
+}
+if (shares.length > 0) {
+  const mean = (index) => percent(shares.reduce((sum, each) => sum + each[index], 0) / shares.length);
+  console.log(`pages play ${mean(0)} of the time, and ${mean(1)} without the budget`);
 }
 console.log(`office sweep: ${passedCount} of ${seeds.length} seeds passed`);
 Deno.exit(passedCount > 0 && passedCount === seeds.length ? 0 : 1);

@@ -1,21 +1,32 @@
-// An office's link from the gateway, with a rate, a queue and a delay. Its TCP connections share the rate equally.
+// An office's link from the gateway, and the TCP connections on it. docs/internals/testing.md describes the model.
 import { time } from "./time.js";
 
 export const TICK = 0.02;
 /** The bytes of IP, TCP and TLS headers on each message, and of an ACK. */
 const HEADER_SIZE = 80;
+const SEGMENT_SIZE = 1448;
 const FIRST_RETRANSMISSION = 0.2;
+/** Each second, a queue grows by at most so many seconds. It shrinks by the link's idle time, or by so much on a full link. */
+const QUEUE_GROWTH = 0.5, QUEUE_DECAY = 0.1;
+/** CUBIC keeps this share of its window after a loss, and a download fills the queue again in so many seconds. */
+const CUBIC_BETA = 0.7, CUBIC_PERIOD = 8;
 
 export class Uplink {
   /** The share of the rate that other traffic takes. */
   otherShare = 0;
+  /** The connections of downloads, which always have something to send. */
+  downloadCount = 0;
   outageEnd = 0;
   queueDelay = 0;
   busy = new Set();
 
-  /** `rate` is in bytes a second, and `delay` is one way. */
-  constructor({ rate, delay, queue }) {
-    Object.assign(this, { rate, delay, queue });
+  /** `rate` is in bytes a second, `delay` is one way, and `loss` is the share of segments that are lost at random. */
+  constructor({ rate, delay, queue, loss, hasBBR }) {
+    Object.assign(this, { rate, delay, queue, loss });
+    // The formula of Mathis and others (1997). At these rates CUBIC behaves as Reno does.
+    this.cubicRate = 1.22 * SEGMENT_SIZE / (2 * delay * Math.sqrt(loss));
+    /** The most bytes a second of one of the gateway's connections. */
+    this.connectionRate = hasBBR ? Infinity : this.cubicRate;
     time.every(TICK, () => this.#transmit());
   }
 
@@ -28,11 +39,20 @@ export class Uplink {
 
   #transmit() {
     const whole = this.rate * (1 - this.otherShare) * TICK;
-    const ready = [...this.busy].filter((each) => each.isReady()).sort((a, b) => a.wanted - b.wanted);
+    const ready = [...this.busy].filter((each) => each.isReady());
+    const download = { wanted: Math.min(this.cubicRate * TICK, whole), transmit: (size) => size };
+    const senders = ready.concat(Array(this.downloadCount).fill(download)).sort((a, b) => a.wanted - b.wanted);
     let left = whole;
-    ready.forEach((each, index) => left -= each.transmit(Math.min(left / (ready.length - index), each.wanted)));
-    const growth = left < 1 ? TICK / 4 : -TICK * left / whole;
-    this.queueDelay = Math.min(Math.max(this.queueDelay + growth, 0), this.queue);
+    senders.forEach((each, index) => left -= each.transmit(Math.min(left / (senders.length - index), each.wanted)));
+    const target = left < 1 ? this.#standingQueue(ready) : 0;
+    const least = this.queueDelay - Math.max(left / whole, QUEUE_DECAY) * TICK;
+    this.queueDelay = Math.min(Math.max(target, least), this.queueDelay + QUEUE_GROWTH * TICK);
+  }
+
+  /** The seconds of queue that the `ready` connections and the downloads cause on a full link. */
+  #standingQueue(ready) {
+    if (this.downloadCount > 0) return this.queue * (CUBIC_BETA + (1 - CUBIC_BETA) * (time.now / CUBIC_PERIOD % 1));
+    return Math.min(this.queue, ready.reduce((sum, each) => sum + each.queuedSize, 0) / this.rate);
   }
 }
 
@@ -40,6 +60,7 @@ export class Connection {
   queuedSize = 0;
   #queue = [];
   #resumption = 0;
+  #period = Infinity;
   #arrivals = { down: 0, up: 0 };
 
   constructor(uplink, tab) {
@@ -48,12 +69,15 @@ export class Connection {
 
   /** The bytes that it could take in a tick. */
   get wanted() {
-    return Math.min(this.queuedSize, this.tab.rate * TICK);
+    return Math.min(this.queuedSize, this.tab.rate * TICK, this.uplink.connectionRate * TICK);
   }
 
   /** Sends `size` bytes to the tab, which then takes `action`. */
   down(size, action) {
-    this.#queue.push({ size: size + HEADER_SIZE, action });
+    const { queueDelay, loss, delay } = this.uplink;
+    const isLost = this.#meetsOverflow() || loss > 0 && this.tab.random() > (1 - loss) ** Math.ceil(size / SEGMENT_SIZE);
+    const repairTime = isLost ? 2 * delay + queueDelay : 0;
+    this.#queue.push({ size: size + HEADER_SIZE, action, earliest: time.now + queueDelay, repairTime });
     this.queuedSize += size + HEADER_SIZE;
     this.uplink.busy.add(this);
   }
@@ -77,14 +101,22 @@ export class Connection {
   transmit(size) {
     let left = size;
     while (this.#queue.length > 0 && this.#queue[0].size <= left + 0.01) {
-      const { size, action } = this.#queue.shift();
+      const { size, action, earliest, repairTime } = this.#queue.shift();
       left -= size;
-      if (action) this.#arrive("down", time.now + this.uplink.queueDelay, this.tab, action);
+      if (action) this.#arrive("down", Math.max(time.now, earliest) + repairTime, this.tab, action);
     }
     this.queuedSize -= size;
     if (this.#queue.length > 0) this.#queue[0].size -= left;
     else this.discard();
     return size;
+  }
+
+  /** A download overflows the queue once in each period, and every second connection then loses a segment. */
+  #meetsOverflow() {
+    const former = this.#period;
+    this.#period = Math.floor(time.now / CUBIC_PERIOD);
+    const { downloadCount, queueDelay } = this.uplink;
+    return downloadCount > 0 && queueDelay > 0 && this.#period > former && (this.#period + this.tab.number) % 2 === 0;
   }
 
   #arrive(direction, departure, tab, action) {
