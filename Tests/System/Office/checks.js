@@ -84,8 +84,9 @@ export function allowance(office, fault, size) {
   // A new link takes four messages from the gateway, and each waits in the queue that a download keeps full.
   const transfer = size / (capacity(office) - plan.rate) + 4 * plan.downloads * plan.queue;
   // A site that has been full may be changing its rendition, which a successor does at a keyframe.
-  // A page that was hidden has forgotten the jitter, and learns it again at the next large keyframe.
-  const quick = office.gateway.uplinkState === "open" ? { root: 3, hide: 1 + (plan.burst ? plan.gop : 0) } : {};
+  const quick = office.gateway.uplinkState === "open" ? { root: 3, hide: 1 } : {};
+  // A page that was hidden has forgotten the jitter, and stalls once at a large keyframe or a retransmission.
+  if (plan.burst || plan.loss || plan.downloads) delete quick.hide;
   const usual = (fault === "outage" ? 15 : 10) + plan.gop;
   if (partition(office).alone.length === 0) {
     const limit = (quick[fault] ?? usual) + transfer;

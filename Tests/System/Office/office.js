@@ -27,9 +27,15 @@ class Tab {
 
   constructor(office, traits) {
     Object.assign(this, { office, number: ++office.tabCount }, traits);
-    this.random = randomOf(office.plan.seed * 1000 + this.number + 3e9);
+    this.lossRandom = randomOf(office.plan.seed * 1000 + this.number + 3e9);
+    this.reseed();
     /** The bytes a second of its own line, and the most that it takes from the gateway now. */
     this.lineRate = this.rate = drawLine(office.plan, this);
+  }
+
+  /** Its page gets the same random numbers in each phase, with and without the budget. */
+  reseed() {
+    this.random = randomOf(this.office.phaseSeed + this.number);
   }
 
   get canPeer() {
@@ -79,7 +85,8 @@ export class Office {
   /** Unless it `hasBudget`, the gateway sends a copy to every page that asks. */
   constructor(node, plan, hasBudget) {
     time.reset();
-    Math.random = randomOf(-plan.seed);
+    const random = randomOf(-plan.seed);
+    Math.random = () => (time.tab?.random ?? random)();
     this.plan = plan;
     this.uplink = new Uplink(plan.uplink);
     this.uplink.downloadCount = plan.downloads;
@@ -89,7 +96,9 @@ export class Office {
   /** Each phase has its own random numbers, so that it has the same fault with and without the budget. */
   begin(phase) {
     this.phase = phase;
-    this.random = randomOf(this.plan.seed * 1000 + ++this.#phaseCount + 2e9);
+    this.phaseSeed = (this.plan.seed * 10 + ++this.#phaseCount) * 1000 + 2e9;
+    this.random = randomOf(this.phaseSeed);
+    for (const tab of this.tabs) tab.reseed();
   }
 
   /** The running tabs that take the stream from the gateway and have no parent; those with the most children first. */

@@ -30,7 +30,7 @@ export const time = {
   index: 0,
 
   reset() {
-    Object.assign(this, { now: 0, slots: [], millisecond: 0 });
+    Object.assign(this, { now: 0, tab: undefined, slots: [], millisecond: 0 });
   },
 
   /** Returns the event; one without its `action` is cancelled. */

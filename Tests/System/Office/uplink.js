@@ -6,7 +6,7 @@ export const TICK = 0.02;
 const HEADER_SIZE = 80;
 const SEGMENT_SIZE = 1448;
 const FIRST_RETRANSMISSION = 0.2;
-/** Each second, a queue grows by at most so many seconds. It shrinks by the link's idle time, or by so much on a full link. */
+/** Each second, a queue grows by at most so many seconds. It shrinks by the link's idle time, or when CUBIC backs off. */
 const QUEUE_GROWTH = 0.5, QUEUE_DECAY = 0.1;
 /** CUBIC keeps this share of its window after a loss, and a download fills the queue again in so many seconds. */
 const CUBIC_BETA = 0.7, CUBIC_PERIOD = 8;
@@ -45,7 +45,7 @@ export class Uplink {
     let left = whole;
     senders.forEach((each, index) => left -= each.transmit(Math.min(left / (senders.length - index), each.wanted)));
     const target = left < 1 ? this.#standingQueue(ready) : 0;
-    const least = this.queueDelay - Math.max(left / whole, QUEUE_DECAY) * TICK;
+    const least = this.queueDelay - (this.downloadCount > 0 ? QUEUE_DECAY : left / whole) * TICK;
     this.queueDelay = Math.min(Math.max(target, least), this.queueDelay + QUEUE_GROWTH * TICK);
   }
 
@@ -75,7 +75,7 @@ export class Connection {
   /** Sends `size` bytes to the tab, which then takes `action`. */
   down(size, action) {
     const { queueDelay, loss, delay } = this.uplink;
-    const isLost = this.#meetsOverflow() || loss > 0 && this.tab.random() > (1 - loss) ** Math.ceil(size / SEGMENT_SIZE);
+    const isLost = this.#meetsOverflow() || loss > 0 && this.tab.lossRandom() > (1 - loss) ** Math.ceil(size / SEGMENT_SIZE);
     const repairTime = isLost ? 2 * delay + queueDelay : 0;
     this.#queue.push({ size: size + HEADER_SIZE, action, earliest: time.now + queueDelay, repairTime });
     this.queuedSize += size + HEADER_SIZE;
