@@ -135,7 +135,8 @@ package final class SiteNode {
     package func grant(of id: PageID) -> FeedGrant? {
         guard roster.pages[id]?.share.followsBudget == true else { return .unlimited }
         let request = roster.pages[id]?.request
-        return request == .parked ? nil : budget.grant(of: id, isContinuing: request == .continuation)
+        if request == .parked { return nil }
+        return budget.grant(of: id, isContinuing: request == .continuation, at: updatedAt)
     }
 
     /// Where page `id` gets the stream, with its parent and its depth.
@@ -232,8 +233,8 @@ package final class SiteNode {
             isAtFault =
                 uplink.isOpen && now - uplink.changedAt > Self.supplyTime * 2
                 && starvationStart(of: parent, at: now) == nil
-        } else if budget.table.isOnTime(parent, at: now) {
-            isAtFault = now - (meter.onTimeSince ?? now) > Self.supplyTime
+        } else if let since = budget.table.healthySince(parent, at: now) {
+            isAtFault = now - since > Self.supplyTime && !meter.hasQueue
         } else {
             // After an outage, TCP may retransmit to the child well before it does to the parent.
             isAtFault =

@@ -1,54 +1,85 @@
 internal import FreshetCore
 
-/// Tells a congested uplink from a slow viewer, by which of a site's feeds fall behind.
+/// Finds out from a site's feeds when its uplink may be congested, and when a root may be slow itself.
 struct CongestionDetector {
+    typealias PageID = BrowserDirector.PageID
+
     /// What the feeds show.
-    struct Verdict {
-        var isCongested = false
-        /// A page that may be slow itself, and holds up others.
-        var slowRoot: BrowserDirector.PageID?
+    enum Verdict: Equatable {
+        /// Most viewers depend on the feeds of these pages, which fall behind.
+        case congested(Set<PageID>)
+        /// This page may be slow itself, and holds up others.
+        case slowRoot(PageID)
     }
 
-    /// A site's only feed is congested when it is still late after this time, in which another root has been tried.
-    private static let confirmationTime = Nanoseconds.seconds(3)
-    private static let replacementDelay = Nanoseconds.milliseconds(500)
-    /// A root is replaced once in this time, unless one has been on time in between.
+    /// A root is replaced once in this time, unless one has been healthy for `recoveryTime` in between.
     private static let replacementInterval = Nanoseconds.seconds(30)
+    private static let recoveryTime = Nanoseconds.seconds(3)
+    /// A site's only feed has so long to recover from the backlog of the feeds before it.
+    private static let loneViewerTime = Nanoseconds.seconds(20)
+    private static let firstExemptionTime = Nanoseconds.seconds(20)
+    private static let longestExemptionTime = Nanoseconds.seconds(300)
 
-    /// Since when roots have been falling behind, and when one last was.
-    private var lateness: (start: Instant, last: Instant)?
     private var replacementDeadline = Instant.zero
+    /// The pages that are slow for reasons of their own, and until when they are not judged.
+    private var exemptions: [PageID: Instant] = [:]
+    private var exemptionTime = CongestionDetector.firstExemptionTime
 
-    mutating func judge(_ table: FeedTable, at now: Instant) -> Verdict {
-        let measured = table.feeds.values.filter { table.meter(of: $0.demand.page).hasRecentSample(at: now) }
-        let behind = measured.filter { table.meter(of: $0.demand.page).isFallingBehind(at: now) }
-        let queued = measured.filter { table.meter(of: $0.demand.page).hasStandingQueue(at: now) }
-        // A feed that has never been on time may be that of a slow viewer.
-        if !behind.isEmpty, queued.count >= 2,
-            2 * queued.count(where: \.hasBeenOnTime) >= measured.count(where: \.hasBeenOnTime)
-        {
-            lateness = nil
-            replacementDeadline = max(replacementDeadline, now + Self.confirmationTime * 2)
-            return Verdict(isCongested: true)
+    func isExempt(_ page: PageID) -> Bool { exemptions[page] != nil }
+
+    /// An experiment has shown that `pages` do not slow each other.
+    mutating func exempt(_ pages: [PageID], at now: Instant) {
+        for page in pages { exemptions[page] = now + exemptionTime }
+        exemptionTime = min(exemptionTime * 2, Self.longestExemptionTime)
+    }
+
+    /// An experiment has shown a shared bottleneck.
+    mutating func noteProof() { exemptionTime = Self.firstExemptionTime }
+
+    /// On an uplink that `isMeasured`, new feeds are known to fit.
+    mutating func judge(_ table: FeedTable, isMeasured: Bool, at now: Instant) -> Verdict? {
+        exemptions = exemptions.filter { now < $1 }
+        let feeds = table.feeds.values.filter { $0.startedAt != nil && !$0.demand.reason.isBrief }
+        let hasAdditions = feeds.contains { $0.demand.viewerCount == 1 && $0.isOnTrial(at: now) }
+        let behind = feeds.filter { feed in
+            // A tree does not become late first for the sake of a page that has hardly begun.
+            feed.isBehind && !feed.demand.isSteppingDown
+                || hasAdditions && !isMeasured && feed.demand.viewerCount > 1
+                    && table.meter(of: feed.demand.page).isSlowing(feed.demand.presentRate, at: now)
         }
-        let onTime = measured.filter { $0.hasBeenOnTime && table.isOnTime($0.demand.page, at: now) }.map(
-            \.demand.viewerCount)
-        if onTime.contains(where: { $0 > 1 }) {
-            replacementDeadline = min(replacementDeadline, now + Self.confirmationTime)
+        if !hasAdditions, let root = slowRoot(among: feeds, table, at: now) { return .slowRoot(root) }
+        // TCP shares a bottleneck about equally, so it slows nearly all feeds.
+        guard !behind.isEmpty, 4 * viewerCount(of: behind) >= 3 * viewerCount(of: feeds) else { return nil }
+        if viewerCount(of: behind) > 1 { return .congested(Set(behind.map(\.demand.page))) }
+        // One slow viewer says nothing about the uplink, but should not hold its only copy.
+        if feeds.count == 1, viewerCount(of: feeds) == 1, now - behind[0].grantedAt > Self.loneViewerTime {
+            exemptions[behind[0].demand.page] = now + Self.firstExemptionTime
         }
-        guard
-            let root = behind.map(\.demand).max(by: { ($0.viewerCount, $0.page) < ($1.viewerCount, $1.page) }
-            ),
-            root.viewerCount > 1
-        else { return Verdict() }
-        let start = lateness.flatMap { now - $0.last < Self.confirmationTime ? $0.start : nil } ?? now
-        lateness = (start, now)
-        if now >= replacementDeadline, now - start >= Self.replacementDelay {
-            replacementDeadline = now + Self.replacementInterval
-            return Verdict(slowRoot: root.page)
+        return nil
+    }
+
+    /// The root that is to be replaced now: one that is behind, and far later than most other `feeds`.
+    private mutating func slowRoot(among feeds: [FeedTable.Feed], _ table: FeedTable, at now: Instant)
+        -> PageID?
+    {
+        let roots = feeds.filter { $0.demand.viewerCount > 1 }
+        if roots.contains(where: {
+            now - (table.healthySince($0.demand.page, at: now) ?? now) > Self.recoveryTime
+        }) {
+            replacementDeadline = .zero
         }
-        // A feed of a lower rendition can stay on time on a full link, so the greater number of viewers decides.
-        guard root.viewerCount > onTime.reduce(0, +) else { return Verdict() }
-        return Verdict(isCongested: now - start >= Self.confirmationTime * (onTime.isEmpty ? 1 : 2))
+        let behind = roots.filter(\.isBehind).map { ($0.demand.viewerCount, $0.demand.page) }
+        guard now >= replacementDeadline, let root = behind.max(by: <)?.1 else { return nil }
+        let delay = table.meter(of: root).delay
+        let lateCount = feeds.count {
+            $0.demand.page != root && table.meter(of: $0.demand.page).delay * 2 > delay
+        }
+        guard 2 * lateCount < feeds.count else { return nil }
+        replacementDeadline = now + Self.replacementInterval
+        return root
+    }
+
+    private func viewerCount(of feeds: [FeedTable.Feed]) -> Int {
+        feeds.reduce(0) { $0 + (isExempt($1.demand.page) ? 0 : $1.demand.viewerCount) }
     }
 }

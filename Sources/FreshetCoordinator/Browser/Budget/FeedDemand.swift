@@ -29,7 +29,13 @@ struct FeedDemand {
     /// True when it is a reason to step down and to probe.
     var isLasting: Bool { reason == .noParent && measuredRate != nil }
 
-    func rate(atStep step: Int) -> Int { rates[min(step, rates.count - 1)] }
+    /// The bytes a second that it needs now.
+    var presentRate: Int { max(1, measuredRate ?? rates[0]) }
+
+    /// True for a page without peers that has asked for a lower rendition, which begins at the next keyframe.
+    var isSteppingDown: Bool { viewerCount == 1 && rate(atStep: 0) * 10 < presentRate * 9 }
+
+    func rate(atStep step: Int) -> Int { max(1, rates[min(step, rates.count - 1)]) }
 }
 
 /// What the gateway may send a page.

@@ -1,11 +1,13 @@
 internal import FreshetCore
 
 /// The delay and the rate of what the gateway sends one page, from that page's acknowledgements. They include the queues
-/// of a proxy, which the socket does not show.
+/// of a proxy, which the socket does not show. Rates are in bytes a second.
 struct FeedMeter {
     private struct Sent {
         /// The bytes of the connection up to the end of this message.
         let total: Int
+        /// The duration of all media up to this message, without what the feed has skipped.
+        let mediaTime: Nanoseconds
         /// When the gateway had the message, and when it sent it.
         let dueAt: Instant
         let sentAt: Instant
@@ -13,49 +15,55 @@ struct FeedMeter {
 
     private struct Sample {
         let time: Instant
+        /// How late the feed is, apart from its round trip.
         let delay: Nanoseconds
-        let total: Int
+        /// The newest message that has arrived.
+        let message: Sent
     }
 
+    /// A feed is slow if it delivers less than this share of the stream. A player makes up for a smaller shortfall.
+    private static let slowPercent = 90
+    /// The share by which the budget corrects a limit that it has set slightly too high.
+    private static let strictPercent = 98
     /// A longer delay means a queue.
-    private static let queueDelay = Nanoseconds.milliseconds(150)
-    private static let lateDelay = Nanoseconds.milliseconds(300)
+    private static let queueDelay = Nanoseconds.milliseconds(200)
+    /// The queue that a download builds, and the repair of a loss behind it, seldom cause a longer delay.
+    private static let lateDelay = Nanoseconds.milliseconds(1500)
     /// Rates and trends are taken over at least this time.
-    private static let span = Nanoseconds.milliseconds(700)
+    private static let span = Nanoseconds.seconds(1)
     /// Older acknowledgements say nothing about the present.
     private static let lifetime = Nanoseconds.seconds(2)
+    /// Unless more arrives, a page acknowledges a message 0.38 s late if it came within 0.19 s of its last acknowledgement.
+    private static let timerGaps = Nanoseconds.milliseconds(370)...Nanoseconds.milliseconds(600)
     /// A shaper passes about so many bytes at any rate.
     private static let shaperByteCount = 32 << 10
     private static let entryLimit = 1024
-    /// A message of this multiple of the usual size is a large keyframe.
-    private static let burstFactor = 4
 
     private(set) var receivedByteCount = 0
-    /// Since when the delay has been short; `nil` while it is not.
-    private(set) var onTimeSince: Instant?
+    /// The least time from sending a message to its acknowledgement.
+    private(set) var roundTrip = Nanoseconds.milliseconds(700)
     private var unacknowledged: [Sent] = []
-    /// Those of the last `span`, and one more.
+    private var lastSent: Sent?
+    /// Those of the last three spans, and two more.
     private var samples: [Sample] = []
-    private var leastRoundTrip: Nanoseconds?
-    /// A moving average of the messages' sizes.
-    private var usualByteCount: Int?
-    /// The last large keyframe, until its queue has drained.
-    private var burst: Sent?
-
-    var roundTrip: Nanoseconds { leastRoundTrip ?? .zero }
 
     /// A message of `byteCount` bytes, which the gateway has had since `dueAt`, brings the connection to `total`.
     mutating func noteSent(_ byteCount: Int, total: Int, dueAt: Instant, at now: Instant) {
         if unacknowledged.isEmpty { receivedByteCount = total - byteCount }
         if unacknowledged.count == Self.entryLimit { unacknowledged.removeLast() }
-        let sent = Sent(total: total, dueAt: dueAt, sentAt: now)
+        var mediaTime = Nanoseconds.zero
+        if let last = lastSent {
+            let step = max(dueAt - last.dueAt, .zero)
+            // A feed that is far behind skips to a newer keyframe.
+            let hasSkipped = now - last.dueAt > Self.lateDelay && step > Self.span / 2
+            mediaTime = last.mediaTime + (hasSkipped ? .zero : step)
+        }
+        let sent = Sent(total: total, mediaTime: mediaTime, dueAt: dueAt, sentAt: now)
         unacknowledged.append(sent)
-        let usual = usualByteCount ?? byteCount
-        if byteCount > max(usual * Self.burstFactor, Self.shaperByteCount) { burst = sent }
-        usualByteCount = usual + (byteCount - usual) / 16
+        lastSent = sent
     }
 
-    /// The page has `total` bytes. Returns a rate in bytes a second that its path must have had for that.
+    /// The page has `total` bytes. Returns a rate that its path must have had for that.
     mutating func noteReceived(_ total: Int, at now: Instant) -> Int {
         let arrived = unacknowledged.prefix { $0.total <= total }
         guard let last = arrived.last else { return 0 }
@@ -66,17 +74,13 @@ struct FeedMeter {
             receivedByteCount = sent.total
         }
         unacknowledged.removeFirst(arrived.count)
-        leastRoundTrip = min(leastRoundTrip ?? .milliseconds(700), now - last.sentAt)
+        roundTrip = min(roundTrip, now - last.sentAt)
         let delay = unacknowledged.first.map { now - $0.dueAt - roundTrip } ?? last.sentAt - last.dueAt
-        // A trend does not span an outage.
-        if !hasRecentSample(at: now) {
-            samples = []
-            onTimeSince = nil
+        if samples.last?.time == now || samples.count == Self.entryLimit || isLastSampleDelayed {
+            samples.removeLast()
         }
-        samples.append(Sample(time: now, delay: delay, total: last.total))
-        while samples.count > 2, now - samples[1].time >= Self.span { samples.removeFirst() }
-        if let burst, last.total >= burst.total, delay < Self.queueDelay / 2 { self.burst = nil }
-        onTimeSince = delay < Self.lateDelay ? onTimeSince ?? now : nil
+        samples.append(Sample(time: now, delay: delay, message: last))
+        while samples.count > 3, now - samples[2].time >= Self.span * 3 { samples.removeFirst() }
         return rate
     }
 
@@ -92,37 +96,92 @@ struct FeedMeter {
         unacknowledged.first.map { now - max($0.sentAt, samples.last?.time ?? $0.sentAt) } ?? .zero
     }
 
-    /// What arrives, in bytes a second.
-    func rate(at now: Instant) -> Int {
-        guard hasRecentSample(at: now), let first = samples.first, let last = samples.last else { return 0 }
-        return Self.rate(last.total - first.total, in: max(last.time - first.time, Self.span))
+    /// For how long the oldest message without an acknowledgement has been on its way.
+    func transitTime(at now: Instant) -> Nanoseconds { unacknowledged.first.map { now - $0.sentAt } ?? .zero }
+
+    /// The least time that a message has recently taken to be acknowledged.
+    var recentRoundTrip: Nanoseconds { samples.map { $0.time - $0.message.sentAt }.min() ?? roundTrip }
+
+    /// How late the feed was at the last acknowledgement, apart from its round trip.
+    var delay: Nanoseconds { samples.last?.delay ?? .zero }
+    var hasQueue: Bool { delay > Self.queueDelay }
+
+    /// What has arrived in the `duration` before the last acknowledgement; `nil` unless all of that was after `start`.
+    func rate(over duration: Nanoseconds, after start: Instant = .zero) -> Int? {
+        guard let last = samples.last, let first = sample(duration, before: last), first.time >= start else {
+            return nil
+        }
+        return Self.rate(from: first, to: last)
     }
 
-    /// True when chunks have been waiting throughout the last samples.
-    func hasStandingQueue(at now: Instant) -> Bool {
-        guard hasRecentSample(at: now), let first = samples.first, let last = samples.last else {
+    /// The rate before the last acknowledgement. A late one can make that of one span too high.
+    var latestRate: Int { [Self.span, Self.span * 2].compactMap { rate(over: $0) }.min() ?? 0 }
+
+    /// The bytes that had arrived at `time`, if they came evenly between acknowledgements.
+    func receivedByteCount(at time: Instant) -> Int {
+        guard let index = samples.firstIndex(where: { $0.time > time }), index > 0 else {
+            return (samples.last { $0.time <= time } ?? samples.first)?.message.total ?? 0
+        }
+        let before = samples[index - 1]
+        let milliseconds = Int((time - before.time).count / 1_000_000)
+        return before.message.total + Self.rate(from: before, to: samples[index]) * milliseconds / 1000
+    }
+
+    /// True when a stream of `rate` has just arrived at its own speed or faster, whatever its delay.
+    func keepsUp(with rate: Int, at now: Instant) -> Bool {
+        guard hasRecentSample(at: now), let last = samples.last else { return false }
+        guard let first = sample(Self.span, before: last) else { return false }
+        return Self.rate(from: first, to: last) * 100 >= rate * Self.slowPercent
+            || Self.mediaPercent(from: first, to: last) >= Self.slowPercent
+    }
+
+    /// True while the feed's delay shrinks.
+    func isCatchingUp(at now: Instant) -> Bool {
+        guard hasQueue, hasRecentSample(at: now), let first = samples.first, let last = samples.last else {
             return false
         }
-        return last.time - first.time >= Self.span && samples.allSatisfy { $0.delay > Self.queueDelay }
+        return Self.mediaPercent(from: first, to: last) > 105
     }
 
-    /// True when the page is late and does not catch up. After an outage, a keyframe or a start, it does.
-    func isFallingBehind(at now: Instant) -> Bool {
-        guard hasStandingQueue(at: now), let first = samples.first, let last = samples.last else {
-            return false
-        }
-        return last.delay > max(Self.lateDelay, first.delay - .milliseconds(20))
+    /// An earlier and less certain sign than ``isFallingBehind(_:isStrict:at:)``.
+    func isSlowing(_ rate: Int, at now: Instant) -> Bool {
+        hasQueue && hasRecentSample(at: now) && !isLastSampleDelayed && self.rate(over: Self.span) != nil
+            && !keepsUp(with: rate, at: now)
     }
 
-    /// True while a large keyframe explains a queue.
-    func isInBurst(at now: Instant) -> Bool { burst.map { now - $0.sentAt < Self.lifetime } ?? false }
+    /// True when a stream of `rate` is late, and has been slow for two spans in a row. A dip or an outage is over sooner.
+    ///
+    /// Bytes and media time must both be short. A large keyframe takes long, and a still picture has few bytes.
+    func isFallingBehind(_ rate: Int, isStrict: Bool = false, at now: Instant) -> Bool {
+        guard hasRecentSample(at: now), let last = samples.last, last.delay > Self.lateDelay,
+            let middle = sample(Self.span, before: last),
+            let first = sample(Self.span * 3 / 2, before: middle)
+        else { return false }
+        let percent = isStrict ? Self.strictPercent : Self.slowPercent
+        return first.delay > Self.queueDelay && Self.mediaPercent(from: first, to: last) < percent
+            && max(Self.rate(from: first, to: middle), Self.rate(from: middle, to: last)) * 100 < rate
+                * percent
+    }
 
-    /// An earlier and less certain sign than ``isFallingBehind(at:)``.
-    func hasGrowingQueue(at now: Instant) -> Bool {
-        let delays = samples.suffix(2).map(\.delay)
-        return silence(at: now) > Self.span + roundTrip
-            || delays.count == 2 && delays[0] > Self.queueDelay / 2
-                && delays[1] > max(delays[0], Self.queueDelay)
+    /// True when the page's timer may have sent the last acknowledgement. What follows would then seem too fast.
+    private var isLastSampleDelayed: Bool {
+        samples.count >= 2
+            && Self.timerGaps.contains(samples[samples.count - 1].time - samples[samples.count - 2].time)
+    }
+
+    private func sample(_ duration: Nanoseconds, before later: Sample) -> Sample? {
+        samples.last { later.time - $0.time >= duration }
+    }
+
+    /// The media time that has arrived, in percent of the time that has passed.
+    private static func mediaPercent(from first: Sample, to last: Sample) -> Int {
+        Int(
+            (last.message.mediaTime - first.message.mediaTime).count * 100
+                / max(1, (last.time - first.time).count))
+    }
+
+    private static func rate(from first: Sample, to last: Sample) -> Int {
+        rate(last.message.total - first.message.total, in: last.time - first.time)
     }
 
     private static func rate(_ byteCount: Int, in span: Nanoseconds) -> Int {

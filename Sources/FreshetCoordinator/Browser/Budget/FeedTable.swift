@@ -1,26 +1,33 @@
 internal import FreshetCore
 
-/// The copies that the gateway sends into one site, and how they arrive. It decides nothing.
+/// The copies that the gateway sends into one site, and how they arrive. It decides nothing. Rates are in bytes a second.
 struct FeedTable {
     typealias PageID = BrowserDirector.PageID
 
     /// One granted copy.
     struct Feed {
         var demand: FeedDemand
-        let grantedAt: Instant
+        /// Among equals, the earlier feed stays.
+        var grantedAt: Instant
         /// How old its first chunk may be.
         var ageLimit: Nanoseconds?
         fileprivate(set) var startedAt: Instant?
-        fileprivate(set) var hasBeenOnTime = false
+        /// Since when it has been healthy, as of its last acknowledgement.
+        fileprivate(set) var healthySince: Instant?
+        /// It has fallen behind, and has not been healthy since.
+        fileprivate(set) var isBehind = false
 
-        /// False while it is on trial. A slow viewer's trial ends too, so that it holds up nobody.
-        func isEstablished(at now: Instant) -> Bool {
-            hasBeenOnTime || startedAt.map { now - $0 > FeedTable.longestTrial } ?? false
-        }
+        /// True from its grant until a few seconds after its first chunk.
+        func isOnTrial(at now: Instant) -> Bool { startedAt.map { now - $0 < FeedTable.trialTime } ?? true }
     }
 
-    private static let shortestTrial = Nanoseconds.milliseconds(700)
-    private static let longestTrial = Nanoseconds.seconds(4)
+    private static let trialTime = Nanoseconds.seconds(4)
+    /// A new feed is healthy while its messages are acknowledged within this time.
+    private static let promptTime = Nanoseconds.milliseconds(500)
+    /// It is behind if a message takes so long.
+    private static let lateTime = Nanoseconds.seconds(2)
+    /// Pages acknowledge what they have within about this time.
+    private static let acknowledgementTime = Nanoseconds.milliseconds(300)
 
     var feeds: [PageID: Feed] = [:]
     private var meters: [PageID: FeedMeter] = [:]
@@ -35,12 +42,24 @@ struct FeedTable {
         meters[page, default: FeedMeter()].noteSent(byteCount, total: total, dueAt: dueAt, at: now)
     }
 
-    /// See ``FeedMeter/noteReceived(_:at:)``.
-    mutating func noteReceived(_ total: Int, by page: PageID, at now: Instant) -> Int {
+    /// See ``FeedMeter/noteReceived(_:at:)``. On an uplink that `isFull`, a smaller shortfall puts a feed behind.
+    mutating func noteReceived(_ total: Int, by page: PageID, isFull: Bool, at now: Instant) -> Int {
+        let since = healthySince(page, at: now) ?? now
+        // What a former feed has left on the way says nothing about this one.
+        let transitTime = min(meter(of: page).transitTime(at: now), now - (feeds[page]?.startedAt ?? now))
         let rate = meters[page]?.noteReceived(total, at: now) ?? 0
-        if let start = feeds[page]?.startedAt, now - start >= Self.shortestTrial, isOnTime(page, at: now) {
-            feeds[page]?.hasBeenOnTime = true
-        }
+        guard let feed = feeds[page], feed.startedAt != nil else { return rate }
+        let meter = meter(of: page)
+        let isPrompt = transitTime < Self.promptTime && (feed.isOnTrial(at: now) || !meter.hasQueue)
+        let isHealthy = isPrompt || meter.keepsUp(with: feed.demand.presentRate, at: now)
+        feeds[page]?.healthySince = isHealthy ? since : nil
+        // A page that has hardly begun loses little, so it need not become late first.
+        let isNew = feed.isOnTrial(at: now - transitTime) && feed.demand.viewerCount == 1
+        let falls =
+            isNew
+            ? meter.isSlowing(feed.demand.presentRate, at: now) || transitTime > Self.lateTime && !isHealthy
+            : meter.isFallingBehind(feed.demand.presentRate, isStrict: isFull, at: now)
+        feeds[page]?.isBehind = falls || feed.isBehind && !isHealthy
         return rate
     }
 
@@ -49,12 +68,46 @@ struct FeedTable {
         meters[page] = nil
     }
 
-    func isOnTime(_ page: PageID, at now: Instant) -> Bool {
-        meters[page].map { $0.onTimeSince != nil && $0.hasRecentSample(at: now) } ?? false
+    /// Since when the feed of `page` has delivered the whole stream; `nil` while it does not.
+    func healthySince(_ page: PageID, at now: Instant) -> Instant? {
+        meters[page]?.hasRecentSample(at: now) == true ? feeds[page]?.healthySince : nil
     }
 
-    /// What arrives at all pages, in bytes a second.
-    func deliveryRate(at now: Instant) -> Int { meters.values.reduce(0) { $0 + $1.rate(at: now) } }
+    func isHealthy(_ page: PageID, at now: Instant) -> Bool { healthySince(page, at: now) != nil }
+
+    func isTreeCatchingUp(at now: Instant) -> Bool {
+        feeds.contains { $1.demand.viewerCount > 1 && meter(of: $0).isCatchingUp(at: now) }
+    }
+
+    /// True when the link of the page of `demand` may be slow only because its signalling waits behind a former feed.
+    func awaitsBacklog(_ demand: FeedDemand, at now: Instant) -> Bool {
+        demand.reason != .noParent && meter(of: demand.page).transitTime(at: now) > Self.promptTime
+    }
+
+    /// The sum of each page's latest rate. It is right while all have a backlog, however large their chunks are.
+    func backloggedRate(at now: Instant) -> Int {
+        meters.reduce(0) { sum, entry in
+            let isBusy = feeds[entry.key] != nil || entry.value.silence(at: now) > .zero
+            return sum + (isBusy ? entry.value.latestRate : 0)
+        }
+    }
+
+    /// A rate at which all pages together have just received for a second. The uplink carries at least that.
+    ///
+    /// A late acknowledgement moves bytes into one half of that second, so the lower half counts.
+    func deliveryRate(at now: Instant) -> Int {
+        let end = now - Self.acknowledgementTime
+        let recent = meters.values.filter { $0.hasRecentSample(at: now) }
+        let totals = [end - .seconds(1), end - .milliseconds(500), end].map { time in
+            recent.reduce(0) { $0 + $1.receivedByteCount(at: time) }
+        }
+        return 2 * min(totals[1] - totals[0], totals[2] - totals[1])
+    }
+
+    /// The viewers of the feeds whose page `counts`.
+    func viewerCount(where counts: (PageID) -> Bool = { _ in true }) -> Int {
+        feeds.reduce(0) { $0 + (counts($1.key) ? $1.value.demand.viewerCount : 0) }
+    }
 
     /// The bytes a second of the feeds that `counts`.
     func load(atStep step: Int, where counts: (Feed) -> Bool = { _ in true }) -> Int {

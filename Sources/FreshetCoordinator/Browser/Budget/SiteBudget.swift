@@ -2,8 +2,8 @@ internal import FreshetCore
 
 /// Grants the copies that enter one site, for all channels together. Rates are in bytes a second.
 ///
-/// Until a limit is stated or met, the copies may double whenever the former ones are on time. Copies that serve more
-/// pages come first, and then those that were granted earlier.
+/// Every page gets its copy until a limit is stated, or an experiment has shown that fewer copies help. Copies that serve
+/// more pages come first, then those that are healthy, and then those that were granted earlier.
 struct SiteBudget {
     typealias PageID = BrowserDirector.PageID
 
@@ -14,14 +14,14 @@ struct SiteBudget {
         var hasNewGrants = false
     }
 
-    /// After congestion, queues have so long to drain before anything is judged or added.
-    private static let drainTime = Nanoseconds.seconds(2)
+    /// After congestion, feeds have so long to settle before they are judged again.
+    private static let settlingTime = Nanoseconds.seconds(2)
     /// The uplink counts as full for so long after congestion.
     private static let fullTime = Nanoseconds.seconds(10)
-    /// Until a feed has been on time, at most so much of its stream may wait in queues.
+    /// While a feed is on trial, at most so much of its stream may wait in queues.
     private static let trialWindow = Nanoseconds.milliseconds(600)
-    /// So much of the load stays after congestion during a large keyframe.
-    private static let keptPercentInBurst = 80
+    /// The same for any feed on an uplink that has been congested. A feed cannot skip what a proxy holds.
+    private static let limitedWindow = Nanoseconds.seconds(2)
 
     /// What the operator allows.
     var limit: Int?
@@ -29,78 +29,97 @@ struct SiteBudget {
     private(set) var step = SiteStep()
     private(set) var state = UplinkState.open
     private var estimate = UplinkEstimate()
+    private var detector = CongestionDetector()
+    private var probes = ProbeSchedule()
+    private var briefFeeds = BriefFeedGate()
+    /// The experiment that is under way, and the estimate to restore if it fails.
+    private var pending: (experiment: WithdrawalExperiment, estimate: UplinkEstimate)?
     /// The page whose feed comes before all others.
     private var firstPage: PageID?
-    private var detector = CongestionDetector()
-    private var drainDeadline = Instant.zero
+    /// What all pages need at the present step.
+    private var need = 0
+    private var settlingDeadline = Instant.zero
     private var fullDeadline = Instant.zero
 
-    private var budget: Int? { [limit, estimate.ceiling].compactMap { $0 }.min() }
-    /// What can be sent without a trial.
-    private var safeRate: Int { budget ?? estimate.burstRate / 2 }
+    /// What feeds may use by measurement; `nil` while the uplink has not been congested.
+    private var ceiling: Int? { estimate.ceiling(for: need) }
+    private var budget: Int? { [limit, ceiling].compactMap { $0 }.min() }
 
     mutating func noteReceived(_ total: Int, by page: PageID, at now: Instant) {
-        estimate.noteBurst(rate: table.noteReceived(total, by: page, at: now))
+        estimate.noteBurst(rate: table.noteReceived(total, by: page, isFull: state == .full, at: now))
     }
 
     /// What `page` may be sent; `nil` for nothing. One that `isContinuing` lacks only the newest chunks.
-    func grant(of page: PageID, isContinuing: Bool) -> FeedGrant? {
+    func grant(of page: PageID, isContinuing: Bool, at now: Instant) -> FeedGrant? {
         guard let feed = table.feeds[page] else { return nil }
         var grant = FeedGrant()
         guard feed.startedAt != nil else {
             if !isContinuing || feed.demand.viewerCount == 1 { grant.ageLimit = feed.ageLimit }
             return grant
         }
-        if table.feeds.count > 1, page != firstPage, !feed.hasBeenOnTime {
-            let rate = feed.demand.measuredRate ?? feed.demand.rate(atStep: step.count)
+        let isOnTrial = table.feeds.count > 1 && page != firstPage && feed.isOnTrial(at: now)
+        if isOnTrial || ceiling != nil {
             let meter = table.meter(of: page)
-            let milliseconds = Int((Self.trialWindow + meter.roundTrip).count / 1_000_000)
-            grant.byteLimit = meter.receivedByteCount + rate * milliseconds / 1000
+            let window = (isOnTrial ? Self.trialWindow : Self.limitedWindow) + meter.roundTrip
+            // A stream's rate can jump, as when slides give way to a video.
+            let rate = max(feed.demand.presentRate, isOnTrial ? 0 : (ceiling ?? 0) / table.feeds.count)
+            grant.byteLimit = meter.receivedByteCount + rate * Int(window.count / 1_000_000) / 1000
         }
         return grant
     }
 
     /// Shares the budget among `demands`. Any other page loses its feed.
     mutating func update(_ demands: [FeedDemand], at now: Instant) -> Actions {
-        // While the first feed is behind, the site's other pages cannot take over from a brief one.
-        let isBehind = firstPage.map { table.meter(of: $0).hasStandingQueue(at: now) } ?? false
-        let demands = adopt(demands.filter { !isBehind || !$0.reason.isBrief })
+        let allowsBrief = briefFeeds.isOpen(table, firstPage: firstPage, isLimited: ceiling != nil, at: now)
+        let demands = adopt(demands.filter { allowsBrief || !$0.reason.isBrief }, at: now)
         firstPage = demands.first { !$0.reason.isBrief }?.page
-        let verdict = now < drainDeadline ? CongestionDetector.Verdict() : detector.judge(table, at: now)
-        if verdict.isCongested { noteCongestion(at: now) }
         let lasting = demands.filter(\.isLasting)
-        let isOverLimit = table.load(atStep: step.count, where: \.demand.isLasting) > limit ?? .max
-        step.update(
-            lasting, budget: budget, isOverloaded: verdict.isCongested || isOverLimit,
-            isWaiting: lasting.contains { table.feeds[$0.page] == nil }, at: now)
-        var actions = Actions(slowRoot: verdict.slowRoot)
-        actions.hasNewGrants = allocate(demands, isCongested: verdict.isCongested, at: now)
-        if actions.hasNewGrants { estimate.cancelProbe(at: now) }
+        need = lasting.reduce(0) { $0 + $1.rate(atStep: step.count) }
+        let hasProof = concludeExperiment(at: now)
 
-        let need = lasting.reduce(0) { $0 + $1.rate(atStep: 0) }
-        let isShort = budget != nil && table.load(atStep: step.count, where: \.demand.isLasting) < need
-        if isShort {
-            fullDeadline = max(fullDeadline, now + Self.drainTime)
-            actions.padding = estimate.probe(
-                for: min(need * SiteStep.marginPercent / 100, limit ?? .max), table,
-                load: table.load(atStep: step.count),
-                waiting: lasting.first { table.feeds[$0.page] == nil }?.page, at: now)
-        } else {
-            estimate.noteSufficient(at: now)
+        var actions = Actions()
+        if pending == nil, now >= settlingDeadline {
+            switch detector.judge(table, isMeasured: ceiling != nil, at: now) {
+            case .congested(let behind): beginExperiment(for: behind, among: demands, at: now)
+            case .slowRoot(let page): actions.slowRoot = page
+            case nil: break
+            }
         }
-        state = now < fullDeadline ? .full : estimate.ceiling == nil ? .open : .limited
+        if pending == nil {
+            let isOverLimit = table.load(atStep: step.count, where: \.demand.isLasting) > limit ?? .max
+            let isWaiting = lasting.contains { table.feeds[$0.page] == nil }
+            step.update(
+                lasting, budget: budget, isOverloaded: isOverLimit || hasProof, isWaiting: isWaiting, at: now)
+        }
+        // Feeds stay when the stream's rate rises above the ceiling, but they give way to those of a higher rank.
+        let keptRate = ceiling.map { max($0, table.load(atStep: step.count)) } ?? .max
+        actions.hasNewGrants = admit(demands, at: now)
+        withdraw(demands, beyond: min(keptRate, limit ?? .max)) { [step] in $0.rate(atStep: step.count) }
+
+        let wanted = lasting.reduce(0) { $0 + $1.rate(atStep: 0) }
+        let isShort = budget != nil && table.load(atStep: step.count, where: \.demand.isLasting) < wanted
+        estimate.update(table, holdsBack: isShort, at: now)
+        // The uplink is not called full before the proof.
+        guard pending == nil else { return actions }
+        if isShort { fullDeadline = max(fullDeadline, now + Self.settlingTime) }
+        state = now < fullDeadline ? .full : ceiling == nil ? .open : .limited
+        actions.padding = probe(for: isShort ? wanted : 0, among: lasting, at: now)
         return actions
     }
 
     /// Gives the feeds their present demands, and returns all demands in the order in which they are served.
-    private mutating func adopt(_ demands: [FeedDemand]) -> [FeedDemand] {
+    private mutating func adopt(_ demands: [FeedDemand], at now: Instant) -> [FeedDemand] {
         let former = exchange(&table.feeds, with: [:])
         let ranked = demands.map { demand in
             var feed = former[demand.page]
             feed?.demand = demand
             table.feeds[demand.page] = feed
+            let isProven = table.healthySince(demand.page, at: now).map { now - $0 >= .seconds(1) } ?? false
+            // A page that is slow for reasons of its own comes even after those that wait.
+            let health = isProven ? 0 : detector.isExempt(demand.page) ? 2 : 1
             let rank = (
-                demand.reason.isBrief ? 1 : 0, -demand.viewerCount, feed?.grantedAt.nanoseconds ?? .max,
+                demand.reason.isBrief ? 1 : 0, -demand.viewerCount, health,
+                feed?.grantedAt.nanoseconds ?? .max,
                 demand.page
             )
             return (rank: rank, demand: demand)
@@ -108,62 +127,116 @@ struct SiteBudget {
         return ranked.sorted { $0.rank < $1.rank }.map(\.demand)
     }
 
-    /// The feeds that were added last are taken for the cause. If they are not, the next verdict reaches the others.
-    private mutating func noteCongestion(at now: Instant) {
-        let established = table.load(atStep: step.count) { $0.hasBeenOnTime && !$0.demand.reason.isBrief }
-        let hasAdditions =
-            established < table.load(atStep: step.count) && now >= drainDeadline + Self.drainTime
-        var floor = hasAdditions ? established : 0
-        // Pages acknowledge whole chunks, so little seems to arrive while large keyframes are on their way.
-        if table.feeds.keys.contains(where: { table.meter(of: $0).isInBurst(at: now) }) {
-            floor = max(floor, established * Self.keptPercentInBurst / 100)
+    /// Cuts the load to what arrives. One of the feeds that are `behind` stays in any case, to show whether that helps.
+    private mutating func beginExperiment(
+        for behind: Set<PageID>, among demands: [FeedDemand], at now: Instant
+    ) {
+        let former = estimate
+        let fed = demands.filter { table.feeds[$0.page] != nil }
+        estimate.noteCongestion(capacity: table.backloggedRate(at: now), at: now)
+        // Pages without peers step down by themselves, so their site does that only after the proof.
+        let hasTree = fed.contains { $0.viewerCount > 1 && behind.contains($0.page) }
+        if hasTree {
+            let lasting = demands.filter(\.isLasting)
+            step.update(lasting, budget: budget, isOverloaded: true, isWaiting: false, at: now)
         }
-        estimate.noteCongestion(deliveryRate: table.deliveryRate(at: now), floor: floor, at: now)
-        drainDeadline = now + Self.drainTime
+        // A lower rendition begins only at the next keyframe, so the present rates count.
+        let sparedCount = fed.prefix { !behind.contains($0.page) }.count + 1
+        let sparedLoad = fed.prefix(sparedCount).reduce(0) { $0 + $1.presentRate }
+        withdraw(demands, beyond: max(ceiling ?? 0, sparedLoad), counting: \.presentRate)
+        let withdrawn = fed.filter { table.feeds[$0.page] == nil }
+        // If a tree's only feed is behind, its root has been replaced in vain.
+        if withdrawn.isEmpty, hasTree { return noteCongestion(at: now) }
+        let kept = fed.filter { table.feeds[$0.page] != nil && behind.contains($0.page) }
+        pending = (
+            WithdrawalExperiment(table, kept: kept, withdrawn: withdrawn, at: now), former
+        )
+    }
+
+    /// Ends the experiment if it has a result. Returns whether it has shown a shared bottleneck.
+    private mutating func concludeExperiment(at now: Instant) -> Bool {
+        guard let result = pending?.experiment.advance(table, at: now), let ended = pending.take() else {
+            return false
+        }
+        switch result {
+        case .helped:
+            detector.noteProof()
+            noteCongestion(at: now)
+        case .inconclusive: estimate = ended.estimate
+        case .didNotHelp:
+            estimate = ended.estimate
+            detector.exempt((ended.experiment.kept + ended.experiment.withdrawn).map(\.page), at: now)
+            // The next experiment keeps other feeds.
+            for feed in ended.experiment.kept { table.feeds[feed.page]?.grantedAt = now + .seconds(1) }
+        }
+        return result == .helped
+    }
+
+    private mutating func noteCongestion(at now: Instant) {
+        probes.noteCongestion(at: now)
+        settlingDeadline = now + Self.settlingTime
         fullDeadline = now + Self.fullTime
     }
 
-    /// Withdraws the feeds that do not fit, and grants those that do. Returns whether it has granted any.
-    private mutating func allocate(_ demands: [FeedDemand], isCongested: Bool, at now: Instant) -> Bool {
-        // A feed that is on time stays, also when the stream's rate rises above what was measured.
-        let carried = estimate.ceiling.map { isCongested ? $0 : max($0, table.load(atStep: step.count)) }
-        let keptRate = min(limit ?? .max, carried ?? .max)
-        let established = table.load(atStep: step.count) {
-            $0.isEstablished(at: now) && !$0.demand.reason.isBrief
+    /// Probes for the `wanted` rate if the ceiling is below it, and returns the padding to send.
+    private mutating func probe(for wanted: Int, among lasting: [FeedDemand], at now: Instant)
+        -> [(page: PageID, byteCount: Int)]
+    {
+        let goal = min(wanted * (step.count > 0 ? SiteStep.marginPercent : 100) / 100, limit ?? .max)
+        guard let ceiling, ceiling < goal else {
+            probes.cancel()
+            return []
         }
+        let load = table.load(atStep: step.count)
+        let shortfall = goal * 100 / UplinkEstimate.usablePercent - min(load, goal)
+        let waiting = lasting.map(\.page).filter { table.feeds[$0] == nil }
+        let rates = ProbeSchedule.Rates(load: load, shortfall: shortfall, burst: estimate.burstRate)
+        return probes.advance(table, waiting: waiting, rates: rates, at: now)
+    }
+
+    /// Withdraws the feeds that do not fit in `rate` when each has its `cost`, except the first.
+    private mutating func withdraw(
+        _ demands: [FeedDemand], beyond rate: Int, counting cost: (FeedDemand) -> Int
+    ) {
+        var left = rate
+        for demand in demands where table.feeds[demand.page] != nil {
+            if demand.page == firstPage || cost(demand) <= left {
+                left -= cost(demand)
+            } else {
+                table.feeds[demand.page] = nil
+            }
+        }
+    }
+
+    /// Grants the feeds that fit. Returns whether there were any.
+    private mutating func admit(_ demands: [FeedDemand], at now: Instant) -> Bool {
+        guard demands.count > table.feeds.count else { return false }
+        // More feeds would spoil an experiment, or keep a tree from catching up on a full uplink.
+        let isPaused = pending != nil || ceiling != nil && table.isTreeCatchingUp(at: now)
+        var ramp = AdmissionRamp(table, ignoring: detector.isExempt, at: now)
+        // The load with the higher renditions that feeds have until their next keyframe.
         var load = 0
-        // The same, with the higher renditions that feeds have until their next keyframe.
-        var presentLoad = 0
-        var briefCount = table.feeds.values.count(where: \.demand.reason.isBrief)
         var hasGranted = false
         for demand in demands {
             let rate = demand.rate(atStep: step.count)
-            let isFirst = demand.page == firstPage
-            if table.feeds[demand.page] != nil {
-                if !isFirst, load + rate > keptRate {
-                    table.feeds[demand.page] = nil
-                    continue
-                }
-            } else {
-                let allowed =
-                    switch demand.reason {
-                    case .noParent, .slowLink: budget ?? max(safeRate, established + max(established, rate))
-                    case .gap: briefCount < BrowserDirector.childLimit ? safeRate - rate : 0
-                    case .start: briefCount == 0 ? safeRate - rate : 0
-                    }
-                guard isFirst || now >= drainDeadline && presentLoad + rate <= allowed else { continue }
+            if table.feeds[demand.page] == nil {
                 var feed = FeedTable.Feed(demand: demand, grantedAt: now)
-                if demand.reason.isBrief || (isFirst ? limit : budget) != nil {
-                    // The backlog must pass within a second.
-                    feed.ageLimit = .milliseconds(
-                        Int64(max(500, (safeRate - presentLoad - rate) * 1000 / rate)))
+                let spareRate = (budget ?? estimate.burstRate) - load - rate
+                if demand.page != firstPage {
+                    if isPaused || table.awaitsBacklog(demand, at: now) { continue }
+                    if demand.reason.isBrief {
+                        feed.ageLimit = briefFeeds.ageLimit(table, rate: rate, spareRate: spareRate)
+                        if feed.ageLimit == nil { continue }
+                    } else if budget == nil {
+                        guard detector.isExempt(demand.page) || ramp.admit() else { continue }
+                    } else if spareRate < 0 {
+                        continue
+                    }
                 }
                 table.feeds[demand.page] = feed
-                if demand.reason.isBrief { briefCount += 1 }
                 hasGranted = true
             }
-            load += rate
-            presentLoad += max(rate, demand.measuredRate ?? 0)
+            load += max(rate, demand.measuredRate ?? 0)
         }
         return hasGranted
     }

@@ -1,44 +1,56 @@
 internal import FreshetCore
 
-/// Finds out whether a full uplink carries more again. It sends padding at a rising rate until a queue grows, so that
-/// no viewer's picture comes and goes for a trial.
+/// Loads a full uplink with padding at a rising rate until a queue grows. What arrives shows whether the uplink carries
+/// more again, and no viewer's picture comes and goes for that.
 struct UplinkProbe {
-    private static let growthPercentPerSecond = 30
-    private static let longestDuration = Nanoseconds.seconds(10)
+    typealias PageID = BrowserDirector.PageID
 
-    /// The pages that get the padding.
-    let receivers: [BrowserDirector.PageID]
-    /// The most that has arrived, in bytes a second.
-    private(set) var deliveryRate = 0
-    /// It has ended at a queue.
-    private(set) var hasMetLimit = false
-    private let load: Int
+    private static let longestDuration = Nanoseconds.seconds(8)
+    private static let longestRoundTrip = Nanoseconds.seconds(1)
+    /// A message that takes so much longer than before the probe has met a queue. Acknowledgements take 0.2 s of that.
+    private static let queueTime = Nanoseconds.milliseconds(400)
+
+    private let receivers: [PageID]
+    private let rateLimit: Int
+    private let growthPercentPerSecond: Int
     private let start: Instant
     private var sentAt: Instant
-    /// The rate of the feeds and the padding together.
+    /// The padding's bytes a second.
     private var rate: Int
 
-    /// A probe beside feeds of `load` bytes a second.
-    init(receivers: [BrowserDirector.PageID], load: Int, at now: Instant) {
+    /// A probe whose rate rises from `rate` to `rateLimit`.
+    init(receivers: [PageID], rate: Int, rateLimit: Int, growthPercentPerSecond: Int, at now: Instant) {
         self.receivers = receivers
-        self.load = load
-        rate = load * 11 / 10
+        self.rate = rate
+        self.rateLimit = rateLimit
+        self.growthPercentPerSecond = growthPercentPerSecond
         start = now
         sentAt = now
     }
 
-    /// The bytes of padding that each receiver gets now; `nil` when the probe is over. It needs no more than `goal`.
-    mutating func advance(_ table: FeedTable, goal: Int, at now: Instant) -> Int? {
-        deliveryRate = max(deliveryRate, min(rate, table.deliveryRate(at: now)))
-        // A large keyframe queues on any uplink, so the probe pauses for it.
-        let isPaused = receivers.contains { table.meter(of: $0).isInBurst(at: now) }
-        let queueCount = receivers.count { table.meter(of: $0).hasGrowingQueue(at: now) }
-        hasMetLimit = !isPaused && 3 * queueCount >= receivers.count
-        if hasMetLimit || deliveryRate >= goal || now - start > Self.longestDuration { return nil }
+    /// The padding to send now; `nil` when the probe is over.
+    mutating func advance(_ table: FeedTable, at now: Instant) -> [(page: PageID, byteCount: Int)]? {
+        let ready = receivers.filter { page in
+            let meter = table.meter(of: page)
+            let roundTrip = meter.hasRecentSample(at: now) ? meter.recentRoundTrip : Self.longestRoundTrip
+            return meter.transitTime(at: now) < min(roundTrip, Self.longestRoundTrip) + Self.queueTime
+                && table.feeds[page]?.isOnTrial(at: now) != true
+        }
+        let slowedCount = table.viewerCount { page in
+            table.feeds[page].map {
+                !$0.isBehind && table.meter(of: page).isSlowing($0.demand.presentRate, at: now)
+            } ?? false
+        }
+        guard 2 * slowedCount <= table.viewerCount() else { return nil }
+        guard 2 * ready.count >= receivers.count, !ready.isEmpty, now - start < Self.longestDuration else {
+            return nil
+        }
         let milliseconds = min(200, Int((now - sentAt).count / 1_000_000))
         sentAt = now
-        if isPaused { return 0 }
-        rate = min(goal * 11 / 10, rate + rate * Self.growthPercentPerSecond * milliseconds / 100_000)
-        return max(0, rate - load) * milliseconds / 1000 / receivers.count
+        if ready.allSatisfy({ table.meter(of: $0).hasRecentSample(at: now) }) {
+            rate = min(rateLimit, rate + rate * growthPercentPerSecond * milliseconds / 100_000)
+        }
+        let byteCount = rate * milliseconds / 1000 / ready.count
+        return byteCount > 0 ? ready.map { ($0, byteCount) } : []
     }
 }

@@ -1,0 +1,90 @@
+internal import FreshetCore
+
+/// Tells whether the withdrawal of some feeds has helped those that stay. If so, they share a bottleneck.
+struct WithdrawalExperiment {
+    typealias PageID = BrowserDirector.PageID
+
+    enum Result {
+        case helped, didNotHelp
+        /// The feeds that stayed have ended, or have stepped down by themselves.
+        case inconclusive
+    }
+
+    /// A feed as it was before the withdrawal.
+    struct Baseline {
+        let page: PageID
+        let viewerCount: Int
+        /// The bytes a second of its stream, and those that arrived.
+        let streamRate: Int
+        let deliveryRate: Int
+
+        init(_ demand: FeedDemand, _ table: FeedTable) {
+            page = demand.page
+            viewerCount = demand.viewerCount
+            streamRate = demand.presentRate
+            deliveryRate = table.meter(of: demand.page).latestRate
+        }
+
+        /// The share of the stream that a feed of `rate` brings, in percent, summed over its viewers.
+        func value(at rate: Int) -> Int { viewerCount * min(100, rate * 100 / streamRate) }
+    }
+
+    /// The feeds that stay are measured for so long.
+    private static let duration = Nanoseconds.seconds(2)
+    /// Pages wait meanwhile, so a page that stops acknowledging must not prolong it beyond this.
+    private static let longestDuration = Nanoseconds.seconds(20)
+    /// A smaller gain, in percent of the stream, may be chance.
+    private static let leastGainPercent = 10
+    /// A withdrawn feed that owes an acknowledgement for so long no longer loads the uplink.
+    private static let silenceTime = Nanoseconds.seconds(4)
+
+    /// The feeds that were behind and stay.
+    let kept: [Baseline]
+    let withdrawn: [Baseline]
+    private let start: Instant
+    /// When the withdrawn feeds last had chunks on their way.
+    private var drainedAt: Instant
+
+    init(_ table: FeedTable, kept: [FeedDemand], withdrawn: [FeedDemand], at now: Instant) {
+        self.kept = kept.map { Baseline($0, table) }
+        self.withdrawn = withdrawn.map { Baseline($0, table) }
+        start = now
+        drainedAt = now
+    }
+
+    /// The result; `nil` until there is one.
+    mutating func advance(_ table: FeedTable, at now: Instant) -> Result? {
+        let isDraining = withdrawn.contains { feed in
+            let silence = table.meter(of: feed.page).silence(at: now)
+            return table.feeds[feed.page] == nil && silence > .zero && silence < Self.silenceTime
+        }
+        if isDraining { drainedAt = now }
+        if withdrawn.isEmpty || now - start > Self.longestDuration { return .didNotHelp }
+        let remaining = kept.filter { feed in
+            guard let demand = table.feeds[feed.page]?.demand else { return false }
+            return feed.viewerCount > 1 || demand.rate(atStep: 0) * 4 > feed.streamRate * 3
+        }
+        if remaining.isEmpty { return .inconclusive }
+        let viewerCount = remaining.reduce(0) { $0 + $1.viewerCount }
+        let recovered = remaining.filter { feed in
+            let meter = table.meter(of: feed.page)
+            guard let rate = meter.rate(over: Self.duration, after: start) else { return false }
+            // A tree may have stepped down, and then needs less.
+            return rate >= feed.streamRate || feed.viewerCount > 1 && !meter.hasQueue
+        }
+        // The others may have slow lines of their own too.
+        if !recovered.isEmpty, 3 * recovered.reduce(0, { $0 + $1.viewerCount }) >= viewerCount {
+            return .helped
+        }
+        var gain = 0
+        for feed in remaining {
+            guard let rate = table.meter(of: feed.page).rate(over: Self.duration, after: drainedAt) else {
+                return nil
+            }
+            gain += feed.value(at: rate) - feed.value(at: feed.deliveryRate)
+        }
+        // Most of what the withdrawn feeds gave up must reach viewers, and not a download.
+        let loss = withdrawn.reduce(0) { $0 + $1.value(at: $1.deliveryRate) }
+        return gain > Self.leastGainPercent * viewerCount && 2 * gain >= loss ? .helped : .didNotHelp
+    }
+}

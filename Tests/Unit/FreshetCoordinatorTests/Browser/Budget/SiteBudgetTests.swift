@@ -1,0 +1,119 @@
+import FreshetCore
+import Testing
+
+@testable import FreshetCoordinator
+
+@Suite struct SiteBudgetTests {
+    /// A site whose `count` pages have had their feeds for a while.
+    private func site(of count: Int, capacity: Int) -> BudgetBench {
+        var site = BudgetBench(capacity: capacity)
+        site.add(count)
+        site.pass(seconds: 10)
+        return site
+    }
+
+    @Test(arguments: [500, 1000, 2500] as [Int64])
+    func `a steady delay withdraws no copy and replaces no root`(milliseconds: Int64) {
+        var site = BudgetBench(capacity: 1500)
+        site.add(1, viewerCount: 50)
+        site.add(5)
+        site.pass(seconds: 10)
+        site.downloadCount = 1
+        site.delay = .milliseconds(milliseconds)
+        site.pass(seconds: 60)
+        #expect(site.granted.count == 6)
+        #expect(site.withdrawals.isEmpty && site.slowRoots.isEmpty && !site.hasBeenFull)
+    }
+
+    @Test(arguments: [0, 100, 300])
+    func `a dip of two seconds withdraws no copy`(capacity: Int) {
+        var site = site(of: 6, capacity: 900)
+        site.capacity = capacity
+        site.pass(seconds: 2)
+        site.capacity = 900
+        site.pass(seconds: 20)
+        #expect(site.withdrawals.isEmpty && !site.hasBeenFull)
+    }
+
+    @Test
+    func `a shared bottleneck keeps the oldest copies that fit, and the others return with its capacity`() {
+        var site = site(of: 8, capacity: 1200)
+        site.capacity = 400
+        site.pass(seconds: 30)
+        #expect(site.granted == [0, 1, 2] && site.budget.state == .full)
+        site.capacity = 1200
+        site.pass(seconds: 20)
+        #expect(site.granted.count == 8 && site.budget.state == .limited)
+    }
+
+    @Test func `a tree keeps its copy before older pages`() {
+        var site = site(of: 2, capacity: 400)
+        site.add(1, viewerCount: 300)
+        site.pass(seconds: 10)
+        site.capacity = 150
+        site.pass(seconds: 20)
+        #expect(site.granted == [2] && site.slowRoots.isEmpty)
+    }
+
+    @Test func `a withdrawal that helps only a download is undone, and is not soon repeated`() {
+        var site = site(of: 6, capacity: 1500)
+        site.downloadCount = 24
+        site.pass(seconds: 25)
+        #expect(site.granted.count == 6 && !site.hasBeenFull)
+        #expect(!site.withdrawals.isEmpty && Set(site.withdrawals).count == site.withdrawals.count)
+    }
+
+    @Test(arguments: [2, 5, 15], [nil, 10_000_000] as [Int?])
+    func `slow viewers on lines of their own keep nobody waiting`(slowCount: Int, limit: Int?) {
+        var site = BudgetBench(capacity: 100_000)
+        site.budget.limit = limit
+        site.add(slowCount, line: 60)
+        site.pass(seconds: 20)
+        site.add(5)
+        site.pass(seconds: 2)
+        #expect(site.granted.suffix(5) == Array(slowCount..<slowCount + 5)[...])
+        site.pass(seconds: 60)
+        #expect(site.granted.count == slowCount + 5 && !site.hasBeenFull)
+    }
+
+    @Test(arguments: [1, 2])
+    func `under a stated limit, slow viewers give way to those that wait`(count: Int) {
+        var site = BudgetBench(capacity: 100_000)
+        site.budget.limit = count * 100_000
+        site.add(count, line: 50)
+        site.add(count)
+        site.pass(seconds: 60)
+        #expect(site.granted == Array(count..<2 * count))
+    }
+
+    @Test func `a root that is slow by itself is replaced`() {
+        var site = site(of: 2, capacity: 1000)
+        site.add(1, line: 50, viewerCount: 20)
+        site.pass(seconds: 6)
+        #expect(site.slowRoots == [2])
+    }
+
+    @Test func `a crowd on a wide link starts within a second`() {
+        var site = BudgetBench(capacity: 100_000)
+        site.add(300)
+        site.pass(seconds: 1)
+        #expect(site.granted.count == 300)
+    }
+
+    @Test func `a crowd on a thin link is cut to what fits`() {
+        var site = BudgetBench(capacity: 400)
+        site.add(300)
+        site.pass(seconds: 40)
+        #expect(site.granted == [0, 1, 2] && site.withdrawals.count < 60)
+    }
+
+    @Test func `probes take the waiting pages in turn, and a newcomer first`() {
+        var site = site(of: 4, capacity: 1000)
+        site.capacity = 150
+        site.pass(seconds: 90)
+        #expect(site.granted == [0] && site.probed.prefix(6) == [1, 2, 3, 1, 2, 3])
+        site.add(1)
+        site.pass(seconds: 6)
+        #expect(site.probed.contains(4))
+    }
+}
