@@ -287,7 +287,9 @@ export class Session {
     // Video without sound may rest for long, as a shared screen does.
     const expectsFrames = this.#hasAudio || isUplinkFull || this.#lastChunk.isLate || !this.#delivery.isResponsive;
     const awaitsTarget = video.playbackRate === 0 && now() - this.#lastChunk.time < LATE_SECONDS;
-    const isWatching = this.#hasMedia ? !video.paused && !awaitsTarget : isUplinkFull && !this.#isPaused;
+    // A tab that is shown again keeps its last picture, paused, until it gets chunks.
+    const isWaiting = isUplinkFull && !this.#isPaused && !this.#isSuspended;
+    const isWatching = this.#hasMedia && !video.paused ? !awaitsTarget : isWaiting;
     const wasFrozen = this.#stalls.isFrozen;
     this.#stalls.note(now(), video.currentTime, this.#status?.state === "live" && isWatching && expectsFrames);
     if (wasFrozen || this.#stalls.isFrozen) this.#show();
