@@ -44,6 +44,8 @@ final class BrowserSession: WebSocketSession {
     private var statusDeadline = Instant.zero
     private var isClosing = false
     private var closeCode: CloseCode?
+    private var socket: MediaSocket?
+    private var lossLimit = LossLimitDetector()
 
     /// A client of `feed` at `address`. It is disconnected when `programme` gives `nil`.
     init(
@@ -60,6 +62,8 @@ final class BrowserSession: WebSocketSession {
     var signal: StreamSignal? { reader.signal }
 
     var ownSignal: StreamSignal? { member.signal }
+
+    func begin(on socket: MediaSocket) { self.socket = socket }
 
     func receive(_ message: UnsafeRawBufferPointer, isText: Bool) {
         let request: BrowserRequest?
@@ -151,6 +155,9 @@ final class BrowserSession: WebSocketSession {
         selection.wanted = wanted
         selection.current = reader.rendition
         selection.rate = reader.rate
+        if socket?.usesBBR == false, let path = socket?.path, let finding = lossLimit.note(path) {
+            member.noteLossLimit(finding, at: now)
+        }
         let rendition = member.update(programme.peers, selection, offers: next.offers, at: now)
         if next.state == .live, let refusal = follow(rendition) {
             next.state = .unavailable

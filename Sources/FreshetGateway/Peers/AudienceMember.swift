@@ -91,8 +91,13 @@ final class AudienceMember {
             return (node.select(selection, offers: offers, for: place.id, at: now), node.uplinkState)
         }
         audience.count(byteCount, of: rendition, sentTo: id)
-        audience.noteUplink(of: site, isFull: uplink == .full, at: now)
+        audience.noteUplink(of: site, findsFull: uplink == .full, at: now)
         return rendition
+    }
+
+    /// Loss and distance limit the page's connection.
+    func noteLossLimit(_ finding: LossLimitDetector.Finding, at now: Instant) {
+        audience.noteLossLimit(finding, of: address, in: site, at: now)
     }
 
     /// Which chunks the page may be sent; `nil` for none.

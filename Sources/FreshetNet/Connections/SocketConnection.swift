@@ -85,13 +85,17 @@ final class SocketConnection {
     func respond(with answer: HTTPAnswer) {
         let body: HTTPResponse.Body
         switch answer.body {
-        case .bytes(let bytes): body = .bytes(bytes)
+        case .bytes(let bytes):
+            body = .bytes(bytes)
+            if answer.headers["content-type"]?.hasPrefix("video/") == true { MediaSocket(transport.socket) }
         case .stream(let stream):
             body = .stream(stream)
             subscriber = stream
+            MediaSocket(transport.socket)
         case .webSocket(let session):
             body = .webSocket(session)
             subscriber = session
+            session.begin(on: MediaSocket(transport.socket))
         case .later: preconditionFailure("only an answer that is ready is sent")
         }
         http.respond(with: HTTPResponse(status: answer.status, headers: answer.headers, body: body))

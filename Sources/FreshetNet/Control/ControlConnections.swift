@@ -55,6 +55,7 @@ final class ControlConnections: ConnectionOwner, @unchecked Sendable {
             return socket.set(.resetOnClose)
         }
         let settings = ControlProtocol.settings(messageByteLimit: limits.messageByteCount)
+        if limits.isFeed { MediaSocket(socket) }
         loop.add(
             Transport(socket, .server(identity), buffers: loop.buffers),
             HTTPConnection(settings, at: now),

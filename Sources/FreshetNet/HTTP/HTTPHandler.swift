@@ -22,7 +22,15 @@ extension HTTPSubscriber {
 package protocol HTTPStream: HTTPBodySource, HTTPSubscriber {}
 
 /// The application at one end of a WebSocket. It is asked for messages after one of the peer, and after its signals.
-package protocol WebSocketSession: WebSocketHandler, HTTPSubscriber {}
+package protocol WebSocketSession: WebSocketHandler, HTTPSubscriber {
+    /// A server has accepted it on `socket`.
+    func begin(on socket: MediaSocket)
+}
+
+extension WebSocketSession {
+    /// Does nothing.
+    package func begin(on socket: MediaSocket) {}
+}
 
 /// The response to a request.
 package struct HTTPAnswer {
