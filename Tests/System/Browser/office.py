@@ -49,8 +49,8 @@ def limit(copies):
           f"tc qdisc replace dev up1 root tbf rate {round(copies * COPY_KILOBITS)}kbit burst 16k latency 100ms")
 
 
-def open_window(company):
-    window = company.window("a1")
+def open_window(company, host="a1"):
+    window = company.window(host)
     window.select().open(f"{GATEWAY}/healthz")
     company.wait("the window", lambda: window.evaluate("location.pathname == '/healthz' && !!document.body"))
     window.evaluate(FRAMES)
