@@ -102,6 +102,9 @@ struct SimulateCommand {
     }
 
     private func run(_ plan: BrowserScenario) -> Int32 {
+        Terminal.error(
+            "freshet: simulate: browser scenarios are deprecated; their model does not limit the copies on an uplink"
+        )
         var scenario = plan
         if let nodeCount { scenario.viewerCount = nodeCount }
         if let seconds { scenario.duration = seconds }

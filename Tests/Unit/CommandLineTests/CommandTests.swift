@@ -23,6 +23,13 @@ struct CommandTests {
         #expect(overview.output.contains("  \(command)"))
     }
 
+    @Test("A browser scenario still runs, and warns that it is deprecated")
+    func deprecatedScenario() async throws {
+        let ran = try await Freshet.run("simulate", "browsers", "--nodes", "20", "--duration", "5", "--json")
+        #expect(ran.status == 0 && ran.output.contains(#""viewers":20"#), "\(ran)")
+        #expect(ran.errors.contains("browser scenarios are deprecated"), "\(ran)")
+    }
+
     @Test("Every ready-made pipeline passes its check and is what its command shows")
     func pipelines() async throws {
         for path in Repository.files(below: "Pipelines", named: ".json5") where !path.contains("/parts/") {
