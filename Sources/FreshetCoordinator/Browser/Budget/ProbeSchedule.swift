@@ -8,6 +8,8 @@ struct ProbeSchedule {
     struct Rates {
         /// What the feeds take.
         let load: Int
+        /// What they may take.
+        let ceiling: Int
         /// How much more would satisfy all pages.
         let shortfall: Int
         /// The fastest that one connection has received since the last congestion.
@@ -70,7 +72,7 @@ struct ProbeSchedule {
         var rate = max(receivers.count * copyRate, rates.burst - copyRate)
         if waiting.isEmpty {
             receivers = table.feeds.keys.filter { table.isHealthy($0, at: now) }.sorted()
-            rate = rates.load / 4
+            rate = max(rates.load / 4, rates.ceiling - rates.load)
         }
         // Slow viewers take less than their load, so the probe may need more than the shortfall.
         probe = UplinkProbe(

@@ -190,7 +190,8 @@ struct SiteBudget {
         let load = table.load(atStep: step.count)
         let shortfall = goal * 100 / UplinkEstimate.usablePercent - min(load, goal)
         let waiting = lasting.map(\.page).filter { table.feeds[$0] == nil }
-        let rates = ProbeSchedule.Rates(load: load, shortfall: shortfall, burst: estimate.burstRate)
+        let rates = ProbeSchedule.Rates(
+            load: load, ceiling: ceiling, shortfall: shortfall, burst: estimate.burstRate)
         return probes.advance(table, waiting: waiting, rates: rates, at: now)
     }
 

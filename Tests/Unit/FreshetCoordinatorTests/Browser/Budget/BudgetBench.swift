@@ -19,6 +19,7 @@ struct BudgetBench {
 
     var budget = SiteBudget()
     var capacity: Int
+    var renditions = [100]
     /// The connections of downloads, each of which takes an equal share.
     var downloadCount = 0
     /// How long a message takes after it has crossed the uplink.
@@ -47,17 +48,20 @@ struct BudgetBench {
             decide()
             for page in granted {
                 let limit = budget.grant(of: page, isContinuing: false, at: now)?.byteLimit ?? .max
-                if pages[page].sentByteCount < limit { send(Self.chunkByteCount, to: page) }
+                if pages[page].sentByteCount < limit {
+                    send(renditions[budget.step.count] * Self.chunkByteCount / 100, to: page)
+                }
             }
             transmit()
         }
     }
 
     private mutating func decide() {
-        let rate = Self.chunkByteCount * 10
+        let rates = renditions.map { $0 * Self.chunkByteCount / 10 }
         let demands = pages.enumerated().map {
             FeedDemand(
-                page: $0, reason: .noParent, viewerCount: $1.viewerCount, rates: [rate], measuredRate: rate)
+                page: $0, reason: .noParent, viewerCount: $1.viewerCount, rates: rates,
+                measuredRate: rates[budget.step.count])
         }
         let former = granted
         let actions = budget.update(demands, at: now)

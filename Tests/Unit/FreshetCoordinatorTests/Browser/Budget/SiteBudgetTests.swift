@@ -93,6 +93,17 @@ import Testing
         #expect(site.slowRoots == [2])
     }
 
+    @Test func `a tree returns from a rendition of a tenth of the rate`() {
+        var site = BudgetBench(capacity: 70)
+        site.renditions = [100, 10]
+        site.add(1, viewerCount: 6)
+        site.pass(seconds: 40)
+        #expect(site.budget.step.count == 1)
+        site.capacity = 200
+        site.pass(seconds: 60)
+        #expect(site.budget.step.count == 0)
+    }
+
     @Test func `a crowd on a wide link starts within a second`() {
         var site = BudgetBench(capacity: 100_000)
         site.add(300)
