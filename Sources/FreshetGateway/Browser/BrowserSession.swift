@@ -24,6 +24,7 @@ package struct Programme: Sendable {
 /// One browser on `/NAME/live`. It stays connected while the stream comes and goes.
 final class BrowserSession: WebSocketSession {
     private static let statusInterval = Nanoseconds.milliseconds(250)
+    private static let pathInterval = Nanoseconds.milliseconds(150)
 
     private let feed: BrowserFeed
     private let slot: ClientSlot
@@ -46,6 +47,7 @@ final class BrowserSession: WebSocketSession {
     private var closeCode: CloseCode?
     private var socket: MediaSocket?
     private var lossLimit = LossLimitDetector()
+    private var pathDeadline = Instant.zero
 
     /// A client of `feed` at `address`. It is disconnected when `programme` gives `nil`.
     init(
@@ -95,6 +97,7 @@ final class BrowserSession: WebSocketSession {
             member.feedRequest = number == nil ? .start : .continuation
         case .peer(let request):
             if case .share = request { statusDeadline = .zero }
+            if case .received = request { reviewPath(at: MonotonicClock.now) }
             if !member.handle(request, at: MonotonicClock.now) { closeCode = .policyViolation }
         case .time(let id): timeRequest = id
         case nil: break
@@ -123,6 +126,13 @@ final class BrowserSession: WebSocketSession {
         board.skippedByteCount.add(reader.cursor.skippedByteCount, ordering: .relaxed)
         reader.cursor.skippedByteCount = 0
         return .message(message)
+    }
+
+    /// This follows the page's acknowledgements, because a slow connection seldom asks for more to send.
+    private func reviewPath(at now: Instant) {
+        guard socket?.usesBBR == false, now >= pathDeadline, let path = socket?.path else { return }
+        pathDeadline = now + BrowserSession.pathInterval
+        if let finding = lossLimit.note(path) { member.noteLossLimit(finding, at: now) }
     }
 
     private func nextOfRun(now: Instant) -> WebSocketMessage? {
@@ -155,9 +165,6 @@ final class BrowserSession: WebSocketSession {
         selection.wanted = wanted
         selection.current = reader.rendition
         selection.rate = reader.rate
-        if socket?.usesBBR == false, let path = socket?.path, let finding = lossLimit.note(path) {
-            member.noteLossLimit(finding, at: now)
-        }
         let rendition = member.update(programme.peers, selection, offers: next.offers, at: now)
         if next.state == .live, let refusal = follow(rendition) {
             next.state = .unavailable

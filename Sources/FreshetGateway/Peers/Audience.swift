@@ -10,8 +10,6 @@ package final class Audience: Sendable {
     private static let siteLimit = 1000
     /// A site no longer counts as full when none of its pages has confirmed that for so long.
     private static let fullLifetime = Nanoseconds.seconds(5)
-    /// Loss and distance explain a site's slow feeds for so long after they have last been found.
-    private static let lossLimitLifetime = Nanoseconds.seconds(30)
     private static let lastChannel = Atomic(0)
 
     private struct Page {
@@ -30,8 +28,7 @@ package final class Audience: Sendable {
         /// For each site, the page with a parent that has last probed its uplink.
         var probes: [String: (page: Int, start: Instant)] = [:]
         var fullSites: [SiteID: (name: String, expiry: Instant)] = [:]
-        /// The sites with a connection that loss and distance limit, and until when.
-        var lossLimitedSites: [SiteID: Instant] = [:]
+        var lossLimitedSites = LossLimitedSites()
         var lastID = 0
     }
 
@@ -121,12 +118,7 @@ package final class Audience: Sendable {
         _ finding: LossLimitDetector.Finding, of address: SocketAddress, in site: SiteTable.Site,
         at now: Instant
     ) {
-        let isNew = state.withLock { state in
-            let expiry = state.lossLimitedSites.updateValue(now + Audience.lossLimitLifetime, forKey: site.id)
-            if expiry == nil { state.lossLimitedSites = state.lossLimitedSites.filter { now < $1 } }
-            return now >= expiry ?? .zero
-        }
-        guard isNew else { return }
+        guard state.withLock({ $0.lossLimitedSites.noteLimit(in: site.id, at: now) }) else { return }
         let loss = finding.lossPerTenThousand
         board.notices.post(
             "loss (\(loss / 100).\(loss / 10 % 10)\(loss % 10) %) and distance (a round trip of "
@@ -134,9 +126,12 @@ package final class Audience: Sendable {
                 + "load the module tcp_bbr, and add bbr to net.ipv4.tcp_allowed_congestion_control")
     }
 
-    /// Notes whether the budget of `site` `findsFull` its uplink, and logs a change. Loss and distance can look the same.
-    func noteUplink(of site: SiteTable.Site, findsFull: Bool, at now: Instant) {
-        let isFull = findsFull && state.withLock { now >= $0.lossLimitedSites[site.id] ?? .zero }
+    /// Notes the `uplink` state of `site` for a page that perhaps `isWaiting`, and logs a change.
+    func noteUplink(_ uplink: UplinkState, of site: SiteTable.Site, isWaiting: Bool, at now: Instant) {
+        let isFull = state.withLock { state in
+            if isWaiting { state.lossLimitedSites.noteWaiting(in: site.id, at: now) }
+            return uplink == .full && !state.lossLimitedSites.contains(site.id, at: now)
+        }
         let wasFull = state.withLock {
             exchange(&$0.fullSites[site.id], with: isFull ? (site.name, now + Audience.fullLifetime) : nil)
                 != nil

@@ -91,7 +91,8 @@ final class AudienceMember {
             return (node.select(selection, offers: offers, for: place.id, at: now), node.uplinkState)
         }
         audience.count(byteCount, of: rendition, sentTo: id)
-        audience.noteUplink(of: site, findsFull: uplink == .full, at: now)
+        let isWaiting = uplink == .full && withNode { $0.position(of: $1).state } == .waiting
+        audience.noteUplink(uplink, of: site, isWaiting: isWaiting, at: now)
         return rendition
     }
 

@@ -6,8 +6,6 @@ import Glibc
 package struct TCPPath: Sendable {
     /// The smoothed round trip.
     package var roundTrip = Nanoseconds.zero
-    /// The least round trip of the last minutes.
-    package var leastRoundTrip = Nanoseconds.zero
     /// The segments with data that have been sent.
     package var segmentCount = 0
     /// The retransmissions among them.
@@ -38,7 +36,6 @@ package struct MediaSocket {
         let raw = clinux_tcp_path_of(connection.number)
         var path = TCPPath()
         path.roundTrip = .microseconds(Int64(raw.round_trip_microseconds))
-        path.leastRoundTrip = .microseconds(Int64(raw.least_round_trip_microseconds))
         path.segmentCount = Int(raw.segment_count)
         path.retransmittedCount = Int(raw.retransmitted_count)
         path.unsentByteCount = Int(raw.unsent_byte_count)

@@ -114,6 +114,8 @@ private final class GuardedSession: WebSocketSession {
     var signal: StreamSignal? { session.signal }
     var ownSignal: StreamSignal? { session.ownSignal }
 
+    func begin(on socket: MediaSocket) { session.begin(on: socket) }
+
     func receive(_ message: UnsafeRawBufferPointer, isText: Bool) {
         if permit.check() == nil { session.receive(message, isText: isText) }
     }

@@ -10,7 +10,6 @@ struct clinux_tcp_path clinux_tcp_path_of(int descriptor) {
     getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info});
     return (struct clinux_tcp_path){
         .round_trip_microseconds = info.tcpi_rtt,
-        .least_round_trip_microseconds = info.tcpi_min_rtt,
         .segment_count = info.tcpi_data_segs_out,
         .retransmitted_count = info.tcpi_total_retrans,
         .unsent_byte_count = info.tcpi_notsent_bytes,

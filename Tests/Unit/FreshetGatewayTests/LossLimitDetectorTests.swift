@@ -10,10 +10,9 @@ import Testing
         var detector = LossLimitDetector()
         return (0..<20).map { sample in
             var path = TCPPath()
-            path.leastRoundTrip = .milliseconds(150)
-            path.roundTrip = .milliseconds(155)
-            path.segmentCount = 2000
-            path.retransmittedCount = 20
+            path.roundTrip = .milliseconds(150 + Int64(sample % 3) * 5)
+            path.segmentCount = sample * 100
+            path.retransmittedCount = sample
             path.unsentByteCount = 8000
             change(&path, sample)
             return detector.note(path)
@@ -25,7 +24,8 @@ import Testing
     }
 
     @Test func `a full link, a path without loss and waiting keyframes are not`() {
-        #expect(finding { path, _ in path.roundTrip = .milliseconds(250) } == nil)
+        #expect(
+            finding { path, sample in path.roundTrip = .milliseconds(150 + Int64(sample % 8) * 10) } == nil)
         #expect(finding { path, _ in path.retransmittedCount = 0 } == nil)
         #expect(finding { path, sample in path.unsentByteCount = sample % 8 < 3 ? 8000 : 0 } == nil)
     }

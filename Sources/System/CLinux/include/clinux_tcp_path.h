@@ -5,8 +5,8 @@
 #include <stdint.h>
 
 struct clinux_tcp_path {
-    // The smoothed round trip, and the least of the last minutes.
-    uint32_t round_trip_microseconds, least_round_trip_microseconds;
+    // The smoothed round trip.
+    uint32_t round_trip_microseconds;
     // All segments that were sent, and the retransmissions among them.
     uint32_t segment_count, retransmitted_count;
     // The bytes that wait for the congestion window.
