@@ -23,8 +23,9 @@ SITES = {"oslo": {"subnets": ["10.1.0.0/16"], "peers": False}}
 
 def shape(host, copies, queue):
     """Limits the line to `host`. The queue is in the router, because a sender keeps those of its own host short."""
+    rate = round(copies * COPY_KILOBITS)
     shell("ip link set up1 gso_max_segs 1; "
-          f"ip netns exec r1 tc qdisc add dev {host} root tbf rate {round(copies * COPY_KILOBITS)}kbit burst 16k latency {queue}")
+          f"ip netns exec r1 tc qdisc add dev {host} root tbf rate {rate}kbit burst 16k latency {queue}")
 
 
 def waiting_count(company):
