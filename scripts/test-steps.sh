@@ -31,7 +31,8 @@ core_batches=(
 # These seeds have rare combinations: two renditions on one uplink, isolated viewers, slow entries, and returns from TCP.
 fault_seeds=(232 596 613 697 840 1127 1300 1427 1717 1875 1938)
 # These have frozen pages that return, slow roots in a row, 300 pages without UDP, and probes that collide.
-office_seeds=(109 118 414 785 856)
+# The last two have a single copy for many pages, and large keyframes for pages that have just begun.
+office_seeds=(109 118 414 785 856 662 745)
 # These have rare timing: pauses within a fragment, lagging audio, and changes between two keyframes.
 media_seeds=(101 244 251 267 282 444 695 967)
 
