@@ -126,7 +126,7 @@ package final class Audience: Sendable {
                 + "load the module tcp_bbr, and add bbr to net.ipv4.tcp_allowed_congestion_control")
     }
 
-    /// Notes the `uplink` state of `site` for a page that perhaps `isWaiting`, and logs a change.
+    /// Notes the `uplink` state of `site` and whether the calling page `isWaiting`. Logs a change.
     func noteUplink(_ uplink: UplinkState, of site: SiteTable.Site, isWaiting: Bool, at now: Instant) {
         let isFull = state.withLock { state in
             if isWaiting { state.lossLimitedSites.noteWaiting(in: site.id, at: now) }

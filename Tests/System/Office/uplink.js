@@ -75,7 +75,8 @@ export class Connection {
   /** Sends `size` bytes to the tab, which then takes `action`. */
   down(size, action) {
     const { queueDelay, loss, delay } = this.uplink;
-    const isLost = this.#meetsOverflow() || loss > 0 && this.tab.lossRandom() > (1 - loss) ** Math.ceil(size / SEGMENT_SIZE);
+    const segmentCount = Math.ceil(size / SEGMENT_SIZE);
+    const isLost = this.#meetsOverflow() || loss > 0 && this.tab.lossRandom() > (1 - loss) ** segmentCount;
     const repairTime = isLost ? 2 * delay + queueDelay : 0;
     this.#queue.push({ size: size + HEADER_SIZE, action, earliest: time.now + queueDelay, repairTime });
     this.queuedSize += size + HEADER_SIZE;

@@ -119,8 +119,7 @@ struct SiteBudget {
             let health = isProven ? 0 : detector.isExempt(demand.page) ? 2 : 1
             let rank = (
                 demand.reason.isBrief ? 1 : 0, -demand.viewerCount, health,
-                feed?.grantedAt.nanoseconds ?? .max,
-                demand.page
+                feed?.grantedAt.nanoseconds ?? .max, demand.page
             )
             return (rank: rank, demand: demand)
         }
@@ -148,9 +147,7 @@ struct SiteBudget {
         // If a tree's only feed is behind, its root has been replaced in vain.
         if withdrawn.isEmpty, hasTree { return noteCongestion(at: now) }
         let kept = fed.filter { table.feeds[$0.page] != nil && behind.contains($0.page) }
-        pending = (
-            WithdrawalExperiment(table, kept: kept, withdrawn: withdrawn, at: now), former
-        )
+        pending = (WithdrawalExperiment(table, kept: kept, withdrawn: withdrawn, at: now), former)
     }
 
     /// Ends the experiment if it has a result. Returns whether it has shown a shared bottleneck.
