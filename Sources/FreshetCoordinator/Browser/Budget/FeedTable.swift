@@ -26,6 +26,9 @@ struct FeedTable {
     private static let promptTime = Nanoseconds.milliseconds(500)
     /// It is behind if a message takes so long.
     private static let lateTime = Nanoseconds.seconds(2)
+    /// An established feed of one viewer is behind only when it is about to skip. While a download fills a queue of a
+    /// second, all connections lose up to that much, and then recover by themselves.
+    private static let singleLateDelay = Nanoseconds.milliseconds(2800)
     /// Pages acknowledge what they have within about this time.
     private static let acknowledgementTime = Nanoseconds.milliseconds(300)
 
@@ -59,6 +62,7 @@ struct FeedTable {
             isNew
             ? meter.isSlowing(feed.demand.presentRate, at: now) || transitTime > Self.lateTime && !isHealthy
             : meter.isFallingBehind(feed.demand.presentRate, isStrict: isFull, at: now)
+                && (feed.demand.viewerCount > 1 || isFull || meter.delay > Self.singleLateDelay)
         feeds[page]?.isBehind = falls || feed.isBehind && !isHealthy
         return rate
     }
