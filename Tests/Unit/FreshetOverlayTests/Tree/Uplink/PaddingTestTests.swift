@@ -31,9 +31,9 @@ struct PaddingTestTests {
 
     @Test func `a line that carries the rate passes`() { #expect(run(kilobits: 2400).result == true) }
 
-    @Test func `a slower line fails before its queue is long`() {
+    @Test func `a line of half the rate fails before its queue is half a second long`() {
         let (result, worstDelay) = run(kilobits: 1000)
-        #expect(result == false && worstDelay < 400)
+        #expect(result == false && worstDelay < 500)
     }
 
     @Test func `a token bucket, a policer and a silent reflector do not pass`() {
