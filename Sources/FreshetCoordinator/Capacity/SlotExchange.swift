@@ -5,7 +5,7 @@ import FreshetWire
 /// proves its uplink with padding. It then takes a slot, and feeds the member that has held it.
 struct SlotExchange {
     /// The padding has so many times the stream's rate.
-    private static let paddingFactor: UInt32 = 2
+    private static let paddingFactor: UInt64 = 2
     private static let paddingTimeout = Nanoseconds.seconds(6)
     /// A member that has taken a slot in vain takes no other for so long.
     private static let displacementInterval = Nanoseconds.seconds(300)
@@ -41,7 +41,8 @@ struct SlotExchange {
         tree.members[member].trial.paddedAt = tree.now
         tree.members[member].trial.isPadding = true
         (tested, testDeadline) = (tree.members[member].id, tree.now + Self.paddingTimeout)
-        Signalling.requestPadding(tree.run.kilobits * Self.paddingFactor, of: member, in: &tree)
+        let kilobits = UInt32(clamping: UInt64(tree.run.kilobits) * Self.paddingFactor)
+        Signalling.requestPadding(kilobits, of: member, in: &tree)
     }
 
     /// `member` has finished a padding test.

@@ -1,8 +1,8 @@
 import FreshetCore
 
 /// What trials have shown of the source's uplink, and when the next may begin. Each pass allows two more, as in TCP's
-/// slow start. After a failure, trials go in slow rounds of half the failed number, until the source has more children
-/// than it has failed with.
+/// slow start. After a failure, trials go in slow rounds of half the failed number, until the source has as many children
+/// as it has failed with.
 struct SourceGrowth {
     private struct Failure {
         /// The children of the source when it failed.

@@ -43,10 +43,10 @@ struct Failover {
             }
             FailureDetector.probe(member, in: &tree)
             // A new entry still names its old parent in the site.
-            // So does a member whose move away from the source has failed, and which needs the source again.
+            // A member whose move away from the source has failed names the source, and may need it again.
             let isEntry = tree.entry(above: member, stripe) == member
-            let namesOldParent =
-                isEntry || parent == tree.source && SourceSlots.isElastic(parent ?? 0, in: tree)
+            let namesSource = parent.map { $0 == tree.source && SourceSlots.isElastic($0, in: tree) } ?? false
+            let namesOldParent = isEntry || namesSource
             Placement.reassign(
                 member, stripe, awayFrom: namesOldParent ? tree.forest.parent(member, stripe) : parent,
                 in: &tree)
