@@ -1,4 +1,4 @@
-#include "clinux_tcp_path.h"
+#include "clinux_tcp.h"
 
 // The C library's struct tcp_info lacks the newer members, and its header conflicts with this one.
 #include <linux/tcp.h>
