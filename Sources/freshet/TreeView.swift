@@ -29,8 +29,8 @@ struct TreeView {
         var lines: [String] = []
         var status = "connecting"
         if let table {
-            // The last line of a low screen goes to a row rather than to the summary.
-            lines = Array(table.summary.prefix(max(0, lineCount - 3)))
+            // A low screen keeps a row rather than the summary, and two rather than the summary's details.
+            lines += table.summary.prefix(max(0, min(2, lineCount - 3), lineCount - 4))
             pageRowCount = max(1, lineCount - lines.count - 2)
             top = max(0, min(top, table.rowCount - pageRowCount))
             let shown = top..<min(table.rowCount, top + pageRowCount)

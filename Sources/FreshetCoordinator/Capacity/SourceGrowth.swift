@@ -20,7 +20,7 @@ struct SourceGrowth {
     var provenCount = 0
     private var failure: Failure?
     /// When the present round ends, and how many more trials may begin in it.
-    private var round = (deadline: Instant.zero, freeCount: SourceGrowth.firstRoundSize)
+    private var round = (deadline: Instant.zero, freeCount: 0)
     /// All children suffer from a failed trial, so the wait is longer than a site's.
     private var backOff = TrialBackOff(firstWait: .seconds(8))
 
@@ -37,10 +37,10 @@ struct SourceGrowth {
         )
     }
 
-    /// True if a trial may begin beside `childCount` children. No round ends unless the stream `flows`. A few
-    /// children whose wait `isUrgent` need not wait for a pass.
-    mutating func admitTrial(childCount: Int, flows: Bool, isUrgent: Bool, now: Instant) -> Bool {
-        if now >= round.deadline, flows {
+    /// True if a trial may begin beside `childCount` children. No round begins while the source `awaitsTrials`. A
+    /// few children whose wait `isUrgent` need not wait for a pass.
+    mutating func admitTrial(childCount: Int, awaitsTrials: Bool, isUrgent: Bool, now: Instant) -> Bool {
+        if now >= round.deadline, !awaitsTrials {
             if let last = failure, childCount >= last.childCount { failure = nil }
             round = (
                 now + Self.roundInterval, failure?.roundSize ?? max(round.freeCount, Self.firstRoundSize)

@@ -73,9 +73,11 @@ enum SourceSlots {
         let wellCount = children.count { tree.members[$0].health.isWell || !tree.isRemote($0) }
         guard 2 * wellCount >= children.count else { return .refused }
         let isAdmitted = tree.sourceGrowth.admitTrial(
-            childCount: children.count, flows: tree.expectsMedia(member),
+            childCount: children.count, awaitsTrials: children.contains { tree.awaitsTrial($0, stripe) },
             isUrgent: tree.members[member].trial.hadSlowParent(now: tree.now), now: tree.now)
-        return isAdmitted ? .placed : .waits
+        if isAdmitted { return .placed }
+        // The rounds after a failure are slow, and may fail again.
+        return tree.sourceGrowth.hasFailed ? .refused : .waits
     }
 
     private static func setLimit(_ limit: Int, of source: Int, in tree: inout TreeModel) {

@@ -40,9 +40,8 @@ struct StarvationReview {
 
     /// No parent was found for `member`. It is told why, unless it only waits for its turn.
     static func noteOrphan(_ member: Int, _ stripe: Int, in tree: inout TreeModel) {
-        guard tree.source != nil, tree.isSiteCongested(member) || SourceSlots.areExhausted(in: tree) else {
-            return
-        }
+        let isSourceFull = SourceSlots.areExhausted(in: tree) || tree.sourceGrowth.hasFailed
+        guard tree.source != nil, tree.isSiteCongested(member) || isSourceFull else { return }
         if tree.members[member].reception.kilobits == 0 || tree.isStarving(member, stripe) {
             tree.members[member].trial.isUnserved = true
         }

@@ -68,7 +68,9 @@ struct BranchUplinkTests {
         let players = try Self.branches.map {
             try network.start(
                 "b\($0)",
-                program: ["curl", "-sN", "-o", scratch.file("\($0).ts"), "http://127.0.0.1:8080/show.ts"])
+                program: [
+                    "curl", "-sN", "-o", scratch.file("\($0).ts"), "http://127.0.0.1:8080/show/stream.ts",
+                ])
         }
         try await wait(for: "all gateways to serve 12 s of the stream", within: 90) {
             Self.branches.allSatisfy { scratch.bytes("\($0).ts").count > 1_200_000 }

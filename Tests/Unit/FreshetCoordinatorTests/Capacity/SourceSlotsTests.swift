@@ -9,13 +9,13 @@ struct SourceSlotsTests {
         bench.join(offices: 1...40)
         var counts = [bench.children(of: 0).count]
         var passed = [1]
-        for _ in 0..<3 {
+        for _ in 0..<4 {
             let pending = bench.children(of: 0).filter { !passed.contains($0) }
             passed += pending
             bench.report(from: 0, passed: pending)
             counts.append(bench.children(of: 0).count)
         }
-        #expect(counts == [6, 12, 24, 40])
+        #expect(counts == [4, 8, 16, 32, 40])
         #expect(bench.forward(of: 40, to: 0)?.trialWitnesses?.count == 3)
         #expect(bench.forward(of: 1, to: 0)?.trialWitnesses == nil)
     }
@@ -37,6 +37,7 @@ struct SourceSlotsTests {
     @Test func `homes forward to each other, and take no added slot that is free`() {
         let bench = SiteBench.testing()
         let homes = (0..<4).map { _ in bench.joinHome() }
+        bench.report(from: 0, passed: [2, 3, 4])
         let entry = bench.join(offices: 1...1)[0]
         #expect(bench.parent(entry) == 0)
         bench.report(from: 0, passed: [2, 3, 4, entry], proven: [2, 3, 4, entry])
@@ -57,9 +58,19 @@ struct SourceSlotsTests {
         #expect(bench.parent(5).map((1...4).contains) == true)
     }
 
+    @Test func `the children of a failed round do not wait for the next, if sites can feed them`() {
+        let bench = SiteBench.testing()
+        bench.join(offices: 1...8)
+        bench.report(from: 0, passed: [2, 3, 4])
+        bench.report(from: 0, failed: [5, 6, 7, 8])
+        bench.pass(600)
+        #expect((5...8).allSatisfy { bench.parent($0).map((1...4).contains) == true })
+    }
+
     @Test func `slots are given up when most children become congested after their trials`() {
         let bench = SiteBench.testing()
         bench.join(offices: 1...6)
+        bench.report(from: 0, passed: [2, 3, 4])
         bench.report(from: 0, passed: Array(2...6), proven: Array(2...6))
         bench.report(1...6) { _, report in
             report.congestion.isCongested = true
