@@ -22,7 +22,7 @@ final class ConnectionLoop {
     private static let handshakeSlice = Nanoseconds.milliseconds(2)
     /// How often deadlines are checked, and sources are asked without a signal.
     private static let checkInterval = Nanoseconds.milliseconds(500)
-    /// How long the port is not watched after the acceptor has had no room.
+    /// How long the port is not watched after the acceptor has been at its limit.
     private static let acceptInterval = Nanoseconds.milliseconds(10)
     /// The most polls of one turn.
     private static let pollLimit = 8

@@ -59,7 +59,7 @@ final class ConnectionAdmission: Sendable {
     }
 
     /// True when another connection may be accepted.
-    var hasRoom: Bool { withPlaces { $0.hasRoom } }
+    var canAccept: Bool { withPlaces { $0.canAccept } }
 
     /// Makes `count` loops. A connection that the first accepts meanwhile waits for the others.
     func start(_ count: Int, by make: (Int) throws(SystemCallError) -> ConnectionThread)

@@ -1,6 +1,6 @@
 /// What an ``HTTPServer`` has open, and whom it has turned away since its start.
 package struct ConnectionCounts: Sendable {
-    /// What has left no room for a connection.
+    /// The limit that a connection has met.
     package enum Limit: String, CaseIterable, Sendable {
         /// The server's own limit.
         case connections
@@ -16,7 +16,7 @@ package struct ConnectionCounts: Sendable {
     package var connectionLimit = 0
     /// The connections whose request got status 503.
     package var refused: [Limit: Int] = [:]
-    /// The idle or silent connections that were closed to make room.
+    /// The idle or silent connections that were closed to admit others.
     package var evicted: [Limit: Int] = [:]
     /// What caused the last refusal or eviction.
     package var lastLimit = Limit.connections

@@ -35,8 +35,8 @@ struct ConnectionPlaces<Key: Hashable & Sendable> {
     /// What limits the places.
     var limit: ConnectionCounts.Limit { placeCount < wanted.placeCount ? .openFiles : .connections }
 
-    /// True when another connection may be accepted. New ones also use the room of free places.
-    var hasRoom: Bool {
+    /// True when another connection may be accepted. New ones also use free places.
+    var canAccept: Bool {
         openCount < min(wanted.placeCount + wanted.reserveCount, descriptorCount)
             || openCount - busy.count - idle.count < Self.leastReserveCount
     }

@@ -70,7 +70,7 @@ package struct HTTPAnswer {
             status: status, type: "text/plain; charset=utf-8", body: Array((SafeText.line(text) + "\n").utf8))
     }
 
-    /// Status 503 for a lack of room, with the seconds after which a client may ask again.
+    /// Status 503 for a server at its limit, with the seconds after which a client may ask again.
     package static func retryLater(_ text: String) -> HTTPAnswer {
         sentence(503, text).with(header: "retry-after", "5")
     }

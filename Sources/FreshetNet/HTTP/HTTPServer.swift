@@ -73,10 +73,10 @@ package final class HTTPServer: Sendable {
         -> Acceptor
     {
         let budget = ByteBudget(ProcessUsage.withoutDescriptors.memory.limit / 16)
-        func makeRoom() {
+        func evictSilent() {
             for thread in admission.threads {
                 thread.inbox.perform { loop in
-                    if !admission.hasRoom { SilentConnections.evict(from: loop, at: MonotonicClock.now) }
+                    if !admission.canAccept { SilentConnections.evict(from: loop, at: MonotonicClock.now) }
                 }
             }
         }
@@ -95,7 +95,7 @@ package final class HTTPServer: Sendable {
                 connection.lastSend = now - socket.timeSinceSend
             }
         }
-        return Acceptor(listener, hasRoom: { admission.hasRoom }, makeRoom: makeRoom, admit: admit)
+        return Acceptor(listener, canAccept: { admission.canAccept }, evictSilent: evictSilent, admit: admit)
     }
 
     /// The policy for new connections and requests.

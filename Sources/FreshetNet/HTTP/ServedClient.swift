@@ -64,7 +64,7 @@ final class ServedClient: ConnectionOwner {
         if connection.transport.isHandshaking { noteFailedHandshake(of: connection) }
     }
 
-    /// Closes `connection`, which is idle or silent, to make room. Returns false if its client has just sent something.
+    /// Closes `connection`, which is idle or silent, to admit another. Returns false if its client has just sent something.
     func evict(_ connection: SocketConnection, from loop: ConnectionLoop) -> Bool {
         guard connection.waitsForPeer, !connection.transport.socket.hasInput else { return false }
         isEvicted = true

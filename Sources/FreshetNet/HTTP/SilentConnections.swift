@@ -1,8 +1,8 @@
 import FreshetCore
 
-/// Makes room in a full reserve: closes the connections that have waited longest for their clients.
+/// Frees a full reserve: closes the connections that have waited longest for their clients.
 enum SilentConnections {
-    /// How long a client may keep the server waiting while others wait for room.
+    /// How long a client may keep the server waiting while others wait in the backlog.
     private static let silenceTimeout = Nanoseconds.seconds(1)
     /// The same in the middle of a TLS handshake, where the client has to check a certificate and cannot be answered.
     private static let handshakeTimeout = Nanoseconds.seconds(2)

@@ -18,7 +18,7 @@ enum ConnectionMetrics {
         }
         writer.begin(
             "freshet_http_evicted_connections_total", .counter, labels: ["limit"],
-            help: "Idle or silent connections that were closed to make room for others.")
+            help: "Idle or silent connections that were closed to admit others.")
         for limit in [ConnectionCounts.Limit.connections, .openFiles] {
             writer.add(counts.evicted[limit] ?? 0, [limit.rawValue])
         }

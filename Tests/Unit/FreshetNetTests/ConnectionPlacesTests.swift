@@ -7,9 +7,9 @@ import Testing
 
     init() { places.wanted = (placeCount: 100, reserveCount: 50) }
 
-    /// Accepts connections while there is room, and returns how many are open then.
+    /// Accepts connections up to the limit, and returns how many are open then.
     private mutating func fillReserve() -> Int {
-        while places.hasRoom { places.openCount += 1 }
+        while places.canAccept { places.openCount += 1 }
         return places.openCount
     }
 

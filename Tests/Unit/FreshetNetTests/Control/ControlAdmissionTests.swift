@@ -19,7 +19,7 @@ import Testing
     }
 
     @Test(arguments: [(1 << 19, 13_108, 2621, "share of 16384"), (1024, 768, 154, "ulimit -n")])
-    func `an office behind one address is admitted, and leaves room for others`(
+    func `an office behind one address is admitted, and leaves connections for others`(
         openFileLimit: Int, officeCount: Int, otherCount: Int, words: String
     ) throws {
         var admission = admission(openFileLimit: openFileLimit)
