@@ -180,9 +180,7 @@ public struct TreeNode: ~Copyable {
         case .coldBackups(let backups): upstream.failover.coldBackups.offers = backups.offers
         case .forward(let child):
             if state.membership.isLeaving { break }
-            guard let link = child.inside.flatMap({ link(to: $0) }) ?? link(to: child.address) else {
-                return nat.expectChild(child, in: &state)
-            }
+            guard let link = state.links.link(to: child) else { return nat.expectChild(child, in: &state) }
             downstream.note(child, for: link, in: &state)
         case .probe(let probe): state.outbox.report(.probeReply(probe))
         case .survey(let survey):
@@ -473,6 +471,7 @@ public struct TreeNode: ~Copyable {
 
     /// The child slots in use, one per child and stripe.
     public var childCount: Int { downstream.slots.usedCount }
+    package var slotLimit: Int { downstream.slots.limit }
     /// The members that have a slot, in the order of their links.
     public var children: [MemberID] {
         links.indices.compactMap { stripesSent(to: $0).isEmpty ? nil : member(of: $0) }

@@ -44,6 +44,16 @@ struct LinkTable {
         return byAddress[offer.address]
     }
 
+    /// The link to a child that the coordinator names.
+    func link(to child: ForwardMessage) -> Int? {
+        child.inside.flatMap { byAddress[$0] } ?? byAddress[child.address] ?? link(toChild: child.child)
+    }
+
+    /// Behind a symmetric NAT, a child's port is not the one that the coordinator knows.
+    func link(toChild member: MemberID) -> Int? {
+        indices.first { self[$0]?.member == member && self[$0]?.down != nil }
+    }
+
     mutating func open(to address: PeerAddress, _ member: MemberID, _ outbox: inout TreeOutbox) -> Int {
         let link = free.popLast() ?? entries.count
         if link == entries.count { entries.append(nil) }

@@ -123,7 +123,7 @@ final class UplinkTester {
         for address in addresses[member] ?? [] {
             if let link = node.link(to: address), node.member(of: link) == member { return link }
         }
-        return nil
+        return node.state.links.link(toChild: member)
     }
 
     private func probe(_ node: borrowing TreeNode, now: Instant) {

@@ -126,4 +126,16 @@ import Testing
         }
         #expect(overCount > 1_000)
     }
+
+    @Test func `a child behind a symmetric NAT gives its slot up too`() {
+        var node = node(limit: 1)
+        subscribe(5, to: &node, at: at(10))
+        var reflected = Self.address(5)
+        reflected.port += 1
+        let order = ForwardMessage(
+            child: MemberID(5), address: reflected, stripes: [], backupStripes: [], isGone: true)
+        node.receive(.forward(order), now: at(20))
+        subscribe(6, to: &node, at: at(30))
+        #expect(node.children == [MemberID(6)])
+    }
 }
