@@ -16,6 +16,8 @@ struct UplinkProbe {
     static let delay = Nanoseconds.milliseconds(500)
     /// More is not told apart from the time that sending takes.
     static let kilobitLimit: UInt32 = 1_000_000
+    /// A slower line gets no second train, since control messages wait for half a second behind each.
+    private static let repeatKilobits: UInt32 = 160
     /// IPv4 and UDP headers.
     private static let headerByteCount = 28
 
@@ -47,7 +49,7 @@ struct UplinkProbe {
     mutating func next(now: Instant, _ random: inout PRNG) -> (mirror: PeerAddress, nonce: UInt64)? {
         guard let due = deadline, due <= now, let mirror else { return nil }
         evaluate()
-        guard trainsLeft > 0 else {
+        guard trainsLeft > 0, !isTooSlowToRepeat else {
             deadline = nil
             nonce = 0
             conclude()
@@ -84,8 +86,10 @@ struct UplinkProbe {
         results.append(UInt32(clamping: min(rate, UInt64(UplinkProbe.kilobitLimit))))
     }
 
+    private var isTooSlowToRepeat: Bool { results.contains { $0 < UplinkProbe.repeatKilobits } }
+
     private mutating func conclude() {
-        guard results.count >= 2 else { return }
+        guard results.count >= 2 || isTooSlowToRepeat else { return }
         results.sort()
         kilobits = max(1, results[(results.count - 1) / 2])
     }

@@ -123,4 +123,12 @@ import Testing
         node.receive(.regraft(assignment), now: .zero)
         #expect(run(&node) { _, _, _, _ in }.trains.isEmpty)
     }
+
+    @Test func `a line that one train fills for most of a second gets no other`() {
+        var node = node()
+        let found = run(&node) { node, nonce, count, now in
+            for index in 0..<count { answer(&node, nonce, index, UInt64(index) * 122_800_000, at: now) }
+        }
+        #expect(found.trains.count == 1 && found.kilobits == 80)
+    }
 }
