@@ -14,7 +14,19 @@ struct DeliveryLedger {
         var headDeadline: Instant?
         var isHeadCounted = false
         var index: UInt32 = 0
+        /// The highest packet but one, and whether a lower packet has come after the highest.
+        var secondHighest = Int64.min
+        var isHighestContradicted = false
+
+        /// The highest packet that the reorder buffer keeps. It drops a single one far ahead if lower ones follow.
+        var last: Int64 {
+            let isSuspect = isHighestContradicted && secondHighest &+ DeliveryLedger.jumpLimit < highest
+            return isSuspect && secondHighest >= lowest ? secondHighest : highest
+        }
     }
+
+    /// As in the reorder buffer, a packet that is further ahead of all others needs a second one.
+    private static let jumpLimit: Int64 = 128
 
     /// Runs that are remembered before and after their turn.
     private static let runLimit = 16
@@ -43,7 +55,7 @@ struct DeliveryLedger {
 
     /// Where a feed takes the run `epoch` over; `nil` if nothing before the present is owed.
     func resumption(of epoch: UInt32) -> StreamFetcher.Start? {
-        if epoch == current.state.epoch { return .at(current.highest + 1) }
+        if epoch == current.state.epoch { return .at(current.last + 1) }
         return coming.contains { $0.state.epoch == epoch && owedFirst(of: $0) != nil } ? .earliest : nil
     }
 
@@ -97,6 +109,8 @@ struct DeliveryLedger {
         if packet.info.ssrc != current.state.epoch || number <= current.highest {
             guard admitOther(packet.info, context: &context) else { return false }
         } else {
+            current.secondHighest = current.highest
+            current.isHighestContradicted = false
             (current.highest, current.lastAt) = (number, context.now)
         }
         packet.info.epoch = current.index
@@ -109,6 +123,10 @@ struct DeliveryLedger {
         guard info.ssrc == current.state.epoch else { return open(info, context: &context) }
         // After a silence the reorder buffer would take a parent's history for a restart of the source.
         if now - current.lastAt > latency + DeliveryLedger.stopSilence { return false }
+        if number > current.secondHighest, number < current.highest {
+            current.secondHighest = number
+            current.isHighestContradicted = true
+        }
         guard number < current.lowest else { return true }
         guard now < current.headDeadline ?? now else { return false }
         current.lowest = number
@@ -199,7 +217,7 @@ struct DeliveryLedger {
         let state = run.state
         closed =
             closed.suffix(DeliveryLedger.runLimit - 1) + [(state.epoch, run.lastAt, state.beginning != nil)]
-        let next = run.headDeadline != nil ? run.highest + 1 : owedFirst(of: run)
+        let next = run.headDeadline != nil ? run.last + 1 : owedFirst(of: run)
         if let next, let newest = state.newest, newest >= next {
             let count = Int(min(newest - next + 1, 1 << 40))
             context.counters.add(.lost, count)

@@ -127,4 +127,17 @@ struct DeliveryLedgerTests {
         bench.announce(2)
         #expect(bench.give(2, [1000]) == [6] && bench.close() == [] && bench.lostCount == 0)
     }
+
+    @Test(
+        arguments: [([1200, 1002], 298), ([1002, 1200], 100), ([1200, 1002, 1201], 99)] as [([Int64], Int)])
+    func `the end begins after the last packet that the reorder buffer keeps`(
+        numbers: [Int64], lostCount: Int
+    ) {
+        let bench = LedgerBench()
+        bench.announce(2)
+        bench.give(2, [1000, 1001] + numbers)
+        bench.announce(2, newest: 1300, hasEnded: true)
+        _ = bench.close()
+        #expect(bench.lostCount == lostCount)
+    }
 }
