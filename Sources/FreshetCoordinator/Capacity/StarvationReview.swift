@@ -38,10 +38,21 @@ struct StarvationReview {
         return isLimited && tree.members[source].health.uplinkLimit == nil ? .childLimit : .sourceUplink
     }
 
+    /// Why `member` is on trial in another site, which may not deliver; `nil` if it is not.
+    static func causeOfExport(to member: Int, in tree: borrowing TreeModel) -> StarvationCause? {
+        let isOnTrial = tree.stripes.contains {
+            tree.awaitsTrial(member, $0) && SiteExports.isExport(to: member, $0, in: tree)
+        }
+        return isOnTrial && isSourceFull(in: tree) ? shortage(for: member, in: tree) : nil
+    }
+
+    private static func isSourceFull(in tree: borrowing TreeModel) -> Bool {
+        SourceSlots.areExhausted(in: tree) || tree.sourceGrowth.hasFailed
+    }
+
     /// No parent was found for `member`. It is told why, unless it only waits for its turn.
     static func noteOrphan(_ member: Int, _ stripe: Int, in tree: inout TreeModel) {
-        let isSourceFull = SourceSlots.areExhausted(in: tree) || tree.sourceGrowth.hasFailed
-        guard tree.source != nil, tree.isSiteCongested(member) || isSourceFull else { return }
+        guard tree.source != nil, tree.isSiteCongested(member) || isSourceFull(in: tree) else { return }
         if tree.members[member].reception.kilobits == 0 || tree.isStarving(member, stripe) {
             tree.members[member].trial.isUnserved = true
         }

@@ -84,6 +84,7 @@ enum Signalling {
         message.stripes = stripes.subtracting(tree.members[member].moves.unannounced)
         if message.stripes.isEmpty { return }
         tree.members[member].trial.toldCause = nil
+        message.cause = StarvationReview.causeOfExport(to: member, in: tree)
         var parents: [Int] = []
         for stripe in tree.stripes where message.stripes.has(stripe) {
             let position = tree.forest[member, stripe]

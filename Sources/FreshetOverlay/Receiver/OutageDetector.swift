@@ -26,6 +26,8 @@ package struct OutageDetector {
     private var epoch: UInt32 = 0
     private var highest: Int64?
     private var hasSharedUplink = false
+    /// When the member last lacked a parent for a known cause. Silence until then says nothing about UDP.
+    private var unservedAt = Instant.zero
 
     /// A detector for a member that joins.
     package init() {}
@@ -36,12 +38,13 @@ package struct OutageDetector {
             (epoch, highest, since, position) = (tree.run.epoch, tree.highest, now, nil)
         }
         guard epoch != 0 else { return nil }
-        let quiet = now - max(since, tree.lastDatagramAt ?? since)
+        if tree.isUnserved { unservedAt = now }
+        let quiet = now - max(since, tree.lastDatagramAt ?? since, unservedAt)
         if tree.run.hasEnded {
             position = highest
             // One that the coordinator has turned away for being too late has no outage.
-            guard tree.credential != nil else { return nil }
-            return highest ?? -1 < tree.run.newest ?? -1 && quiet >= OutageDetector.endTimeout ? .noUDP : nil
+            guard tree.credential != nil, highest ?? -1 < tree.run.newest ?? -1 else { return nil }
+            return tree.isUnserved ? .noMedia : quiet >= OutageDetector.endTimeout ? .noUDP : nil
         }
         if position == nil, let known = tree.announced { position = max(known, highest ?? known) }
         if tree.sharesUplink { hasSharedUplink = true }
@@ -49,7 +52,8 @@ package struct OutageDetector {
             hasSharedUplink && highest == nil ? OutageDetector.siteTimeout : OutageDetector.datagramTimeout
         if tree.hasParentOffer, quiet >= timeout { return .noUDP }
         let hasGoneOn = tree.announced ?? -1 > position ?? .max
-        return now - since >= OutageDetector.mediaTimeout && (hasGoneOn || !tree.hasParentOffer)
+        return now - since >= OutageDetector.mediaTimeout
+            && (hasGoneOn || !tree.hasParentOffer || tree.isUnserved)
             ? .noMedia : nil
     }
 }

@@ -33,6 +33,8 @@ package struct TreeStatus {
     package var lastDatagramAt: Instant?
     /// The coordinator has named a parent.
     package var hasParentOffer = false
+    /// The coordinator has said why it has no reliable parent for the member.
+    package var isUnserved = false
     /// Its site has other members.
     package var sharesUplink = false
     /// The stream's renditions; `nil` without a coordinator.
@@ -55,6 +57,7 @@ package struct TreeStatus {
         (credential, lastDatagramAt) = (path.node.credential, path.lastDatagramAt)
         (highest, announced) = (path.node.highestSequence, path.node.knownSequence)
         hasParentOffer = path.node.hasBeenOfferedParent
+        isUnserved = path.starvation.coordinatorCause != nil
         sharesUplink = path.node.sharesUplink
         probesInSite = path.node.state.isInSite(path.node.stripes[0].parent)
         renditions = path.node.isConnected && path.isAdmitted ? path.session.renditions : nil

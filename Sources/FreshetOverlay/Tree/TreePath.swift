@@ -54,7 +54,7 @@ package struct TreePath: ~Copyable {
     private var offer = MulticastOffer()
     private(set) var session: CoordinatorSession
     private var meter: TreeMeter
-    private var starvation = StarvationNotice()
+    private(set) var starvation = StarvationNotice()
     private var ending: TreeEnding
     /// When a neighbour or a NAT reflector was last heard.
     private(set) var lastDatagramAt: Instant?

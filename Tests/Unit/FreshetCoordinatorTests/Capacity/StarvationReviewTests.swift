@@ -44,4 +44,13 @@ struct StarvationReviewTests {
         bench.report([1], times: 2) { $1.delivery.kilobits = 0 }
         #expect(bench.coordinator.starvationCause(of: bench.id(1)) == .unreachable)
     }
+
+    @Test func `a member on trial in another site is told why the source does not feed it`() {
+        let bench = SiteBench.testing()
+        bench.join(offices: 1...5)
+        bench.report(from: 0, passed: [2, 3, 4])
+        bench.report(from: 0, failed: [5])
+        let assignment = bench.regrafts(of: 5).last
+        #expect(assignment?.offers.isEmpty == false && assignment?.cause == .sourceUplink)
+    }
 }

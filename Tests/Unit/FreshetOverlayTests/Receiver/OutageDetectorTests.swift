@@ -54,4 +54,10 @@ struct OutageDetectorTests {
         }
         #expect(try #require(found) == (.noUDP, highest == nil ? 5 : 2))
     }
+
+    @Test func `the silence of a member that waits for a slot is not put down to UDP`() throws {
+        #expect(try #require(watch { tree, _ in tree.isUnserved = true }) == (.noMedia, 8))
+        let served = watch { tree, now in tree.isUnserved = now < .zero + .seconds(104) }
+        #expect(try #require(served) == (.noUDP, 5))
+    }
 }
