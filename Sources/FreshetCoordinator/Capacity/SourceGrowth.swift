@@ -8,7 +8,8 @@ struct SourceGrowth {
         /// The children of the source when it failed.
         let childCount: Int
         let roundSize: Int
-        let at: Instant
+        /// No trial has begun since, so a further failure is the same overload.
+        var isLatest = true
     }
 
     /// The first round begins when the loss is repaired. Each lasts longer than most GOPs and token buckets.
@@ -48,15 +49,15 @@ struct SourceGrowth {
         }
         guard round.freeCount > (isUrgent && failure == nil ? -Self.firstRoundSize : 0) else { return false }
         round.freeCount -= 1
+        failure?.isLatest = false
         return true
     }
 
     /// The uplink has not carried `droppedCount` children beside the `keptCount` others.
     mutating func noteFailure(droppedCount: Int, keptCount: Int, now: Instant) {
-        // A failure soon after another is the same overload.
-        let formerCount = failure.flatMap { now - $0.at < Self.roundInterval ? $0.childCount : nil }
+        let formerCount = failure.flatMap { $0.isLatest ? $0.childCount : nil }
         let childCount = max(formerCount ?? 0, keptCount + max(1, droppedCount))
-        failure = Failure(childCount: childCount, roundSize: max(1, (childCount - keptCount) / 2), at: now)
+        failure = Failure(childCount: childCount, roundSize: max(1, (childCount - keptCount) / 2))
         round = (now + Self.recoveryInterval, 0)
         if droppedCount <= 1 { backOff.noteFailure(now: now) }
     }

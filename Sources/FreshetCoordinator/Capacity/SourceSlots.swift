@@ -59,8 +59,14 @@ enum SourceSlots {
             return false
         }
         // A second entry soon moves inside, and the loss that it causes at its own site is not the source's.
-        if let site = tree.site(of: child), !tree.sites[site].entries[stripe].isEmpty { return false }
+        if feedsSite(of: child, stripe, in: tree) { return false }
         return tree.isRemote(child) || count >= baseCount(of: source, in: tree)
+    }
+
+    /// True if an entry of the site of `member` is a child of the source.
+    private static func feedsSite(of member: Int, _ stripe: Int, in tree: borrowing TreeModel) -> Bool {
+        guard let site = tree.site(of: member) else { return false }
+        return tree.sites[site].entries[stripe].contains { tree.forest.parent($0, stripe) == tree.source }
     }
 
     /// Whether `member` may have a new slot now. Most children must receive well.
@@ -69,6 +75,8 @@ enum SourceSlots {
     {
         if areExhausted(in: tree) { return .refused }
         if tree.isRebuilding { return .waits }
+        // The first entry may starve because the uplink is full, and a second one would have no trial.
+        if tree.sourceGrowth.hasFailed, feedsSite(of: member, stripe, in: tree) { return .refused }
         let children = tree.forest.children(source, stripe)
         let wellCount = children.count { tree.members[$0].health.isWell || !tree.isRemote($0) }
         guard 2 * wellCount >= children.count else { return .refused }

@@ -110,6 +110,13 @@ struct Failover {
             if message.reason == .refused, let former, former == tree.forest.parent(member, stripe) {
                 Self.noteNoAnswer(to: member, from: former, stripe, in: &tree)
             }
+            // It has gone back to a parent that has dropped it, and has not noticed that yet.
+            if message.reason == .refused,
+                tree.members[member].trial.wasDropped(by: message.to, now: tree.now)
+            {
+                Placement.reassign(member, stripe, awayFrom: tree.forest.parent(member, stripe), in: &tree)
+                continue
+            }
             tree.acceptParent(member, stripe, parent)
             // A parent that was cut off has missed the LEAVE, and would send a second copy for seconds.
             if let former, former != parent, tree.site(of: member) != nil {
@@ -129,6 +136,7 @@ struct Failover {
             stripes.insert(StripeSet(stripe))
         }
         if let former { departures.noteHandover(from: former, in: tree) }
+        guard !stripes.isEmpty else { return }
         tree.members[member].moves.movedAt = tree.now
         tree.members[member].starvation = MemberStarvation()
         Signalling.assign(member, stripes, in: &tree)

@@ -53,6 +53,10 @@ struct MemberTrial: Sendable {
 
     mutating func noteDrop(by parent: MemberID, now: Instant) { drop = (parent, now) }
 
+    mutating func noteParent(_ parent: MemberID) {
+        if drop?.parent == parent { drop = nil }
+    }
+
     func wasDropped(by parent: MemberID, now: Instant) -> Bool {
         drop.map { $0.parent == parent && now - $0.at < Self.dropInterval } ?? false
     }

@@ -257,6 +257,7 @@ struct TreeModel: ~Copyable {
             if TrialResults.isNeeded(for: member, stripe, at: parent, in: self) {
                 members[member].trial.begin(on: stripe, now: now)
             }
+            members[member].trial.noteParent(members[parent].id)
             forest.link(member, below: parent, stripe)
             sites.noteLink(from: parent, to: member, stripe, exists: true, members, now: now)
             members[parent].slots.childCount += 1

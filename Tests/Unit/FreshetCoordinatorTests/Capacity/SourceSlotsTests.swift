@@ -79,4 +79,16 @@ struct SourceSlotsTests {
         bench.report(from: 0)
         #expect((1...4).contains(bench.children(of: 0).count))
     }
+
+    @Test func `a dropped child that falls back to the source does not get its slot back`() throws {
+        let bench = SiteBench.testing()
+        bench.join(offices: 1...5)
+        bench.report(from: 0, passed: [2, 3, 4])
+        bench.report(from: 0, failed: [5])
+        let export = try #require(bench.parent(5))
+        let message = MovedMessage(
+            stripes: StripeSet(0), from: bench.id(export), to: bench.id(0), reason: .refused)
+        bench.send(.moved(message), from: 5)
+        #expect(bench.children(of: 0) == [1, 2, 3, 4])
+    }
 }
