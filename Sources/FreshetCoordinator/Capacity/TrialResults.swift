@@ -4,6 +4,9 @@ import FreshetWire
 /// Trials: a child that may be more than an uplink carries is itself the test of that uplink. The source's added slots
 /// and a site's exports begin so. The parent decides, and this type enters its results in the model.
 enum TrialResults {
+    /// A trial until its first result, or until its end.
+    enum Phase { case first, whole }
+
     private static let witnessLimit = 3
 
     /// True if `child`, which `parent` is about to get, is more than the parent's uplink has carried.
@@ -16,7 +19,7 @@ enum TrialResults {
 
     /// The neighbours of `parent` whose paths share its uplink with that to `child`; `nil` if that is not on trial.
     static func witnesses(for child: Int, at parent: Int, in tree: borrowing TreeModel) -> [MemberID]? {
-        guard isOnTrial(child, at: parent, in: tree) else { return nil }
+        guard isOnTrial(child, during: .whole, in: tree, at: { $0 == parent }) else { return nil }
         var found: [MemberID] = []
         let site = tree.members[child].site.id
         for stripe in tree.stripes {
@@ -39,13 +42,19 @@ enum TrialResults {
 
     /// True while the first result of the trial of `child` at `parent` is expected.
     static func isAwaited(_ child: Int, at parent: Int, in tree: borrowing TreeModel) -> Bool {
-        tree.stripes.contains { tree.awaitsTrial(child, $0) && tree.forest.parent(child, $0) == parent }
+        isOnTrial(child, during: .first, in: tree) { $0 == parent }
     }
 
-    private static func isOnTrial(_ child: Int, at parent: Int, in tree: borrowing TreeModel) -> Bool {
-        let stripes = tree.members[child].trial.stripes
-        return !stripes.isEmpty
-            && tree.stripes.contains { stripes.has($0) && tree.forest.parent(child, $0) == parent }
+    /// True if `child` is in that `phase` of a trial at a parent that `matches`.
+    static func isOnTrial(
+        _ child: Int, during phase: Phase, in tree: borrowing TreeModel, at matches: (Int) -> Bool
+    ) -> Bool {
+        tree.stripes.contains { stripe in
+            let isRunning =
+                phase == .first
+                ? tree.awaitsTrial(child, stripe) : tree.members[child].trial.stripes.has(stripe)
+            return isRunning && tree.forest.parent(child, stripe).map(matches) == true
+        }
     }
 
     static func note(_ report: TrialReport, from parent: Int, in tree: inout TreeModel) {

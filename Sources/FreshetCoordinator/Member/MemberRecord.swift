@@ -35,6 +35,9 @@ package struct MemberRecord: Sendable {
     /// When it was last given cold backups, and for which run of the source.
     var coldBackupsGiven: (at: Instant, epoch: UInt32)?
 
+    /// It is a source or a relay whose capacity is stated, so it is there to feed others and needs no trial.
+    var isDedicated: Bool { role != .viewer && slots.isStated }
+
     init(id: MemberID, role: JoinMessage.Role, endpoint: MemberEndpoint, joined: Instant) {
         (self.id, self.role, self.endpoint, self.joined) = (id, role, endpoint, joined)
     }

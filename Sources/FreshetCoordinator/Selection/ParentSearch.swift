@@ -161,8 +161,7 @@ struct ParentSearch {
             return allowsTrial && tree.receivesWell(candidate, stripe)
                 && SiteExports.mayTry(member, at: candidate, in: tree)
         }
-        if uplink == .any || candidate == tree.source { return true }
-        if tree.members[candidate].role != .viewer, tree.members[candidate].slots.isStated { return true }
+        if uplink == .any || candidate == tree.source || tree.members[candidate].isDedicated { return true }
         return uplink == .proven && tree.isUplinkTrusted(candidate)
     }
 

@@ -13,7 +13,7 @@ struct SiteRecord {
     var successors: [MemberID]
     /// The most exports that its uplink has carried.
     var provenExportCount = 0
-    /// The last child that was put on trial, and the wait after a failure.
+    /// The last child that was put on trial, so that no search needs to read all exports; and the wait after a failure.
     var trialChild = MemberID.none
     var exportBackOff = TrialBackOff()
     var entryReplacedAt: Instant?
@@ -33,7 +33,7 @@ struct SiteDirectory {
     private static let reviewDelay = Nanoseconds.milliseconds(50)
     private static let reviewInterval = Nanoseconds.milliseconds(100)
 
-    /// The sites that the source is in. They have no uplink.
+    /// The sites that the source is in, each once. They have no uplink.
     var ofSource: [SiteID] = []
     /// For a default site, the name that one of its members has given.
     private var names: [SiteID: SiteID] = [:]
@@ -60,7 +60,7 @@ struct SiteDirectory {
     /// True if some member is behind the uplink of a site.
     var hasUplinks: Bool {
         sharingCount > 0 || hasSlowUplink
-            || privateCount > Set(ofSource).count { !$0.isPublic && indexOfID[$0] != nil }
+            || privateCount > ofSource.count { !$0.isPublic && indexOfID[$0] != nil }
     }
 
     func index(of id: SiteID) -> Int? { indexOfID[id] }

@@ -8,11 +8,11 @@ enum SiteExports {
     /// that purpose. A single viewer counts as a site if it states nothing and its site is named or private, or once its
     /// uplink has failed a test.
     static func isLimited(_ member: Int, in tree: borrowing TreeModel) -> Bool {
-        if tree.members[member].slots.isStated {
-            if tree.members[member].role != .viewer { return false }
-            return tree.members[member].site.sharesUplink || hasFailed(at: member, in: tree)
-        }
-        return tree.uplinkSite(of: member) != nil || hasFailed(at: member, in: tree)
+        if tree.members[member].isDedicated { return false }
+        let isInSite =
+            tree.members[member].slots.isStated
+            ? tree.members[member].site.sharesUplink : tree.uplinkSite(of: member) != nil
+        return isInSite || hasFailed(at: member, in: tree)
     }
 
     /// True if the uplink of the site of `member` has lately failed a test.
@@ -57,8 +57,7 @@ enum SiteExports {
     /// release without trials cannot find that out.
     static func isUnproven(at parent: Int, in tree: borrowing TreeModel) -> Bool {
         guard tree.members[parent].trial.testsUplink, tree.isRemote(parent),
-            let site = tree.members[parent].site.index,
-            tree.members[parent].role == .viewer || !tree.members[parent].slots.isStated
+            let site = tree.members[parent].site.index, !tree.members[parent].isDedicated
         else { return false }
         return tree.sites[site].exportCount >= tree.sites[site].provenExportCount
     }
@@ -69,11 +68,8 @@ enum SiteExports {
         guard let site = tree.members[parent].site.index,
             let child = tree.members.index(of: tree.sites[site].trialChild), child != member
         else { return true }
-        let hasFailed = hasFailed(at: parent, in: tree)
-        return !tree.stripes.contains {
-            (hasFailed ? tree.members[child].trial.stripes.has($0) : tree.awaitsTrial(child, $0))
-                && tree.forest.parent(child, $0).flatMap { tree.members[$0].site.index } == site
-        }
+        let phase: TrialResults.Phase = hasFailed(at: parent, in: tree) ? .whole : .first
+        return !TrialResults.isOnTrial(child, during: phase, in: tree) { tree.members[$0].site.index == site }
     }
 
     /// Gives `member` a parent in a site that has not carried so many exports yet, in the model only.

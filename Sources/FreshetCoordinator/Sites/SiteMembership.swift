@@ -15,7 +15,8 @@ enum SiteMembership {
 
     /// The source is in the sites `ids` from now on.
     static func setSitesOfSource(_ ids: [SiteID], in tree: inout TreeModel) {
-        for id in exchange(&tree.sites.ofSource, with: ids) + ids {
+        let distinct = ids.indices.filter { ids.firstIndex(of: ids[$0]) == $0 }.map { ids[$0] }
+        for id in exchange(&tree.sites.ofSource, with: distinct) + distinct {
             for other in tree.sites.members(of: id) {
                 update(other, in: &tree)
             }
