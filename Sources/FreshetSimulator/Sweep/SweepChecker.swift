@@ -65,6 +65,15 @@ final class SweepChecker {
         }
     }
 
+    /// True if the site of `host` has just had the scaled rendition too, on an uplink that does not carry both.
+    private func hasOverfullUplink(_ host: Int32) -> Bool {
+        guard plan.site(of: host)?.uplinkPercent ?? .max < 200 else { return false }
+        return viewers.map(\.record).contains {
+            $0.host != host && plan.segment(of: $0.host) == plan.segment(of: host)
+                && $0.scaled.map { now - $0.at < .seconds(2) } == true
+        }
+    }
+
     private func note(_ text: String, of host: Int32) {
         log.append("\(Violation.seconds(now)) \(SweepPlan.name(of: host)): \(text)")
     }
@@ -120,7 +129,8 @@ final class SweepChecker {
             note(text, of: host)
             if text.contains("changing from") { record?.hasSwitched = true }
             if text.contains("changing from source"),
-                !hadFault(within: .seconds(20), { $0.kind != .blockFeed }), !hasUntriedSlowHome
+                !hadFault(within: .seconds(20), { $0.kind != .blockFeed }), !hasUntriedSlowHome,
+                !hasOverfullUplink(host)
             {
                 fail(.paths, host, "it leaves the source's stream although no link is slow")
             }
@@ -218,9 +228,12 @@ final class SweepChecker {
         checkDepartures()
         checkBlocked()
         checkSlow()
-        let members = viewers.filter { $0.phase == .receiving }.map(\.record.host)
+        let members = viewers.filter { $0.phase == .receiving }
+        let forwarders = members.filter { $0.runner?.node.tree?.node.slotLimit ?? 0 > 0 }
         if now < plan.end,
-            let problem = uplinks.inspect(members: members, isFinal: now >= plan.end - .milliseconds(500))
+            let problem = uplinks.inspect(
+                members: members.map(\.record.host), forwarders: forwarders.map(\.record.host),
+                isFinal: now >= plan.end - .milliseconds(500))
         {
             fail(.copies, -1, problem)
         }
@@ -366,6 +379,6 @@ final class SweepChecker {
     private func isShownInTrouble(_ record: ViewerRecord) -> Bool {
         guard let member = record.member, let stream = coordinator?.stream else { return false }
         return stream.coordinator.record(of: member) == nil || stream.coordinator.isStarved(member)
-            || stream.coordinator.isCongested(member)
+            || stream.coordinator.isCongested(member) || stream.coordinator.isDamaged(member)
     }
 }

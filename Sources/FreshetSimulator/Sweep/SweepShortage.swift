@@ -8,7 +8,7 @@ struct SweepShortage {
         let host: Int32
         let branch: Int?
         let plays: Bool
-        /// The coordinator shows it as starved or congested, or it has left the tree.
+        /// The coordinator shows it as starved, congested or damaged, or it has left the tree.
         let isShown: Bool
     }
 

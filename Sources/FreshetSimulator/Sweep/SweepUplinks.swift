@@ -14,6 +14,8 @@ struct SweepUplinks {
     private static let finalPercent = 125
     /// An overload lasts for so many inspections at most. An entry that fails without a coordinator is fed for 7 s more.
     private static let overloadLimit = 16
+    /// Where no member of a site may forward, only the circuit breaker ends the overload.
+    private static let breakerLimit = 32
 
     private struct Count {
         var originals = 0
@@ -65,15 +67,16 @@ struct SweepUplinks {
     }
 
     /// Begins the next interval. Returns what is wrong with the window that ends here. `members` are the hosts that are
-    /// in a tree; one that is alone in its site shares no link.
-    mutating func inspect(members: [Int32], isFinal: Bool) -> String? {
+    /// in a tree; one that is alone in its site shares no link. `forwarders` are those of them that have slots.
+    mutating func inspect(members: [Int32], forwarders: [Int32], isFinal: Bool) -> String? {
         for (index, site) in plan.sites.enumerated() {
             if !isFinal, members.count(where: { plan.segment(of: $0) == index + 1 }) < 2 {
                 counts[index] = []
             }
-            if noteOverload(of: index) > Self.overloadLimit {
-                return
-                    "the \(site.name) has been offered more than its uplink carries for \(Self.overloadLimit / 2) s"
+            let hasForwarder = forwarders.contains { plan.segment(of: $0) == index + 1 }
+            let limit = hasForwarder ? Self.overloadLimit : Self.breakerLimit
+            if noteOverload(of: index) > limit {
+                return "the \(site.name) has been offered more than its uplink carries for \(limit / 2) s"
             }
             let percent =
                 counts[index].reduce(0) { $0 + (isFinal ? $1.all : $1.originals) } * 100

@@ -188,4 +188,17 @@ import Testing
         #expect(link.decide(now: .zero, byteCount: 1201) == .lost(.tooLong))
         #expect(departure(link.decide(now: .zero, byteCount: 1200)) == .zero)
     }
+
+    @Test func `a token bucket passes a burst at once, and then only the rate`() {
+        var link = LinkModel(
+            configuration {
+                $0.rate = 1_000_000
+                $0.queue = .seconds(1)
+                $0.bucket = .milliseconds(100)
+            }, seed: 1)
+        let departures = (0..<30).map { _ in departure(link.decide(now: milliseconds(1000), byteCount: 1222))
+        }
+        #expect(departures.count { $0 == milliseconds(1000) } == 10)
+        #expect(departures[29] ?? .zero > milliseconds(1190))
+    }
 }
