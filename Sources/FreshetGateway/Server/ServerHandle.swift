@@ -14,6 +14,7 @@ package final class ServerHandle: Sendable {
     private let server = Mutex<HTTPServer?>(nil)
     private let wakeOther = Mutex<(@Sendable () -> Void)?>(nil)
     private let overloadRefusals = Atomic(0)
+    private let clientRefusals = Mutex((count: 0, lastCause: ""))
 
     /// A handle without a server. Without an `admission`, every remuxer may start.
     package init(admission: (any RemuxerAdmission)? = nil) { self.admission = admission }
@@ -39,6 +40,11 @@ package final class ServerHandle: Sendable {
         overloadRefusals.add(1, ordering: .relaxed)
         return .retryLater("the server is too busy for another viewer; try again later")
     }
+
+    /// The viewers that a limit of clients has refused, and what the last was told.
+    var refusedClients: (count: Int, lastCause: String) { clientRefusals.withLock { $0 } }
+
+    func noteRefusedClient(_ cause: String) { clientRefusals.withLock { $0 = ($0.count + 1, cause) } }
 
     /// Answers that were not ready may be so now.
     package func pollAnswers() { server.withLock { $0?.pollAnswers() } }

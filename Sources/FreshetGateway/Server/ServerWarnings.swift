@@ -7,17 +7,24 @@ package struct ServerWarnings {
     private var evicted = LogThrottle()
     private var handshakes = LogThrottle()
     private var overload = LogThrottle()
+    private var clients = LogThrottle()
 
     /// Nothing has been reported.
     package init() {}
 
     /// The next line for the log about `server`.
     package mutating func next(of server: ServerHandle, at now: Instant) -> String? {
-        next(of: server.connectionCounts, at: now)
+        next(of: server.connectionCounts, at: now) ?? next(of: server.refusedClients, at: now)
             ?? overload.news(of: server.overloadRefusalCount, at: now).map { count in
                 "the HTTP server is overloaded, and has refused \(count) new \(count == 1 ? "viewer" : "viewers") "
                     + "with status 503; it needs more cores or threads, or peers"
             }
+    }
+
+    private mutating func next(of refusals: (count: Int, lastCause: String), at now: Instant) -> String? {
+        clients.news(of: refusals.count, at: now).map { count in
+            "\(count) \(count == 1 ? "viewer was" : "viewers were") refused; the last was told '\(refusals.lastCause)'"
+        }
     }
 
     /// The next line about the connections of `counts`.

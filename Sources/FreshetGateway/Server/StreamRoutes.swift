@@ -151,8 +151,9 @@ package final class StreamRoutes: Sendable {
 
     /// Why the limits allow no further client at `address`, which then counts as refused; `nil` when they do.
     package func refusal(of address: SocketAddress) -> String? {
-        let refusal = limits.lazy.compactMap { $0.refusal(of: address) }.first
-        if refusal != nil { board.refusedCount.add(1, ordering: .relaxed) }
+        guard let refusal = limits.lazy.compactMap({ $0.refusal(of: address) }).first else { return nil }
+        board.refusedCount.add(1, ordering: .relaxed)
+        board.server.noteRefusedClient(refusal)
         return refusal
     }
 

@@ -28,4 +28,13 @@ import Testing
         #expect(lines(at: 60).map { $0.hasPrefix("1 idle") && $0.contains("open files") } == [true])
         #expect(lines(at: 61) == ["7 TLS handshakes have failed; the last was with 192.0.2.1: why"])
     }
+
+    @Test func `viewers that a limit of clients refuses are reported once`() {
+        var warnings = ServerWarnings()
+        let server = ServerHandle()
+        for _ in 0..<2 { server.noteRefusedClient("too many") }
+        let now = Instant.zero + .seconds(100)
+        #expect(warnings.next(of: server, at: now) == "2 viewers were refused; the last was told 'too many'")
+        #expect(warnings.next(of: server, at: now + .seconds(100)) == nil)
+    }
 }
