@@ -11,6 +11,33 @@ const QUEUE_GROWTH = 0.5, QUEUE_DECAY = 0.1;
 /** CUBIC keeps this share of its window after a loss, and a download fills the queue again in so many seconds. */
 const CUBIC_BETA = 0.7, CUBIC_PERIOD = 8;
 
+/** The end of the queue. Bytes leave it after their delay, and never faster than the link carries them. */
+class Line {
+  /** What becomes due in each tick. */
+  #waiting = new Map();
+  #due = [];
+
+  add(size, release, done) {
+    const tick = Math.round(release / TICK);
+    if (!this.#waiting.has(tick)) this.#waiting.set(tick, []);
+    this.#waiting.get(tick).push({ size, done });
+  }
+
+  transmit(size) {
+    const tick = Math.round(time.now / TICK);
+    for (const part of this.#waiting.get(tick) ?? []) this.#due.push(part);
+    this.#waiting.delete(tick);
+    let left = size;
+    let count = 0;
+    for (; count < this.#due.length && this.#due[count].size <= left + 1; count++) {
+      left -= this.#due[count].size;
+      this.#due[count].done?.();
+    }
+    this.#due.splice(0, count);
+    if (this.#due.length > 0) this.#due[0].size -= left;
+  }
+}
+
 export class Uplink {
   /** The share of the rate that other traffic takes. */
   otherShare = 0;
@@ -19,6 +46,7 @@ export class Uplink {
   outageEnd = 0;
   queueDelay = 0;
   busy = new Set();
+  line = new Line();
 
   /** `rate` is in bytes a second, `delay` is one way, and `loss` is the share of segments that are lost at random. */
   constructor({ rate, delay, queue, loss, hasBBR }) {
@@ -44,6 +72,7 @@ export class Uplink {
     const senders = ready.concat(Array(this.downloadCount).fill(download)).sort((a, b) => a.wanted - b.wanted);
     let left = whole;
     senders.forEach((each, index) => left -= each.transmit(Math.min(left / (senders.length - index), each.wanted)));
+    this.line.transmit(this.rate * TICK);
     const target = left < 1 ? this.#standingQueue(ready) : 0;
     const least = this.queueDelay - (this.downloadCount > 0 ? QUEUE_DECAY : left / whole) * TICK;
     this.queueDelay = Math.min(Math.max(target, least), this.queueDelay + QUEUE_GROWTH * TICK);
@@ -60,6 +89,8 @@ export class Connection {
   queuedSize = 0;
   #queue = [];
   #resumption = 0;
+  #departure = 0;
+  #release = 0;
   #period = Infinity;
   #arrivals = { down: 0, up: 0 };
 
@@ -85,7 +116,9 @@ export class Connection {
 
   /** Sends a small message to the gateway, which then takes `action`. */
   up(action) {
-    this.#arrive("up", this.uplink.passageTime(), undefined, action);
+    // A message behind one that waits for its retransmission leaves with that.
+    if (time.now >= this.#departure) this.#departure = this.uplink.passageTime();
+    this.#arrive("up", this.#departure, undefined, action);
   }
 
   discard() {
@@ -104,12 +137,21 @@ export class Connection {
     while (this.#queue.length > 0 && this.#queue[0].size <= left + 0.01) {
       const { size, action, earliest, repairTime } = this.#queue.shift();
       left -= size;
-      if (action) this.#arrive("down", Math.max(time.now, earliest) + repairTime, this.tab, action);
+      this.#enqueue(size, earliest, action && (() => this.#arrive("down", time.now + repairTime, this.tab, action)));
     }
     this.queuedSize -= size;
-    if (this.#queue.length > 0) this.#queue[0].size -= left;
-    else this.discard();
+    if (this.#queue.length === 0) {
+      this.discard();
+    } else {
+      this.#queue[0].size -= left;
+      this.#enqueue(left, this.#queue[0].earliest);
+    }
     return size;
+  }
+
+  #enqueue(size, earliest, done) {
+    this.#release = Math.max(this.#release, earliest, time.now);
+    this.uplink.line.add(size, this.#release, done);
   }
 
   /** A download overflows the queue once in each period, and every second connection then loses a segment. */
