@@ -27,15 +27,16 @@ class Tab {
 
   constructor(office, traits) {
     Object.assign(this, { office, number: ++office.tabCount }, traits);
-    this.lossRandom = randomOf(office.plan.seed * 1000 + this.number + 3e9);
-    this.reseed();
+    this.lossRandom = randomOf(office.plan.seed * 1000 + this.number + 3e9 + office.plan.variation * 1e7);
+    this.reseed(0);
     /** The bytes a second of its own line, and the most that it takes from the gateway now. */
     this.lineRate = this.rate = drawLine(office.plan, this);
+    if (office.plan.variation > 0) this.reseed();
   }
 
   /** Its page gets the same random numbers in each phase, with and without the budget. */
-  reseed() {
-    this.random = randomOf(this.office.phaseSeed + this.number);
+  reseed(variation = this.office.plan.variation) {
+    this.random = randomOf(this.office.phaseSeed + this.number + variation * 1e7);
   }
 
   get canPeer() {

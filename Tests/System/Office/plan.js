@@ -147,6 +147,8 @@ export function drawPlan(seed, fixed = {}) {
   return {
     ...drawn,
     seed,
+    /** Other values keep the office and its faults, and change the pages' random numbers and their start. */
+    variation: 0,
     rate,
     summary: Object.entries(drawn).filter(([, value]) => value)
       .map(([name, value]) => `${name}=${JSON.stringify(value).replaceAll('"', "")}`).join(" "),
