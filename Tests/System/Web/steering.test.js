@@ -67,6 +67,23 @@ Deno.test("a reserve covers a late chunk without a stall or more delay, and grow
   ok(grown[39] > grown[9] + 0.25 && grown.slice(10).every((delay, index) => delay - grown[9 + index] < 0.03));
 });
 
+Deno.test("large keyframes within the reserve do not move the target", () => {
+  const arrival = (time) => time % 4 < 0.9 ? time - time % 4 + 0.9 : time;
+  const { delays, stalls } = play({ seconds: 60, arrival, target: Object.assign(new AdaptiveTarget(), { wantedReserve: 1 }) });
+  ok(stalls.length === 0 && isBetween(delays.slice(10), 1, 1.4), `${delays}`);
+});
+
+Deno.test("the first picture does not wait for the rest of the reserve, and a stall's delay is kept for it", () => {
+  const target = Object.assign(new AdaptiveTarget(), { wantedReserve: 1, firstReserve: 0 });
+  const delays = [];
+  for (let frame = 0; frame < 500; frame++) {
+    const time = frame * FRAME, now = time >= 5 && time < 5.9 ? 5.9 : time;
+    target.noteArrival(now, time, time + FRAME);
+    if (frame % 25 === 0) delays.push(now - target.position(now));
+  }
+  ok(delays[3] < 0.3 && isBetween(delays.slice(7), 0.95, 1.3), `${delays}`);
+});
+
 Deno.test("the delay rises after a stall and falls again", () => {
   const { delays, stalls } = play({ seconds: 200, arrival: (time) => time >= 30 && time < 30.5 ? 30.5 : time });
   equal(stalls.length, 1);

@@ -61,3 +61,17 @@ Deno.test("a page changes its rendition when its parent does", () => {
   fromParent([30, 31], 2);
   deepEqual(log, [0, "park 1", "resume 2", 1, "park 2", "begin", 30, 31]);
 });
+
+Deno.test("a root's child asks the gateway when the root falls behind, but not for a delay that the gateway has too", () => {
+  const log = [];
+  let age = 0;
+  const upstream = new Upstream({ request: ({ type }) => log.push(type), chunk: () => {}, age: () => age });
+  upstream.noteRun(1, false, () => {});
+  upstream.takeFromParent(chunk(0), true);
+  age = 1;
+  for (const number of [1, 2]) upstream.takeFromParent(chunk(number), true);
+  deepEqual(log, ["park", "resume"]);
+  upstream.takeFromGateway(chunk(3), 0);
+  for (const number of [3, 4, 5]) upstream.takeFromParent(chunk(number), true);
+  deepEqual(log, ["park", "resume", "park"]);
+});

@@ -108,9 +108,18 @@ export class Delivery {
     return this.#peers?.hasLinks ?? false;
   }
 
-  /** How many seconds a chunk may come later than usual, when a parent is replaced. */
+  /** True when its links have not opened for long. */
+  get isUnreachable() {
+    return this.#peers?.isUnreachable ?? false;
+  }
+
+  /** How many seconds a chunk may come later than usual, when the gateway probes the uplink. */
+  get uplinkReserve() {
+    return this.uplink === "open" ? 0 : LIMITED_RESERVE;
+  }
+
+  /** The same when a parent is replaced. */
   get reserve() {
-    if (this.uplink !== "open") return LIMITED_RESERVE;
     if (!this.#peers?.depth) return 0;
     const roundTrip = Math.min(this.#peers.feed.clock.roundTrip ?? 0, ROUND_TRIP_LIMIT);
     return Liveness.TIMEOUT + roundTrip + REPLACEMENT_SLACK + (this.#peers.depth - 1) * LEVEL_SLACK;

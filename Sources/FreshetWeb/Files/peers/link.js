@@ -30,7 +30,7 @@ export class Link {
   #listener;
   #isChild;
   #isClosed = false;
-  #hasOpened = false;
+  hasOpened = false;
   channel;
 
   /**
@@ -45,7 +45,7 @@ export class Link {
     this.channel = connection.createDataChannel("chunks", { negotiated: true, id: 0 });
     this.channel.binaryType = "arraybuffer";
     this.channel.onopen = () => {
-      this.#hasOpened = true;
+      this.hasOpened = true;
       listener.opened();
     };
     this.channel.onmessage = ({ data }) => typeof data === "string" ? listener.message(parse(data)) : listener.data(data);
@@ -104,6 +104,6 @@ export class Link {
   }
 
   #fail() {
-    if (!this.#isClosed) this.#listener.failed(this.#hasOpened ? "closed" : "unreachable");
+    if (!this.#isClosed) this.#listener.failed(this.hasOpened ? "closed" : "unreachable");
   }
 }

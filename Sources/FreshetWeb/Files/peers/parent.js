@@ -126,7 +126,7 @@ export class ParentLink {
     this.#newest = chunk;
     this.#liveness.noteChunk(chunk.mediaTime, now());
     this.#schedule();
-    this.#upstream.takeFromParent(chunk);
+    this.#upstream.takeFromParent(chunk, this.depth === 1);
   }
 
   #noteMessage() {

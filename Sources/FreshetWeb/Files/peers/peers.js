@@ -1,5 +1,6 @@
 // @ts-check
 // A page's links to its parent and its children, as the gateway directs them. They outlast the connection to it.
+import { now } from "../player/clock.js";
 import { ChildLink } from "./child.js";
 import { ParentLink } from "./parent.js";
 
@@ -22,6 +23,11 @@ import { ParentLink } from "./parent.js";
  * @property {() => void} pinged
  */
 
+/** A page whose links have not opened for so many seconds acts as one without peers. */
+const OPENING_TIME = 5;
+/** That is forgotten so long after its last attempt began, since a full uplink may have held up the signalling. */
+const ATTEMPT_MEMORY = 40;
+
 export class Peers {
   feed;
   key;
@@ -35,6 +41,9 @@ export class Peers {
   #backlog;
   /** @type {Map<number, ParentLink | ChildLink>} */
   #links = new Map();
+  /** When the first link was added since one that had opened was closed. @type {number | undefined} */
+  #openingSince;
+  #attemptTime = -Infinity;
 
   /**
    * @param {Feed} feed
@@ -50,7 +59,13 @@ export class Peers {
   }
 
   get hasLinks() {
-    return this.#links.size > 0;
+    return this.#links.size > 0 && !this.isUnreachable;
+  }
+
+  get isUnreachable() {
+    if (now() - (this.#openingSince ?? Infinity) < OPENING_TIME) return false;
+    if (now() - this.#attemptTime > ATTEMPT_MEMORY) return false;
+    return ![...this.#links.values()].some(({ link }) => link.hasOpened);
   }
 
   /** The numbers of the links, for `share`. */
@@ -119,6 +134,9 @@ export class Peers {
    * @param {ParentLink | ChildLink} end
    */
   #add(id, end) {
+    if (now() - this.#attemptTime > ATTEMPT_MEMORY) this.#openingSince = undefined;
+    this.#openingSince ??= now();
+    this.#attemptTime = now();
     this.#links.set(id, end);
     end.setKey(this.key);
   }
@@ -149,6 +167,7 @@ export class Peers {
 
   /** @param {number} id */
   #close(id) {
+    if (this.#links.get(id)?.link.hasOpened) this.#openingSince = undefined;
     const end = this.#links.get(id);
     this.#links.delete(id);
     if (end === this.parent) this.parent = undefined;

@@ -12,6 +12,8 @@
 
 /** A parent that is at most so far behind the gateway takes over from it. */
 const LAG_LIMIT = 0.25;
+/** A root may be slow when its chunks are so much older than they were, or than the gateway's. Its children then ask too. */
+const LATE_AGE = 0.8;
 /** A gateway that has sent no chunk for so long has none that the parent lacks, or grants none. */
 const GATEWAY_SILENCE = 0.5;
 /** A page does not begin at a parent's chunk that is older: it may be a replay. */
@@ -29,6 +31,8 @@ export class Upstream {
   #coming = [];
   #isParked = false;
   #gatewayTime = -Infinity;
+  /** The age of the gateway's last chunk, or the least of the parent's since. */
+  #acceptedAge = Infinity;
   /** @type {Chunk[]} */
   #early = [];
   #earlySize = 0;
@@ -90,18 +94,25 @@ export class Upstream {
    */
   takeFromGateway(chunk, now) {
     this.#gatewayTime = now;
+    this.#acceptedAge = this.#listener.age(chunk);
     if (this.#selectRun(chunk)) this.#deliver(chunk, false);
   }
 
-  /** @param {Chunk} chunk It has been verified. */
-  takeFromParent(chunk) {
+  /**
+   * @param {Chunk} chunk It has been verified.
+   * @param {boolean} isFromRoot
+   */
+  takeFromParent(chunk, isFromRoot = false) {
     if (this.#early[0]?.run !== chunk.run || chunk.isKeyframe || this.#earlySize > EARLY_LIMIT) this.#takeEarly();
     if (!this.#selectRun(chunk)) {
       this.#early.push(chunk);
       this.#earlySize += chunk.bytes.length;
     } else if (this.#next !== undefined || this.#listener.age(chunk) < AGE_LIMIT) {
       this.#deliver(chunk, true);
-      if (chunk.number < (this.#next ?? 0) && this.#mediaTime - chunk.mediaTime < LAG_LIMIT) this.#park();
+      const age = this.#listener.age(chunk);
+      this.#acceptedAge = Math.min(this.#acceptedAge, age);
+      if (isFromRoot && age > this.#acceptedAge + LATE_AGE) this.resume();
+      else if (chunk.number < (this.#next ?? 0) && this.#mediaTime - chunk.mediaTime < LAG_LIMIT) this.#park();
     }
   }
 

@@ -137,10 +137,10 @@ export class Quality {
 
   /**
    * A page that `hasLinks` shares its delay with them, so the gateway steps them down together.
-   * @param {{ gatewayTime: number, size: number, hasLinks: boolean, isUplinkFull: boolean }} chunk
+   * @param {{ gatewayTime: number, size: number, hasLinks: boolean, isUnreachable?: boolean, isUplinkFull: boolean }} chunk
    * @param {number} now
    */
-  noteChunk({ gatewayTime, size, hasLinks, isUplinkFull }, now) {
+  noteChunk({ gatewayTime, size, hasLinks, isUnreachable, isUplinkFull }, now) {
     const index = this.offers.findIndex(({ name }) => name === this.current);
     if (index < 0) return;
     if (hasLinks) this.#linkTime = now;
@@ -155,7 +155,7 @@ export class Quality {
     if (index === 0 || isChanging || now < this.#probeTime) return;
     // What its site takes anyway costs the uplink nothing more.
     const shared = this.offers.slice(0, index).findLast((offer) => offer.shared);
-    if (shared) this.#conclude(shared, now);
+    if (shared && !isUnreachable) this.#conclude(shared, now);
     else this.#tryUp(this.offers[index], this.offers[index - 1], now);
   }
 

@@ -272,13 +272,16 @@ export class Session {
     }
     const time = this.#delivery.toLocal(chunk.gatewayTime);
     this.#origin = time === undefined ? undefined : time - chunk.mediaTime;
-    this.#target.wantedReserve = Math.max(this.#delivery.reserve, this.#quality.reserve);
+    this.#target.firstReserve = Math.max(this.#delivery.reserve, this.#quality.reserve);
+    this.#target.wantedReserve = Math.max(this.#target.firstReserve, this.#delivery.uplinkReserve);
+    // Large keyframes can use all of the reserve on a full uplink.
+    this.#target.keptReserve = 2 * this.#delivery.uplinkReserve;
     if (time !== undefined && this.#target instanceof FixedTarget) this.#target.noteGatewayTime(chunk.mediaTime, time);
     this.#playback?.append(chunk);
     this.#lastChunk = { time: now(), isLate: this.#delivery.age(chunk) > LATE_SECONDS };
-    const { hasLinks, uplink } = this.#delivery;
-    const arrival = { gatewayTime: chunk.gatewayTime, size: chunk.bytes.length, hasLinks, isUplinkFull: uplink === "full" };
-    this.#quality.noteChunk(arrival, now());
+    const { hasLinks, isUnreachable, uplink } = this.#delivery;
+    const arrival = { gatewayTime: chunk.gatewayTime, size: chunk.bytes.length, isUplinkFull: uplink === "full" };
+    this.#quality.noteChunk({ ...arrival, hasLinks, isUnreachable }, now());
   }
 
   #measure() {

@@ -26,6 +26,10 @@ export class AdaptiveTarget {
   #reserve = 0;
   /** How much later than usual a chunk may come, even if none has. */
   wantedReserve = 0;
+  /** The part of that for which the first picture waits. */
+  firstReserve = Infinity;
+  /** How much of a delay that has occurred is kept, if that is more than the wanted reserve. */
+  keptReserve = 0;
   /** Stalls so far. */
   stallCount = 0;
   /** How far playback may be from the target before it is steered. */
@@ -43,14 +47,30 @@ export class AdaptiveTarget {
    * @param {number} after
    */
   noteArrival(now, before, after) {
-    const depth = this.#best() - (before - now), last = this.#arrivals.at(-1);
-    this.#reserve = Math.min(this.wantedReserve, last ? this.#reserve + (now - last.time) * RESERVE_RATE : Infinity);
+    const depth = this.#best() - (before - now);
+    this.#reserve = this.#nextReserve(now, after);
     if (depth > OUTAGE || this.#arrivals.length === 0) {
       this.#arrivals = [{ time: now, before: after - now, after: after - now, depth: 0 }];
       return;
     }
     this.#arrivals.push({ time: now, before: before - now, after: after - now, depth });
     while (now - this.#arrivals[0].time > WINDOW) this.#arrivals.shift();
+  }
+
+  /**
+   * The reserve that an arrival allows without a pause. What comes early adds to it, and so does a delay that playback
+   * has had to follow anyway.
+   * @param {number} now
+   * @param {number} after
+   */
+  #nextReserve(now, after) {
+    const last = this.#arrivals.at(-1);
+    if (!last || this.wantedReserve === 0) return Math.min(this.wantedReserve, this.firstReserve);
+    const gain = Math.max(0, after - now - this.#best());
+    const { worst, prompt } = this.#leads();
+    const grown = Math.min(this.wantedReserve, this.#reserve + gain + (now - last.time) * RESERVE_RATE);
+    const kept = Math.min(Math.max(this.wantedReserve, this.keptReserve), Math.max(this.#reserve, prompt - worst));
+    return Math.max(grown, kept);
   }
 
   /**
@@ -93,13 +113,18 @@ export class AdaptiveTarget {
    */
   position(now) {
     if (this.#arrivals.length === 0) return undefined;
+    const { worst, prompt } = this.#leads();
+    // A chunk that has used the reserve must not move the target.
+    return now + Math.min(worst, prompt - this.#reserve) - this.margin(now);
+  }
+
+  /** How far the buffer's end has been ahead of the clock before an arrival: at the worst, and before one without a delay. */
+  #leads() {
     // The chunks since the last keyframe come at once. They are early against the best before them, not late.
     const best = this.#best();
     const leads = this.#arrivals.map(({ before, depth }) => Math.min(best, Math.max(before, best - depth)));
-    leads.sort((a, b) => a - b);
-    // A chunk that has used the reserve must not move the target.
-    const usual = leads[Math.floor(leads.length / 10)];
-    return now + Math.min(leads[0], usual - this.#reserve) - this.margin(now);
+    const durations = this.#arrivals.map(({ before, after }) => after - before).sort((a, b) => a - b);
+    return { worst: Math.min(...leads), prompt: best - durations[Math.floor(durations.length / 2)] };
   }
 
   #best() {
