@@ -29,10 +29,12 @@ core_batches=(
     'InteropTests\.ViewerPageTests/`a link plays in Chromium'
 )
 # These seeds have rare combinations: two renditions on one uplink, isolated viewers, slow entries, and returns from TCP.
-fault_seeds=(232 596 613 697 840 1127 1300 1427 1717 1875 1938)
+# The last four have thin sources whose trials fail in a row, or whose children are behind a symmetric NAT.
+fault_seeds=(232 596 613 697 840 1127 1300 1427 1717 1875 1938 25 366 446 621)
 # These have frozen pages that return, slow roots in a row, 300 pages without UDP, and probes that collide.
-# The last two have a single copy for many pages, and large keyframes for pages that have just begun.
-office_seeds=(109 118 414 785 856 662 745)
+# Two have a single copy for many pages, and large keyframes for pages that have just begun. The last five have links that
+# never open, a dip that ends in an experiment, a slow root on a wide link, and large keyframes on a full uplink.
+office_seeds=(109 118 414 785 856 662 745 550 341 253 169 680)
 # These have rare timing: pauses within a fragment, lagging audio, and changes between two keyframes.
 media_seeds=(101 244 251 267 282 444 695 967)
 

@@ -198,7 +198,8 @@ package struct BrowserDirector {
         else { return false }
         pages[child] = Page(group: group, offersToForward: forwards, uplink: id)
         pages[child]?.conduct.hasLinked = true
-        links[id] = PeerLinks.Link(parent: parent, child: child, depth: depth, changedAt: now, isOpen: true)
+        links[id] = PeerLinks.Link(
+            parent: parent, child: child, depth: depth, createdAt: now, changedAt: now, isOpen: true)
         return true
     }
 
@@ -242,6 +243,9 @@ package struct BrowserDirector {
         place(root, at: now)
         return true
     }
+
+    /// True if the last link of page `id` to a parent did not connect.
+    func hasFailedAttempt(_ id: PageID) -> Bool { pages[id]?.conduct.failedAttemptCount ?? 0 > 0 }
 
     mutating func setSilent(_ id: PageID, _ isSilent: Bool) {
         pages[id]?.conduct.isSilent = isSilent
@@ -331,7 +335,7 @@ package struct BrowserDirector {
         for id in moved where pages[id]?.uplink == nil {
             guard let node = forest.nodes[id], let parent = node.parent else { continue }
             let link = links.add(
-                PeerLinks.Link(parent: parent, child: id, depth: node.depth, changedAt: now),
+                PeerLinks.Link(parent: parent, child: id, depth: node.depth, createdAt: now, changedAt: now),
                 deadline: now + BrowserDirector.connectTimeout)
             pages[id]?.uplink = link
             output += [(parent, .accept(link)), (id, .connect(link, depth: node.depth))]

@@ -15,6 +15,7 @@ struct PeerLinks {
         let parent: PageID
         let child: PageID
         let depth: Int
+        let createdAt: Instant
         /// When it was made, or its last description passed.
         var changedAt: Instant
         var isOpen = false

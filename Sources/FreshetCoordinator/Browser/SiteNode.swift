@@ -21,8 +21,12 @@ package final class SiteNode {
     private static let reviewInterval = Nanoseconds.milliseconds(500)
     /// Pages report every 2 s, and up to a second later from a hidden tab.
     private static let silenceTime = Nanoseconds.milliseconds(3200)
-    /// A link that has not opened so long after its answer probably will not.
-    private static let slowLinkTime = Nanoseconds.milliseconds(1500)
+    /// A page whose link has not opened so long after its answer may have a copy meanwhile.
+    private static let slowLinkTime = Nanoseconds.milliseconds(800)
+    /// In a larger site, copies would hold up the signalling of many. In this one, the time before the answer counts too.
+    private static let smallSiteSize = 10
+    /// After so long the link will probably not open, and the site plans for that copy.
+    private static let failingLinkTime = Nanoseconds.seconds(3)
     /// A page that has had the stream for so long has no excuse for starving its children.
     private static let supplyTime = Nanoseconds.seconds(3)
     private static let firstRetryWait = Nanoseconds.seconds(5)
@@ -274,7 +278,8 @@ package final class SiteNode {
         let demands = candidates.compactMap { demand(of: $0, at: now) }
         let former = (step: budget.step.count, state: budget.state)
         let actions = budget.update(demands, at: now)
-        let waiting = Set(demands.filter { $0.isLasting && budget.table.feeds[$0.page] == nil }.map(\.page))
+        let unfed = demands.filter { $0.isLasting && budget.table.feeds[$0.page] == nil }
+        let waiting = Set(unfed.filter { $0.reason == .noParent }.map(\.page))
         for id in candidates {
             let deadline = roster.pages[id]?.retryDeadline ?? now + Self.firstRetryWait
             roster.pages[id]?.retryDeadline = budget.state == .full && waiting.contains(id) ? deadline : nil
@@ -304,9 +309,12 @@ package final class SiteNode {
         case .child: if page.request == .parked { return nil }
         case .connecting:
             let link = roster.director.uplink(of: id)
-            let isSlow =
-                link.map { $0.fromParent.hasDescription && now - $0.changedAt > Self.slowLinkTime } ?? false
-            if isSlow || feed?.demand.reason.isBrief == false { reason = .slowLink }
+            let answeredAt = link?.fromParent.hasDescription == true ? link?.changedAt : nil
+            let wait = now - ((roster.pages.count > Self.smallSiteSize ? answeredAt : link?.createdAt) ?? now)
+            if wait > Self.slowLinkTime || feed?.demand.reason.isBrief == false { reason = .slowLink }
+            if now - (answeredAt ?? now) > Self.failingLinkTime || roster.director.hasFailedAttempt(id) {
+                reason = .failingLink
+            }
         case .gateway, .unreachable, nil: reason = .noParent
         }
         return FeedDemand(

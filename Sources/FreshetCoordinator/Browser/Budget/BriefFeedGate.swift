@@ -17,7 +17,7 @@ struct BriefFeedGate {
     ) -> Bool {
         let queued = table.feeds.filter { $1.startedAt != nil && table.meter(of: $0).hasQueue }
         if let firstPage, queued[firstPage] != nil,
-            isLimited || queued.values.contains(where: \.demand.reason.isBrief)
+            isLimited || queued.contains(where: { $1.demand.reason.isBrief && !table.isHealthy($0, at: now) })
         {
             reopensAt = now + Self.closedTime
         }

@@ -8,6 +8,8 @@ struct FeedDemand {
         case noParent
         /// Its link to a parent is slow to open.
         case slowLink
+        /// It tries a link that will probably not open.
+        case failingLink
         /// It has lost its parent, and is about to get another.
         case gap
         /// It has just come, and is about to get a parent.
@@ -27,7 +29,7 @@ struct FeedDemand {
     let measuredRate: Int?
 
     /// True when it is a reason to step down and to probe.
-    var isLasting: Bool { reason == .noParent && measuredRate != nil }
+    var isLasting: Bool { (reason == .noParent || reason == .failingLink) && measuredRate != nil }
 
     /// The bytes a second that it needs now.
     var presentRate: Int { max(1, measuredRate ?? rates[0]) }

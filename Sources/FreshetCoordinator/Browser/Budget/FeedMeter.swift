@@ -99,12 +99,27 @@ struct FeedMeter {
     /// For how long the oldest message without an acknowledgement has been on its way.
     func transitTime(at now: Instant) -> Nanoseconds { unacknowledged.first.map { now - $0.sentAt } ?? .zero }
 
+    /// The same, or how long the last message took if that has only just been acknowledged.
+    func recentTransitTime(at now: Instant) -> Nanoseconds {
+        guard let last = samples.last, now - last.time < Self.span else { return transitTime(at: now) }
+        return max(transitTime(at: now), last.time - last.message.sentAt - roundTrip)
+    }
+
+    var unacknowledgedByteCount: Int { unacknowledged.last.map { $0.total - receivedByteCount } ?? 0 }
+
+    /// How many bytes may be on their way: those of `duration` at `rate`, or as in slow start, twice what has just arrived.
+    func window(rate: Int, duration: Nanoseconds, at now: Instant) -> Int {
+        let recentCount = receivedByteCount - receivedByteCount(at: now - Self.span / 2 - roundTrip)
+        return max(rate * Int((duration + roundTrip).count / 1_000_000) / 1000, 2 * recentCount)
+    }
+
     /// The least time that a message has recently taken to be acknowledged.
     var recentRoundTrip: Nanoseconds { samples.map { $0.time - $0.message.sentAt }.min() ?? roundTrip }
 
     /// How late the feed was at the last acknowledgement, apart from its round trip.
     var delay: Nanoseconds { samples.last?.delay ?? .zero }
     var hasQueue: Bool { delay > Self.queueDelay }
+    var isLate: Bool { delay > Self.lateDelay }
 
     /// What has arrived in the `duration` before the last acknowledgement; `nil` unless all of that was after `start`.
     func rate(over duration: Nanoseconds, after start: Instant = .zero) -> Int? {
@@ -120,7 +135,7 @@ struct FeedMeter {
     /// The bytes that had arrived at `time`, if they came evenly between acknowledgements.
     func receivedByteCount(at time: Instant) -> Int {
         guard let index = samples.firstIndex(where: { $0.time > time }), index > 0 else {
-            return (samples.last { $0.time <= time } ?? samples.first)?.message.total ?? 0
+            return (samples.last { $0.time <= time } ?? samples.first)?.message.total ?? receivedByteCount
         }
         let before = samples[index - 1]
         let milliseconds = Int((time - before.time).count / 1_000_000)
@@ -153,9 +168,9 @@ struct FeedMeter {
     ///
     /// Bytes and media time must both be short. A large keyframe takes long, and a still picture has few bytes.
     func isFallingBehind(_ rate: Int, isStrict: Bool = false, at now: Instant) -> Bool {
-        guard hasRecentSample(at: now), let last = samples.last, last.delay > Self.lateDelay,
+        guard hasRecentSample(at: now), let last = samples.last, isLate,
             let middle = sample(Self.span, before: last),
-            let first = sample(Self.span * 3 / 2, before: middle)
+            let first = sample(max(Self.span * 5 / 2 - (last.time - middle.time), Self.span), before: middle)
         else { return false }
         let percent = isStrict ? Self.strictPercent : Self.slowPercent
         return first.delay > Self.queueDelay && Self.mediaPercent(from: first, to: last) < percent

@@ -12,13 +12,14 @@ struct FeedTable {
         /// How old its first chunk may be.
         var ageLimit: Nanoseconds?
         fileprivate(set) var startedAt: Instant?
+        fileprivate(set) var firstAcknowledgedAt: Instant?
         /// Since when it has been healthy, as of its last acknowledgement.
         fileprivate(set) var healthySince: Instant?
         /// It has fallen behind, and has not been healthy since.
         fileprivate(set) var isBehind = false
 
-        /// True from its grant until a few seconds after its first chunk.
-        func isOnTrial(at now: Instant) -> Bool { startedAt.map { now - $0 < FeedTable.trialTime } ?? true }
+        /// True from its grant until a few seconds after its first acknowledgement.
+        func isOnTrial(at now: Instant) -> Bool { now - (firstAcknowledgedAt ?? now) < FeedTable.trialTime }
     }
 
     private static let trialTime = Nanoseconds.seconds(4)
@@ -52,17 +53,19 @@ struct FeedTable {
         let transitTime = min(meter(of: page).transitTime(at: now), now - (feeds[page]?.startedAt ?? now))
         let rate = meters[page]?.noteReceived(total, at: now) ?? 0
         guard let feed = feeds[page], feed.startedAt != nil else { return rate }
+        feeds[page]?.firstAcknowledgedAt = feed.firstAcknowledgedAt ?? now
         let meter = meter(of: page)
         let isPrompt = transitTime < Self.promptTime && (feed.isOnTrial(at: now) || !meter.hasQueue)
         let isHealthy = isPrompt || meter.keepsUp(with: feed.demand.presentRate, at: now)
         feeds[page]?.healthySince = isHealthy ? since : nil
         // A page that has hardly begun loses little, so it need not become late first.
         let isNew = feed.isOnTrial(at: now - transitTime) && feed.demand.viewerCount == 1
+        let isAboutToSkip = meter.delay > Self.singleLateDelay
         let falls =
             isNew
             ? meter.isSlowing(feed.demand.presentRate, at: now) || transitTime > Self.lateTime && !isHealthy
-            : meter.isFallingBehind(feed.demand.presentRate, isStrict: isFull, at: now)
-                && (feed.demand.viewerCount > 1 || isFull || meter.delay > Self.singleLateDelay)
+            : meter.isFallingBehind(feed.demand.presentRate, isStrict: isFull || isAboutToSkip, at: now)
+                && (feed.demand.viewerCount > 1 || isFull || isAboutToSkip)
         feeds[page]?.isBehind = falls || feed.isBehind && !isHealthy
         return rate
     }
@@ -83,9 +86,16 @@ struct FeedTable {
         feeds.contains { $1.demand.viewerCount > 1 && meter(of: $0).isCatchingUp(at: now) }
     }
 
+    /// True while the feed of `page` has much more on its way than usual, as after a large keyframe.
+    func isInBurst(_ page: PageID) -> Bool {
+        let meter = meter(of: page)
+        let milliseconds = Int((meter.recentRoundTrip + Self.promptTime).count / 1_000_000)
+        return meter.unacknowledgedByteCount > (feeds[page]?.demand.presentRate ?? 0) * milliseconds / 1000
+    }
+
     /// True when the link of the page of `demand` may be slow only because its signalling waits behind a former feed.
     func awaitsBacklog(_ demand: FeedDemand, at now: Instant) -> Bool {
-        demand.reason != .noParent && meter(of: demand.page).transitTime(at: now) > Self.promptTime
+        demand.reason != .noParent && meter(of: demand.page).recentTransitTime(at: now) > Self.promptTime
     }
 
     /// The sum of each page's latest rate. It is right while all have a backlog, however large their chunks are.
@@ -98,14 +108,16 @@ struct FeedTable {
 
     /// A rate at which all pages together have just received for a second. The uplink carries at least that.
     ///
-    /// A late acknowledgement moves bytes into one half of that second, so the lower half counts.
+    /// A late acknowledgement moves bytes into one half of that second, so the lower half counts. A retransmission
+    /// can move more, so the second before it counts too.
     func deliveryRate(at now: Instant) -> Int {
         let end = now - Self.acknowledgementTime
         let recent = meters.values.filter { $0.hasRecentSample(at: now) }
-        let totals = [end - .seconds(1), end - .milliseconds(500), end].map { time in
-            recent.reduce(0) { $0 + $1.receivedByteCount(at: time) }
+        let totals = [2000, 1000, 500, 0].map { (age: Int64) in
+            recent.reduce(0) { $0 + $1.receivedByteCount(at: end - .milliseconds(age)) }
         }
-        return 2 * min(totals[1] - totals[0], totals[2] - totals[1])
+        return min(
+            2 * (totals[2] - totals[1]), 2 * (totals[3] - totals[2]), (totals[3] - totals[0]) * 55 / 100)
     }
 
     /// The viewers of the feeds whose page `counts`.

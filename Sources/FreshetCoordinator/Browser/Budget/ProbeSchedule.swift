@@ -65,7 +65,8 @@ struct ProbeSchedule {
         else { return [] }
 
         turns = newcomers + turns.filter(Set(waiting).contains)
-        var receivers = Array(turns.prefix(hasAddedFeeds ? 2 * (last?.receiverCount ?? 1) : 1))
+        let doubledCount = min(2 * (last?.receiverCount ?? 1), max(2, table.feeds.count / 2))
+        var receivers = Array(turns.prefix(hasAddedFeeds ? doubledCount : 1))
         turns = turns.dropFirst(receivers.count) + receivers
         last = (table.feeds.count, max(1, receivers.count))
         let copyRate = rates.load / max(1, table.feeds.count)

@@ -18,6 +18,9 @@ struct SiteBudget {
     private static let settlingTime = Nanoseconds.seconds(2)
     /// The uplink counts as full for so long after congestion.
     private static let fullTime = Nanoseconds.seconds(10)
+    /// When a stream's rate has risen above the stated limit, new feeds leave a tenth of that free for so long. A page's
+    /// picture would otherwise come and go with each change of the rate.
+    private static let marginTime = Nanoseconds.seconds(30)
     /// While a feed is on trial, at most so much of its stream may wait in queues.
     private static let trialWindow = Nanoseconds.milliseconds(600)
     /// The same for any feed on an uplink that has been congested. A feed cannot skip what a proxy holds.
@@ -36,13 +39,16 @@ struct SiteBudget {
     private var pending: (experiment: WithdrawalExperiment, estimate: UplinkEstimate)?
     /// The page whose feed comes before all others.
     private var firstPage: PageID?
-    /// What all pages need at the present step.
-    private var need = 0
+    /// What all pages need at the present step; `nil` where a tree would be put at risk for other copies.
+    private var need: Int? = 0
+    /// The load after the last update. A root that has been removed since leaves its share to its successor.
+    private var formerLoad = 0
     private var settlingDeadline = Instant.zero
     private var fullDeadline = Instant.zero
+    private var marginDeadline = Instant.zero
 
     /// What feeds may use by measurement; `nil` while the uplink has not been congested.
-    private var ceiling: Int? { estimate.ceiling(for: need) }
+    private var ceiling: Int? { estimate.ceiling(for: need ?? .max) }
     private var budget: Int? { [limit, ceiling].compactMap { $0 }.min() }
 
     mutating func noteReceived(_ total: Int, by page: PageID, at now: Instant) {
@@ -60,10 +66,10 @@ struct SiteBudget {
         let isOnTrial = table.feeds.count > 1 && page != firstPage && feed.isOnTrial(at: now)
         if isOnTrial || ceiling != nil {
             let meter = table.meter(of: page)
-            let window = (isOnTrial ? Self.trialWindow : Self.limitedWindow) + meter.roundTrip
             // A stream's rate can jump, as when slides give way to a video.
             let rate = max(feed.demand.presentRate, isOnTrial ? 0 : (ceiling ?? 0) / table.feeds.count)
-            grant.byteLimit = meter.receivedByteCount + rate * Int(window.count / 1_000_000) / 1000
+            let duration = isOnTrial ? Self.trialWindow : Self.limitedWindow
+            grant.byteLimit = meter.receivedByteCount + meter.window(rate: rate, duration: duration, at: now)
         }
         return grant
     }
@@ -72,9 +78,13 @@ struct SiteBudget {
     mutating func update(_ demands: [FeedDemand], at now: Instant) -> Actions {
         let allowsBrief = briefFeeds.isOpen(table, firstPage: firstPage, isLimited: ceiling != nil, at: now)
         let demands = adopt(demands.filter { allowsBrief || !$0.reason.isBrief }, at: now)
-        firstPage = demands.first { !$0.reason.isBrief }?.page
+        // A page whose link is still opening does not displace the feed that its parent may have.
+        let eligible = demands.lazy.filter { [table] in $0.reason != .slowLink || table.feeds[$0.page] != nil
+        }
+        firstPage = eligible.first { !$0.reason.isBrief }?.page
         let lasting = demands.filter(\.isLasting)
-        need = lasting.reduce(0) { $0 + $1.rate(atStep: step.count) }
+        let risksTree = lasting.count > 1 && lasting.contains { $0.viewerCount > 1 }
+        need = risksTree ? nil : lasting.reduce(0) { $0 + $1.rate(atStep: step.count) }
         let hasProof = concludeExperiment(at: now)
 
         var actions = Actions()
@@ -92,9 +102,13 @@ struct SiteBudget {
                 lasting, budget: budget, isOverloaded: isOverLimit || hasProof, isWaiting: isWaiting, at: now)
         }
         // Feeds stay when the stream's rate rises above the ceiling, but they give way to those of a higher rank.
-        let keptRate = ceiling.map { max($0, table.load(atStep: step.count)) } ?? .max
+        let keptRate = ceiling.map { max($0, formerLoad, table.load(atStep: step.count)) } ?? .max
         actions.hasNewGrants = admit(demands, at: now)
+        if table.load(atStep: step.count, where: \.demand.isLasting) > limit ?? .max {
+            marginDeadline = now + Self.marginTime
+        }
         withdraw(demands, beyond: min(keptRate, limit ?? .max)) { [step] in $0.rate(atStep: step.count) }
+        formerLoad = table.load(atStep: step.count)
 
         let wanted = lasting.reduce(0) { $0 + $1.rate(atStep: 0) }
         let isShort = budget != nil && table.load(atStep: step.count, where: \.demand.isLasting) < wanted
@@ -142,31 +156,45 @@ struct SiteBudget {
         // A lower rendition begins only at the next keyframe, so the present rates count.
         let sparedCount = fed.prefix { !behind.contains($0.page) }.count + 1
         let sparedLoad = fed.prefix(sparedCount).reduce(0) { $0 + $1.presentRate }
-        withdraw(demands, beyond: max(ceiling ?? 0, sparedLoad), counting: \.presentRate)
+        let keptLoad = max(ceiling ?? 0, sparedLoad, (estimate.capacity ?? 0) * 9 / 10)
+        withdraw(demands, beyond: keptLoad, counting: \.presentRate)
         let withdrawn = fed.filter { table.feeds[$0.page] == nil }
         // If a tree's only feed is behind, its root has been replaced in vain.
         if withdrawn.isEmpty, hasTree { return noteCongestion(at: now) }
         let kept = fed.filter { table.feeds[$0.page] != nil && behind.contains($0.page) }
+        if withdrawn.isEmpty {
+            // All fit, so those that are far behind are slow for reasons of their own.
+            estimate = former
+            return excuse(kept.map(\.page).filter { table.meter(of: $0).isLate }, withdrawn: [], at: now)
+        }
         pending = (WithdrawalExperiment(table, kept: kept, withdrawn: withdrawn, at: now), former)
     }
 
     /// Ends the experiment if it has a result. Returns whether it has shown a shared bottleneck.
     private mutating func concludeExperiment(at now: Instant) -> Bool {
-        guard let result = pending?.experiment.advance(table, at: now), let ended = pending.take() else {
-            return false
-        }
+        guard let result = pending?.experiment.advance(table, capacity: estimate.capacity ?? 0, at: now),
+            let ended = pending.take()
+        else { return false }
         switch result {
         case .helped:
             detector.noteProof()
             noteCongestion(at: now)
-        case .inconclusive: estimate = ended.estimate
+        case .inconclusive:
+            estimate = ended.estimate
+            settlingDeadline = now + Self.settlingTime
         case .didNotHelp:
             estimate = ended.estimate
-            detector.exempt((ended.experiment.kept + ended.experiment.withdrawn).map(\.page), at: now)
-            // The next experiment keeps other feeds.
-            for feed in ended.experiment.kept { table.feeds[feed.page]?.grantedAt = now + .seconds(1) }
+            excuse(
+                ended.experiment.kept.map(\.page), withdrawn: ended.experiment.withdrawn.map(\.page), at: now)
         }
         return result == .helped
+    }
+
+    /// The feeds that were `kept` and `withdrawn` do not slow each other. The next experiment keeps other feeds.
+    private mutating func excuse(_ kept: [PageID], withdrawn: [PageID], at now: Instant) {
+        if kept.isEmpty { return }
+        detector.exempt(kept + withdrawn, at: now)
+        for page in kept { table.feeds[page]?.grantedAt = now + .seconds(1) }
     }
 
     private mutating func noteCongestion(at now: Instant) {
@@ -214,6 +242,9 @@ struct SiteBudget {
         var ramp = AdmissionRamp(table, ignoring: detector.isExempt, at: now)
         // The load with the higher renditions that feeds have until their next keyframe.
         var load = 0
+        let usableLimit = limit.map { now < marginDeadline ? $0 - $0 / 10 : $0 } ?? .max
+        let isFirstFeedPrompt =
+            firstPage.map { table.isHealthy($0, at: now) && !table.meter(of: $0).hasQueue } ?? true
         var hasGranted = false
         for demand in demands {
             let rate = demand.rate(atStep: step.count)
@@ -222,12 +253,14 @@ struct SiteBudget {
                 let spareRate = (budget ?? estimate.burstRate) - load - rate
                 if demand.page != firstPage {
                     if isPaused || table.awaitsBacklog(demand, at: now) { continue }
+                    // The link may be slow because of the queue that the first feed's backlog causes.
+                    if demand.reason == .slowLink, !isFirstFeedPrompt { continue }
                     if demand.reason.isBrief {
                         feed.ageLimit = briefFeeds.ageLimit(table, rate: rate, spareRate: spareRate)
                         if feed.ageLimit == nil { continue }
                     } else if budget == nil {
                         guard detector.isExempt(demand.page) || ramp.admit() else { continue }
-                    } else if spareRate < 0 {
+                    } else if spareRate < 0 || load + rate > usableLimit {
                         continue
                     }
                 }

@@ -47,10 +47,20 @@ struct UplinkProbe {
         }
         let milliseconds = min(200, Int((now - sentAt).count / 1_000_000))
         sentAt = now
+        let burstCount = table.viewerCount { table.isInBurst($0) && !receivers.contains($0) }
+        if 2 * burstCount > table.viewerCount() { return [] }
         if ready.allSatisfy({ table.meter(of: $0).hasRecentSample(at: now) }) {
             rate = min(rateLimit, rate + rate * growthPercentPerSecond * milliseconds / 100_000)
         }
         let byteCount = rate * milliseconds / 1000 / ready.count
-        return byteCount > 0 ? ready.map { ($0, byteCount) } : []
+        // What a proxy holds would take a share of the uplink for seconds after the probe.
+        let copyRate = table.feeds.values.map(\.demand.presentRate).max() ?? 0
+        return ready.compactMap { page in
+            let meter = table.meter(of: page)
+            let window = meter.window(
+                rate: copyRate, duration: Self.queueTime + meter.recentRoundTrip, at: now)
+            let count = min(byteCount, window - meter.unacknowledgedByteCount)
+            return count > 0 ? (page, count) : nil
+        }
     }
 }

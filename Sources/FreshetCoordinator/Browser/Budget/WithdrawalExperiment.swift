@@ -6,7 +6,7 @@ struct WithdrawalExperiment {
 
     enum Result {
         case helped, didNotHelp
-        /// The feeds that stayed have ended, or have stepped down by themselves.
+        /// The feeds that stayed have ended or have stepped down by themselves, or the uplink carries all again.
         case inconclusive
     }
 
@@ -17,12 +17,16 @@ struct WithdrawalExperiment {
         /// The bytes a second of its stream, and those that arrived.
         let streamRate: Int
         let deliveryRate: Int
+        /// The bytes that its connection had been sent.
+        let sentCount: Int
 
         init(_ demand: FeedDemand, _ table: FeedTable) {
             page = demand.page
             viewerCount = demand.viewerCount
             streamRate = demand.presentRate
-            deliveryRate = table.meter(of: demand.page).latestRate
+            let meter = table.meter(of: demand.page)
+            deliveryRate = meter.latestRate
+            sentCount = meter.receivedByteCount + meter.unacknowledgedByteCount
         }
 
         /// The share of the stream that a feed of `rate` brings, in percent, summed over its viewers.
@@ -31,6 +35,8 @@ struct WithdrawalExperiment {
 
     /// The feeds that stay are measured for so long.
     private static let duration = Nanoseconds.seconds(2)
+    /// A shaper passes a shorter burst at any rate.
+    private static let shortestDuration = Nanoseconds.milliseconds(300)
     /// Pages wait meanwhile, so a page that stops acknowledging must not prolong it beyond this.
     private static let longestDuration = Nanoseconds.seconds(20)
     /// A smaller gain, in percent of the stream, may be chance.
@@ -41,6 +47,8 @@ struct WithdrawalExperiment {
     /// The feeds that were behind and stay.
     let kept: [Baseline]
     let withdrawn: [Baseline]
+    /// The bytes a second of all feeds before the withdrawal.
+    private let load: Int
     private let start: Instant
     /// When the withdrawn feeds last had chunks on their way.
     private var drainedAt: Instant
@@ -48,18 +56,28 @@ struct WithdrawalExperiment {
     init(_ table: FeedTable, kept: [FeedDemand], withdrawn: [FeedDemand], at now: Instant) {
         self.kept = kept.map { Baseline($0, table) }
         self.withdrawn = withdrawn.map { Baseline($0, table) }
+        load = (table.feeds.values.map(\.demand) + withdrawn).reduce(0) { $0 + $1.presentRate }
         start = now
         drainedAt = now
     }
 
-    /// The result; `nil` until there is one.
-    mutating func advance(_ table: FeedTable, at now: Instant) -> Result? {
+    /// The rate of what was sent to the kept feeds since the withdrawal and has arrived.
+    private func rateOfNewChunks(_ table: FeedTable, at now: Instant) -> Int {
+        let byteCount = kept.reduce(0) {
+            $0 + max(0, table.meter(of: $1.page).receivedByteCount - $1.sentCount)
+        }
+        return byteCount * 1000 / Int(max(now - start, Self.shortestDuration).count / 1_000_000)
+    }
+
+    /// The result; `nil` until there is one. The uplink has just delivered `capacity`.
+    mutating func advance(_ table: FeedTable, capacity: Int, at now: Instant) -> Result? {
+        if max(capacity, rateOfNewChunks(table, at: now)) >= load { return .inconclusive }
         let isDraining = withdrawn.contains { feed in
             let silence = table.meter(of: feed.page).silence(at: now)
             return table.feeds[feed.page] == nil && silence > .zero && silence < Self.silenceTime
         }
         if isDraining { drainedAt = now }
-        if withdrawn.isEmpty || now - start > Self.longestDuration { return .didNotHelp }
+        if now - start > Self.longestDuration { return .didNotHelp }
         let remaining = kept.filter { feed in
             guard let demand = table.feeds[feed.page]?.demand else { return false }
             return feed.viewerCount > 1 || demand.rate(atStep: 0) * 4 > feed.streamRate * 3

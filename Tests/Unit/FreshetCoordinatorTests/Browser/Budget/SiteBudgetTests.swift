@@ -127,4 +127,24 @@ import Testing
         site.pass(seconds: 6)
         #expect(site.probed.contains(4))
     }
+
+    @Test func `an experiment ends at once when the uplink carries all copies again`() {
+        var site = site(of: 6, capacity: 1400)
+        site.capacity = 300
+        for _ in 0..<20 where site.withdrawals.isEmpty { site.pass(seconds: 1) }
+        site.capacity = 1400
+        site.pass(seconds: 2)
+        #expect(!site.withdrawals.isEmpty && site.granted.count == 6 && !site.hasBeenFull)
+    }
+
+    @Test func `a rate that varies around a stated limit does not bring a copy back again and again`() {
+        var site = BudgetBench(capacity: 10_000)
+        site.budget.limit = 400_000
+        site.add(4)
+        for second in 0..<20 {
+            site.renditions = [second % 2 == 0 ? 97 : 103]
+            site.pass(seconds: 1)
+        }
+        #expect(site.withdrawals == [3])
+    }
 }
