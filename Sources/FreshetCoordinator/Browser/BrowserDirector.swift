@@ -232,11 +232,12 @@ package struct BrowserDirector {
         for (id, page) in pages where page.group == old { pages[id]?.group = new }
     }
 
-    /// Gives the position of `root` to another page. False if none of its tree is known to forward.
+    /// Gives the position of `root` to another page. False if no leaf of its tree is known to forward.
     mutating func replaceRoot(_ root: PageID, at now: Instant) -> Bool {
         guard let group = pages[root]?.group, let others = forests[group]?.members(of: root).dropFirst(),
             others.contains(where: {
-                forests[group]?.nodes[$0].map { $0.forwards && $0.reliability == .proven } ?? false
+                guard let node = forests[group]?.nodes[$0] else { return false }
+                return node.forwards && node.reliability == .proven && node.children.isEmpty
             })
         else { return false }
         pages[root]?.conduct.suspendForwarding(at: now)
@@ -317,6 +318,7 @@ package struct BrowserDirector {
         let forwards = page.offersToForward && page.conduct.mayForward
         change(id, at: now) { forest in
             if page.conduct.mayJoin, forest.nodes[id]?.forwards == forwards { return }
+            if page.conduct.mayJoin, forwards, forest.allowForwarding(id) { return }
             forest.remove(id)
             if page.conduct.mayJoin {
                 forest.add(id, forwards: forwards, reliability: page.conduct.reliability)

@@ -10,7 +10,7 @@ struct SiteForest {
 
     /// A page and its position.
     struct Node {
-        let forwards: Bool
+        fileprivate(set) var forwards: Bool
         fileprivate(set) var reliability = Reliability.proven
         fileprivate(set) var parent: PageID?
         fileprivate(set) var children: [PageID] = []
@@ -63,11 +63,19 @@ struct SiteForest {
         nodes[page]?.reliability = reliability
     }
 
+    /// Lets `page` have children, and keeps its link. False unless it has a parent.
+    mutating func allowForwarding(_ page: PageID) -> Bool {
+        guard self[page].parent != nil else { return false }
+        self[page].forwards = true
+        fill(root(of: page))
+        placeWaiting()
+        return true
+    }
+
     /// Removes `page`, if it is there.
     mutating func remove(_ page: PageID) {
         guard let node = nodes[page] else { return }
-        var root = page
-        while let parent = self[root].parent { root = parent }
+        var root = root(of: page)
         if let index = node.waitingIndex {
             removeWaiting(at: index)
         } else if node.children.isEmpty {
@@ -89,6 +97,12 @@ struct SiteForest {
     private subscript(page: PageID) -> Node {
         get { nodes[page, default: Node(forwards: false)] }
         _modify { yield &nodes[page, default: Node(forwards: false)] }
+    }
+
+    private func root(of page: PageID) -> PageID {
+        var root = page
+        while let parent = self[root].parent { root = parent }
+        return root
     }
 
     /// `top` and all below it, level by level.

@@ -158,6 +158,16 @@ import Testing
         #expect(try fail(.late, child: 100) != nil)
     }
 
+    @Test mutating func `a page keeps its link when it may forward again`() throws {
+        join(1...30)
+        let culprit = try #require(try fail(.late, child: 30))
+        pass(seconds: 5)
+        let position = director.position(of: culprit)
+        madeCount = 0
+        pass(seconds: 60)
+        #expect(madeCount == 0 && director.position(of: culprit) == position)
+    }
+
     @Test mutating func `a page that blames every parent is at fault itself`() throws {
         join(1...30)
         var culprits: [Int?] = []
