@@ -71,6 +71,7 @@ export class Controls {
 export class Playback {
   #steering = new Steering();
   #count = 0;
+  #resumption;
 
   constructor(video, _tracks, _initialization, target) {
     Object.assign(this, { video, target });
@@ -97,12 +98,13 @@ export class Playback {
   }
 
   close() {
+    clearTimeout(this.#resumption);
     this.video.end = this.video.currentTime;
   }
 
   #steer(now) {
     const { video, target } = this;
-    const { rate, seek } = this.#steering.decide({
+    const { rate, seek, wait } = this.#steering.decide({
       now,
       position: video.currentTime,
       target: target.position(now),
@@ -111,6 +113,8 @@ export class Playback {
       ranges: [[video.start, video.end]],
       isAudible: true,
     });
+    clearTimeout(this.#resumption);
+    if (wait !== undefined) this.#resumption = setTimeout(() => this.#steer(time.now), Math.ceil(wait * 1000) + 1);
     video.playbackRate = rate;
     if (seek !== undefined) video.currentTime = seek;
   }

@@ -84,6 +84,13 @@ Deno.test("the first picture does not wait for the rest of the reserve, and a st
   ok(delays[3] < 0.3 && isBetween(delays.slice(7), 0.95, 1.3), `${delays}`);
 });
 
+Deno.test("a picture that stands says for how long", () => {
+  const situation = { now: 0, position: 5, target: 4.5, margin: 0.1, tolerance: 0.03, ranges: [[0, 6]], isAudible: true };
+  const steering = new Steering();
+  equal(steering.decide(situation).wait, 0.5);
+  ok(steering.decide({ ...situation, now: 0.501, target: 5.001 }).rate > 0);
+});
+
 Deno.test("the delay rises after a stall and falls again", () => {
   const { delays, stalls } = play({ seconds: 200, arrival: (time) => time >= 30 && time < 30.5 ? 30.5 : time });
   equal(stalls.length, 1);

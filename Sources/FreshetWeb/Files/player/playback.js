@@ -28,6 +28,8 @@ export class Playback {
   /** The position at the last chunk, and when that came. */
   #last = { position: 0, time: now() };
   #stuckTime = 0;
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #resumption;
   /** When each track last had a fragment. */
   #arrivals;
 
@@ -95,6 +97,7 @@ export class Playback {
 
   close() {
     this.#closing.abort();
+    clearTimeout(this.#resumption);
     this.#buffers.close();
   }
 
@@ -132,7 +135,7 @@ export class Playback {
     const ranges = Array.from({ length: buffered.length }, (_, index) => [buffered.start(index), buffered.end(index)]);
     // A seek into buffered media ends by itself.
     if (video.seeking && ranges.some(([from, to]) => video.currentTime >= from && video.currentTime < to)) return;
-    const { rate, keepsPitch = false, seek, hasUnderrun } = this.#steering.decide({
+    const { rate, keepsPitch = false, seek, wait, hasUnderrun } = this.#steering.decide({
       now: time,
       position: video.currentTime,
       target,
@@ -141,6 +144,9 @@ export class Playback {
       ranges,
       isAudible: this.hasAudio && !video.muted,
     });
+    // A picture that stands has no events, and the next chunk may be a large keyframe.
+    clearTimeout(this.#resumption);
+    if (wait !== undefined) this.#resumption = setTimeout(() => this.#steer(), Math.ceil(wait * 1000) + 1);
     if (hasUnderrun && this.#isUnderWay) this.#target.noteUnderrun(time, this.#ahead);
     if (video.preservesPitch !== keepsPitch) video.preservesPitch = keepsPitch;
     if (video.playbackRate !== rate) video.playbackRate = rate;

@@ -77,7 +77,8 @@ export class Steering {
   }
 
   /**
-   * The playback rate from now on, where to seek to, if anywhere, and whether the sound has run dry unannounced.
+   * The playback rate from now on, where to seek to, if anywhere, and whether the sound has run dry unannounced. A
+   * picture that stands must be steered again after `wait`.
    * @param {Situation} situation
    */
   decide(situation) {
@@ -89,7 +90,7 @@ export class Steering {
 
   /**
    * @param {Situation} situation
-   * @returns {{ rate: number, keepsPitch?: boolean, seek?: number }}
+   * @returns {{ rate: number, keepsPitch?: boolean, seek?: number, wait?: number }}
    */
   #choose({ now, position, target, margin, tolerance, ranges, isAudible }) {
     const [start, end] = ranges.find(([, end]) => target < end) ?? ranges[ranges.length - 1];
@@ -104,7 +105,7 @@ export class Steering {
     // Far ahead of the target, the picture stands still until its time.
     if (position - target > (this.#direction < -1 ? 0 : SEEK_DISTANCE / (this.#variesRate ? 3 : 1))) {
       [this.#direction, this.#lastTime] = [-2, -Infinity];
-      return { rate: 0 };
+      return { rate: 0, wait: position - target };
     }
     if (!this.#variesRate) {
       this.#direction = 0;
