@@ -22,9 +22,10 @@ struct StarvationNotice {
     private var told: [Cause] = []
     /// When a member that had waited was first seen with a parent to ask.
     private var offeredAt: Instant?
-    /// Why the coordinator has no reliable parent for the member, and when it has said so.
+    /// Why the coordinator has no reliable parent for the member.
     private(set) var coordinatorCause: StarvationCause?
-    private var explainedAt = Instant.zero
+    /// When it has offered a parent on trial with that cause. The cause ends if that parent delivers.
+    private var trialAt: Instant?
     /// The last such cause that was told in this silence.
     private var toldCoordinatorCause: StarvationCause?
 
@@ -36,7 +37,7 @@ struct StarvationNotice {
                 .notice("the parent's uplink is too slow; the coordinator looks for another parent"))
         case .regraft(let assignment) where assignment.cause != nil || !assignment.offers.isEmpty:
             coordinatorCause = assignment.cause
-            explainedAt = context.now
+            trialAt = assignment.offers.isEmpty ? nil : context.now
         case .streamState(let state):
             if state.starved == [] { context.report(.notice("no member is without the stream any more")) }
             for members in state.starved ?? [] { context.report(.notice(Self.describe(members))) }
@@ -57,7 +58,7 @@ struct StarvationNotice {
         _ node: borrowing TreeNode, connectedAt: Instant, lastPacket: Instant?, context: inout StageContext
     ) {
         let silence = context.now - (lastPacket ?? connectedAt)
-        if let lastPacket, lastPacket - explainedAt > Self.silenceLimit { coordinatorCause = nil }
+        if let lastPacket, let trialAt, lastPacket - trialAt > Self.silenceLimit { coordinatorCause = nil }
         guard silence >= StarvationNotice.silenceLimit + (lastPacket == nil ? Self.joinGrace : .zero) else {
             if !told.isEmpty { context.report(.resumed) }
             (offeredAt, toldCoordinatorCause) = (nil, nil)

@@ -79,8 +79,7 @@ struct SiteBudget {
         let allowsBrief = briefFeeds.isOpen(table, firstPage: firstPage, isLimited: ceiling != nil, at: now)
         let demands = adopt(demands.filter { allowsBrief || !$0.reason.isBrief }, at: now)
         // A page whose link is still opening does not displace the feed that its parent may have.
-        let eligible = demands.lazy.filter { [table] in $0.reason != .slowLink || table.feeds[$0.page] != nil
-        }
+        let eligible = demands.filter { $0.reason != .slowLink || table.feeds[$0.page] != nil }
         firstPage = eligible.first { !$0.reason.isBrief }?.page
         let lasting = demands.filter(\.isLasting)
         let risksTree = lasting.count > 1 && lasting.contains { $0.viewerCount > 1 }
