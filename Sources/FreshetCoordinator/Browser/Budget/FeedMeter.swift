@@ -110,7 +110,7 @@ struct FeedMeter {
     /// How many bytes may be on their way: those of `duration` at `rate`, or as in slow start, twice what has just arrived.
     func window(rate: Int, duration: Nanoseconds, at now: Instant) -> Int {
         let recentCount = receivedByteCount - receivedByteCount(at: now - Self.span / 2 - roundTrip)
-        return max(rate * Int((duration + roundTrip).count / 1_000_000) / 1000, 2 * recentCount)
+        return max(Self.byteCount(at: rate, in: duration + roundTrip), 2 * recentCount)
     }
 
     /// The least time that a message has recently taken to be acknowledged.
@@ -138,8 +138,8 @@ struct FeedMeter {
             return (samples.last { $0.time <= time } ?? samples.first)?.message.total ?? receivedByteCount
         }
         let before = samples[index - 1]
-        let milliseconds = Int((time - before.time).count / 1_000_000)
-        return before.message.total + Self.rate(from: before, to: samples[index]) * milliseconds / 1000
+        let rate = Self.rate(from: before, to: samples[index])
+        return before.message.total + Self.byteCount(at: rate, in: time - before.time)
     }
 
     /// True when a stream of `rate` has just arrived at its own speed or faster, whatever its delay.
@@ -199,7 +199,11 @@ struct FeedMeter {
         rate(last.message.total - first.message.total, in: last.time - first.time)
     }
 
-    private static func rate(_ byteCount: Int, in span: Nanoseconds) -> Int {
+    static func byteCount(at rate: Int, in span: Nanoseconds) -> Int {
+        rate * Int(span.count / 1_000_000) / 1000
+    }
+
+    static func rate(_ byteCount: Int, in span: Nanoseconds) -> Int {
         byteCount * 1000 / max(1, Int(span.count / 1_000_000))
     }
 }

@@ -89,8 +89,9 @@ struct FeedTable {
     /// True while the feed of `page` has much more on its way than usual, as after a large keyframe.
     func isInBurst(_ page: PageID) -> Bool {
         let meter = meter(of: page)
-        let milliseconds = Int((meter.recentRoundTrip + Self.promptTime).count / 1_000_000)
-        return meter.unacknowledgedByteCount > (feeds[page]?.demand.presentRate ?? 0) * milliseconds / 1000
+        let rate = feeds[page]?.demand.presentRate ?? 0
+        let usualCount = FeedMeter.byteCount(at: rate, in: meter.recentRoundTrip + Self.promptTime)
+        return meter.unacknowledgedByteCount > usualCount
     }
 
     /// True when the link of the page of `demand` may be slow only because its signalling waits behind a former feed.

@@ -66,7 +66,7 @@ struct WithdrawalExperiment {
         let byteCount = kept.reduce(0) {
             $0 + max(0, table.meter(of: $1.page).receivedByteCount - $1.sentCount)
         }
-        return byteCount * 1000 / Int(max(now - start, Self.shortestDuration).count / 1_000_000)
+        return FeedMeter.rate(byteCount, in: max(now - start, Self.shortestDuration))
     }
 
     /// The result; `nil` until there is one. The uplink has just delivered `capacity`.
