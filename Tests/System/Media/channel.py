@@ -22,6 +22,8 @@ AMF_OBJECT_END = b"\0\0\x09"
 RENDITION = "32p:80k"
 PIPELINE = (
     "demux input=tcp://127.0.0.1:9001 timeout=60s ! tee policy=wait [ channel-serve ] [ push to=rtmp://127.0.0.1:1940/a/b ]"
+)
+RENDITION_BRANCH = (
     f" [ scale renditions={RENDITION} ! rendition name={RENDITION} ! tee policy=wait"
     f" [ channel-serve rendition={RENDITION} ] [ file path=rendition.ts ] ]"
 )
@@ -67,10 +69,10 @@ def relay_rtmp(listener, is_publishing):
                 pass
 
 
-def play(program, stream, processes):
+def play(program, stream, processes, has_rendition=True):
     """Leaves `hls.ts`, `variant.ts`, `stream.mp4`, `rtmp.flv` and `rendition.ts`. Returns the runs of the browser feed."""
     folder = processes.folder
-    settings = {"pipeline": PIPELINE, "restart": "never", "http-buffer": "32MB"}
+    settings = {"pipeline": PIPELINE + RENDITION_BRANCH * has_rendition, "restart": "never", "http-buffer": "32MB"}
     (folder / "service.json5").write_text(json.dumps({"channels": {"c": settings}}))
     # FFmpeg only copies the bytes, so that its own probing plays no part.
     server = processes.start(

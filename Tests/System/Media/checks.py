@@ -8,6 +8,7 @@ import buffer_model
 import channel
 import decoding
 import group
+import repacking
 import transport
 from comparison import Expectation, differences
 from recipe import TRANSPORT_STREAMS, WINDOWS
@@ -27,26 +28,52 @@ class Checks:
         self.is_late = bool(recipe.late_sound or recipe.late_video or recipe.sound_lag)
         # True if the program has dropped frames of the rendition, which then cannot be compared.
         self.skips_renditions = False
+        # What a stream that begins in its middle must have: pictures and sound from these times on.
+        self.joined = {}
 
     def faults(self):
         if bool(self.source.pictures) != bool(self.recipe.video) or len(self.source.tracks) != len(self.all_tracks):
             yield "input", "FFmpeg does not find its tracks"
             return
         failed = group.send(self.program, self.recipe, self.path, self.processes)
+        stem = "group"
+        if not failed:
+            yield from self.of_group()
+            yield from self.of_recordings(stem)
+        if self.recipe.habits and not failed:
+            stem = "repacked"
+            stream = self.repack()
+            failed = group.send_again(self.program, self.recipe, stream, self.processes)
+            if not failed and (self.folder / "repacked.ts").read_bytes() != stream:
+                yield stem, f"it has not passed bit for bit; the recorder says: {self.processes.log('repacked-ts')!r}"
+            if not failed:
+                yield from self.of_recordings(stem)
         for name in failed:
             yield name, f"the command has failed: {self.processes.log(name).strip()}"
         if not failed:
-            yield from self.of_group()
-            yield from self.of_recordings()
-            yield from self.of_channel()
+            yield from self.of_channel(stem)
+
+    def repack(self):
+        habits = self.recipe.habits
+        stream, skipped_count = repacking.repack((self.folder / "group.ts").read_bytes(), habits, self.recipe.seed)
+        if habits.start and self.source.pictures:
+            first = skipped_count + self.open_gop_count * bool(skipped_count)
+            start = self.source.pictures[first][1]
+            self.joined = {"start": start}
+        elif habits.start:
+            self.joined = {"start": self.source.tracks[0].beeps[0][0] + habits.start * self.recipe.seconds / 3 + 1}
+        return stream
+
+    @property
+    def open_gop_count(self):
+        return 0 if self.recipe.video == "h264" else self.recipe.b_frames
 
     def has_told(self, name, pattern):
         return re.search(pattern, self.processes.log(name)) is not None
 
     def compare(self, name, parts, tracks, **allowances):
-        shows_hidden = bool(self.recipe.trim) and self.has_told("send", "edit list hides")
-        open_gop_count = 0 if self.recipe.video == "h264" else self.recipe.b_frames
-        expected = Expectation(tracks, may_show_hidden=shows_hidden, open_gop_count=open_gop_count, **allowances)
+        shows_hidden = bool(self.recipe.trim) and self.has_told("group-send", "edit list hides")
+        expected = Expectation(tracks, may_show_hidden=shows_hidden, open_gop_count=self.open_gop_count, **allowances)
         for sentence in differences(parts, self.source, expected):
             yield name, sentence
 
@@ -60,7 +87,7 @@ class Checks:
         limits = buffer_model.Limits(is_remuxed=self.recipe.container not in TRANSPORT_STREAMS)
         if self.recipe.way in ("file", "http"):
             limits.window = WINDOWS[self.recipe.smoothing]
-        if self.recipe.way == "rtmp" and self.is_late and self.has_told("send", "after they are due"):
+        if self.recipe.way == "rtmp" and self.is_late and self.has_told("group-send", "after they are due"):
             limits.may_video_be_late = True
             limits.may_audio_be_late = True
         if not limits.is_remuxed:
@@ -75,12 +102,12 @@ class Checks:
         stream = (self.folder / "group.ts").read_bytes()
         if self.recipe.container in TRANSPORT_STREAMS and self.recipe.smoothing in ("", "0"):
             if stream != self.given_stream():
-                yield "group", f"MPEG-TS has not passed bit for bit; the recorder says: {self.processes.log('ts')!r}"
+                yield "group", f"MPEG-TS has not passed bit for bit; the recorder says: {self.processes.log('group-ts')!r}"
             return
         yield from self.compare("group", [self.read("group.ts")], self.all_tracks, has_languages=True)
         for sentence in buffer_model.faults(stream, self.buffer_limits()):
             yield "group", sentence
-        health = json.loads((self.folder / "send.json").read_text().splitlines()[-1])["health"]
+        health = json.loads((self.folder / "group.json").read_text().splitlines()[-1])["health"]
         has_gap = self.recipe.video_pause or self.recipe.sound_pause or self.recipe.late_sound or self.recipe.late_video
         excused = ["pts", "pid"] if has_gap else []
         if self.recipe.container in TRANSPORT_STREAMS and self.recipe.sound_lag > 0:
@@ -92,20 +119,24 @@ class Checks:
         if errors := [key for key, count in health.items() if count and key not in excused]:
             yield "group", f"it has health errors: {errors}"
 
-    def of_recordings(self):
+    def of_recordings(self, stem):
         for ending in group.CONTAINERS[1:]:
-            paths = sorted(self.folder.glob(f"group*.{ending}"), key=lambda path: path.stem)
-            restarts = self.is_late and self.has_told(ending, "track begins.*continues in")
+            name = f"{stem}-{ending}"
+            paths = sorted(self.folder.glob(f"{stem}*.{ending}"), key=lambda path: path.stem)
+            restarts = self.is_late and self.has_told(name, "track begins.*continues in")
             parts = [decoding.read(path) for path in paths]
-            yield from self.compare(ending, parts, self.all_tracks, has_languages=True, may_restart=restarts)
+            yield from self.compare(name, parts, self.all_tracks, has_languages=True, may_restart=restarts, **self.joined)
+            if any(part.pictures and not decoding.begins_with_keyframe(path) for path, part in zip(paths, parts, strict=True)):
+                yield name, "it begins with a picture that cannot be decoded"
 
-    def of_channel(self):
-        runs = channel.play(self.program, (self.folder / "group.ts").read_bytes(), self.processes)
+    def of_channel(self, stem):
+        runs = channel.play(self.program, (self.folder / f"{stem}.ts").read_bytes(), self.processes)
         main = self.all_tracks[self.recipe.main_sound :][:1]
         times = [time for _, time in self.source.pictures]
         # A viewer begins with the first picture. The last one that is decoded, which B-frames may be shown after, is
         # left out if it fills its last TS packet, since it cannot be told from a frame that is cut short.
         live = {"start": times[0], "end": times[-2 - self.recipe.b_frames]} if times else {}
+        live |= self.joined
         # An audio encoder starts again at a change of the tracks. Smoothed video is ahead, so that may be within a beep.
         has_change = self.is_late or self.has_told("serve", "push: .*video resumes")
         cut_count = int(has_change and self.has_told("serve", "push: .*transcoding .*audio"))

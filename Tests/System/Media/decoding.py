@@ -66,6 +66,12 @@ def read(path):
     return reading
 
 
+def begins_with_keyframe(path):
+    """True if the first coded picture in `path` is a keyframe."""
+    command = "ffprobe -v quiet -select_streams v:0 -show_entries packet=flags -of csv=p=0".split()
+    return subprocess.run([*command, path], capture_output=True, timeout=300).stdout.startswith(b"K")
+
+
 def find_beeps(frames, sample_seconds):
     """The beeps in the decoded `frames` of a track, and their pitch."""
     starts = [0]

@@ -1,5 +1,6 @@
 """Sends an input to a multicast group, and records the group in each container."""
 
+import dataclasses
 import functools
 import http.server
 import subprocess
@@ -21,10 +22,11 @@ class Files(http.server.SimpleHTTPRequestHandler):
         pass
 
 
-def send(program, recipe, path, processes):
-    """Leaves `group.ts` and so on, and `send.json`. Returns the names of the processes that have failed."""
+def send(program, recipe, path, processes, stem="group"):
+    """Leaves `STEM.ts` and so on, and `STEM.json`. Returns the names of the processes that have failed."""
     started = {
-        ending: processes.start(ending, program, f"record {GROUP} group.{ending} --latency 2s") for ending in CONTAINERS
+        f"{stem}-{ending}": processes.start(f"{stem}-{ending}", program, f"record {GROUP} {stem}.{ending} --latency 2s")
+        for ending in CONTAINERS
     }
     wait_for_port("udp", 5004, len(CONTAINERS))
     source = path.name
@@ -41,11 +43,18 @@ def send(program, recipe, path, processes):
     rate = 8 * path.stat().st_size / recipe.seconds
     speed = 1 if recipe.way == "rtmp" else max(1, min(SPEED_LIMIT, int(RATE_LIMIT / rate)))
     smoothing = f"--smoothing {recipe.smoothing}" if recipe.smoothing else ""
-    words = f"send {source} --to {GROUP} --speed {speed} --stats send.json {smoothing}"
-    sender = processes.start("send", program, words, stdin)
+    words = f"send {source} --to {GROUP} --speed {speed} --stats {stem}.json {smoothing}"
+    sender = processes.start(f"{stem}-send", program, words, stdin)
     if recipe.way == "rtmp":
         wait_for_port("tcp", 1935)
         flv.publish(path.read_bytes(), 1935, recipe.sound_lag)
     if sender.wait(TIMEOUT) != 0:
-        return ["send"]
+        return [f"{stem}-send"]
     return [name for name, process in started.items() if process.wait(TIMEOUT) != 0]
+
+
+def send_again(program, recipe, stream, processes):
+    """Sends the MPEG-TS `stream` as a file, and leaves `repacked.ts` and so on."""
+    path = processes.folder / "in-repacked.ts"
+    path.write_bytes(stream)
+    return send(program, dataclasses.replace(recipe, way="file", smoothing=""), path, processes, stem="repacked")

@@ -3,6 +3,8 @@
 import dataclasses
 import random
 
+import repacking
+
 # The codecs that each container is found with. A repeated one is more likely.
 VIDEO = {
     "mp4": ["h264"] * 4 + ["hevc", "mpeg4", "vp9"],
@@ -68,6 +70,13 @@ class Recipe:
     sound_pause: float = 0
     # How far the sound is stored behind its pictures, or ahead of them if negative.
     sound_lag: float = 0
+    # If these are set, the group's stream is repacked by them, and recorded again before it goes to the channel.
+    habits: repacking.Habits | None = None
+    seed: int = 0
+
+    @property
+    def has_plain_timing(self):
+        return not any([self.trim, self.late_video, self.late_sound, self.video_pause, self.sound_pause, self.sound_lag])
 
     def __str__(self):
         return " ".join(f"{name}={value}" for name, value in vars(self).items() if value)
@@ -79,7 +88,7 @@ PAUSE_START = 3.5
 def choose(seed):
     """The recipe of `seed`."""
     chance = random.Random(seed)
-    recipe = Recipe(container=chance.choice([*VIDEO, "mp4", "mkv", "ts"]), seconds=chance.choice([7, 9, 13]))
+    recipe = Recipe(container=chance.choice([*VIDEO, "mp4", "mkv", "ts"]), seconds=chance.choice([7, 9, 13]), seed=seed)
     container = recipe.container
     ways = (
         ["file", "http"] + ([] if container.startswith("hls") else ["pipe"]) + (["rtmp"] * 3 if container == "flv" else [])
@@ -99,7 +108,15 @@ def choose(seed):
     choose_timing(recipe, chance)
     # These have random numbers of their own, so that the seeds that are named for a rare timing keep it.
     choose_bursts(recipe, random.Random(f"bursts {seed}"))
+    choose_habits(recipe, random.Random(f"habits {seed}"))
     return recipe
+
+
+def choose_habits(recipe, chance):
+    if chance.random() < 0.6:
+        recipe.habits = repacking.choose(chance)
+        if not recipe.has_plain_timing:
+            recipe.habits.start = 0
 
 
 def choose_bursts(recipe, chance):

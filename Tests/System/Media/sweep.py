@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""The media sweep: makes an input from each seed, runs it to every output, and compares with FFmpeg's reading of it."""
+"""The media sweep: makes an input from each seed, runs it to every output, and compares with FFmpeg's reading of it.
+
+With --inputs, it takes the files of a folder instead: each as it is, and once more for each seed, repacked by it."""
 
 import argparse
 import concurrent.futures
@@ -12,6 +14,7 @@ import sys
 import tempfile
 
 sys.dont_write_bytecode = True
+import files  # noqa: E402
 import inputs  # noqa: E402
 import recipe  # noqa: E402
 from checks import Checks  # noqa: E402
@@ -40,22 +43,27 @@ def seed_range(text):
     return range(int(match[1]), int(match[2] or match[1]) + 1)
 
 
-def check(program, seed, folder):
-    """Prints the faults of `seed`. It must run in a network namespace of its own."""
-    chosen = recipe.choose(seed)
+def check(program, seed, path, folder):
+    """Prints the faults of `seed`, or of the file at `path`. It must run in a network namespace of its own."""
     with Processes(folder) as processes:
-        checks = Checks(program, chosen, inputs.make(chosen, folder), processes)
+        if path:
+            checks = files.FileChecks(program, path, seed, processes)
+        else:
+            chosen = recipe.choose(seed)
+            checks = Checks(program, chosen, inputs.make(chosen, folder), processes)
         for output, sentence in checks.faults():
             print(f"  {output}: {sentence}", flush=True)
-        if checks.skips_renditions:
+        if not path and checks.skips_renditions:
             print(SKIP_LINE, end="")
 
 
-def run(arguments, seed):
-    """Runs `seed`, and reports it if it fails; returns "passed", "skipped" or "failed"."""
+def run(arguments, seed, path):
+    """Runs `seed` or the file at `path`, and reports it if it fails; returns "passed", "skipped" or "failed"."""
+    seeds = [] if seed is None else [str(seed)]
     with tempfile.TemporaryDirectory() as scratch:
-        folder = tempfile.mkdtemp(prefix=f"seed-{seed}-", dir=arguments.keep) if arguments.keep else scratch
-        command = [sys.argv[0], arguments.program, str(seed)]
+        name = "-".join([path.name if path else "seed", *seeds, ""])
+        folder = tempfile.mkdtemp(prefix=name, dir=arguments.keep) if arguments.keep else scratch
+        command = [sys.argv[0], arguments.program, *seeds, *(["--inputs", str(path)] if path else [])]
         environment = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
         done = subprocess.run(
             [*ISOLATION, sys.executable, *command, "--inside", folder],
@@ -66,7 +74,8 @@ def run(arguments, seed):
         )
     if done.returncode == 0 and done.stdout in ("", SKIP_LINE):
         return "skipped" if done.stdout else "passed"
-    print(f"seed {seed} FAILED: {recipe.choose(seed)}\n{done.stdout}  repeat: {shlex.join(command)} --keep .", flush=True)
+    title = f"{' '.join([path.name, *seeds])} FAILED" if path else f"seed {seed} FAILED: {recipe.choose(seed)}"
+    print(f"{title}\n{done.stdout}  repeat: {shlex.join(command)} --keep .", flush=True)
     return "failed"
 
 
@@ -86,7 +95,8 @@ def report(outcomes):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", help="the path of freshet")
-    parser.add_argument("seeds", nargs="+", type=seed_range, help="a number, or FIRST..LAST")
+    parser.add_argument("seeds", nargs="*", type=seed_range, help="a number, or FIRST..LAST")
+    parser.add_argument("--inputs", metavar="PATH", type=pathlib.Path, help="a media file, or a folder with some")
     parser.add_argument("--keep", metavar="DIR", help="keep each seed's input, outputs and logs in a new folder there")
     parser.add_argument("--inside", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
@@ -96,10 +106,18 @@ def main():
     if arguments.keep and not os.path.isdir(arguments.keep):
         parser.error(f"{arguments.keep} is no folder")
     if arguments.inside:
-        return check(os.path.abspath(arguments.program), seeds[0], pathlib.Path(arguments.inside).absolute())
+        path = arguments.inputs and arguments.inputs.absolute()
+        folder = pathlib.Path(arguments.inside).absolute()
+        return check(os.path.abspath(arguments.program), seeds[0] if seeds else None, path, folder)
+    runs = {seed: (seed, None) for seed in seeds}
+    if arguments.inputs:
+        paths = [path for path in [arguments.inputs, *sorted(arguments.inputs.rglob("*"))] if path.suffix in files.ENDINGS]
+        runs = {f"{path} {seed}": (seed, path) for path in paths for seed in [None, *seeds]}
+    if not runs:
+        parser.error("give seeds, or --inputs with media files")
     # A seed spends about half of its time waiting.
     with concurrent.futures.ThreadPoolExecutor(2 * len(os.sched_getaffinity(0))) as pool:
-        return report(dict(zip(seeds, pool.map(lambda seed: run(arguments, seed), seeds), strict=True)))
+        return report(dict(zip(runs, pool.map(lambda each: run(arguments, *each), runs.values()), strict=True)))
 
 
 if __name__ == "__main__":

@@ -26,18 +26,27 @@ def payload(packet):
     return packet[5 + packet[4] :] if packet[3] & 32 else packet[4:]
 
 
+def section(packet):
+    """The section that lies wholly in `packet`, without its checksum."""
+    data = payload(packet)[1:]
+    # The section's length counts from its fourth byte, and includes a checksum of four.
+    return data[: data[2] - 1]
+
+
+def stream_types(packet):
+    """The stream type of each PID in a PMT."""
+    table = section(packet)
+    types = {}
+    start = 12 + table[11]
+    while start < len(table):
+        types[pid(table[start:])] = table[start]
+        start += 5 + table[start + 4]
+    return types
+
+
 def listed_pids(packet):
     """The PIDs of the tracks in a PMT, or None for another packet."""
-    if pid(packet) != 0x1000 or not packet[1] & 64:
-        return None
-    section = payload(packet)[1:]
-    pids = []
-    start = 12 + section[11]
-    # The section's length counts from its fourth byte, and includes a checksum of four.
-    while start < section[2] - 1:
-        pids.append(pid(section[start:]))
-        start += 5 + section[start + 4]
-    return pids
+    return list(stream_types(packet)) if pid(packet) == 0x1000 and packet[1] & 64 else None
 
 
 def decoding_time(packet):
@@ -59,9 +68,9 @@ def step(earlier, later):
     return (later - earlier + (1 << 32)) % (1 << 33) - (1 << 32)
 
 
-def checksum(section):
+def checksum(table):
     value = 0xFFFFFFFF
-    for byte in section:
+    for byte in table:
         value ^= byte << 24
         for _ in range(8):
             value = (value << 1 ^ (0x04C11DB7 if value >> 31 else 0)) & 0xFFFFFFFF
@@ -74,9 +83,9 @@ def add_private_data(stream):
     table_count = 0
     for packet in packets(stream):
         if pid(packet) == 0x1000:
-            section = bytearray(packet[5 : 4 + packet[7]] + b"\x06\xe2\x00\xf0\x00")
-            section[2] += 5
-            packet = (packet[:5] + section + checksum(section)).ljust(188, b"\xff")
+            table = bytearray(section(packet) + b"\x06\xe2\x00\xf0\x00")
+            table[2] += 5
+            packet = (packet[:5] + table + checksum(table)).ljust(188, b"\xff")
             if table_count % 5 == 0:
                 header = bytes([0x47, 0x42, 0, 0x10 | table_count // 5 % 16])
                 packet += (header + b"\0\0\1\xbd\0\xb2\x80\0\0").ljust(188, b"\x55")
