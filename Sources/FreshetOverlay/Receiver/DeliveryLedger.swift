@@ -20,13 +20,10 @@ struct DeliveryLedger {
 
         /// The highest packet that the reorder buffer keeps. It drops a single one far ahead if lower ones follow.
         var last: Int64 {
-            let isSuspect = isHighestContradicted && secondHighest &+ DeliveryLedger.jumpLimit < highest
+            let isSuspect = isHighestContradicted && secondHighest &+ SequenceJump.limit < highest
             return isSuspect && secondHighest >= lowest ? secondHighest : highest
         }
     }
-
-    /// As in the reorder buffer, a packet that is further ahead of all others needs a second one.
-    private static let jumpLimit: Int64 = 128
 
     /// Runs that are remembered before and after their turn.
     private static let runLimit = 16

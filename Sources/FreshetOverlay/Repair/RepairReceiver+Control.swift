@@ -35,7 +35,7 @@ extension RepairReceiver {
         guard configuration.wantsHead, !isHeadKnown, heartbeat.packetCount < 1 << 20 else { return }
         isHeadKnown = true
         let first = last &+ 1 &- Int64(heartbeat.packetCount)
-        if firstSequence &- first <= RepairReceiver.jumpLimit { noteFirst(first, now: now) }
+        if firstSequence &- first <= SequenceJump.limit { noteFirst(first, now: now) }
     }
 
     // MARK: Time

@@ -164,8 +164,6 @@ public struct RepairReceiver: ~Copyable {
     static let parityReach = Int64(RLCDecoder.usualWindow) * 7 / 8
     /// The most entries in one RIST request.
     static let nackLimit = 240
-    /// A packet this far ahead of all others needs another one nearby to be believed.
-    static let jumpLimit: Int64 = 128
 
     // MARK: What the line carries
 
@@ -223,7 +221,7 @@ public struct RepairReceiver: ~Copyable {
     }
 
     private mutating func noteAhead(_ sequence: Int64, _ arrival: Instant) {
-        let jumpLimit = RepairReceiver.jumpLimit * stride
+        let jumpLimit = SequenceJump.limit * stride
         if sequence &- highest > jumpLimit {
             guard let other = suspect, abs(sequence &- other) <= jumpLimit else {
                 suspect = sequence

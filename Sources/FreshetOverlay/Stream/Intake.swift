@@ -10,8 +10,6 @@ internal import FreshetWire
 struct Intake: ~Copyable {
     /// The next source is another rendition of the same stream, which is no news.
     var isSwitch = false
-    /// A packet this far ahead of all others is believed only when a second one confirms it.
-    static let jumpLimit: Int64 = 128
     /// Packets remembered to recognise duplicates.
     private static let windowCount = 8192
 
@@ -172,8 +170,8 @@ struct Intake: ~Copyable {
     /// False for the first packet that is far ahead of `highest`: it may be damaged or forged.
     @inline(__always)
     mutating func isConfirmed(_ number: Int64, after highest: Int64?) -> Bool {
-        if let highest, number &- highest > Intake.jumpLimit {
-            guard let other = suspect, abs(number &- other) <= Intake.jumpLimit else {
+        if let highest, number &- highest > SequenceJump.limit {
+            guard let other = suspect, abs(number &- other) <= SequenceJump.limit else {
                 suspect = number
                 return false
             }

@@ -25,7 +25,7 @@ public import FreshetCore
 /// forged or damaged number cannot make a good stream look late.
 public struct ReorderBuffer: ~Copyable {
     /// A packet this many numbers ahead of the highest one needs another one nearby to be believed.
-    public static let jumpLimit: Int64 = 128
+    public static let jumpLimit = SequenceJump.limit
 
     /// So many packets in a row, none missing, doubled or out of place, show a path that keeps the order: were
     /// one packet in a hundred held up on it, such a run would come once in a thousand million starts.

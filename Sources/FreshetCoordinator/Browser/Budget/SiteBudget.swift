@@ -18,16 +18,12 @@ struct SiteBudget {
     private static let settlingTime = Nanoseconds.seconds(2)
     /// The uplink counts as full for so long after congestion.
     private static let fullTime = Nanoseconds.seconds(10)
-    /// When a stream's rate has risen above the stated limit, new feeds leave a tenth of that free for so long. A page's
-    /// picture would otherwise come and go with each change of the rate.
-    private static let marginTime = Nanoseconds.seconds(30)
     /// While a feed is on trial, at most so much of its stream may wait in queues.
     private static let trialWindow = Nanoseconds.milliseconds(600)
     /// The same for any feed on an uplink that has been congested. A feed cannot skip what a proxy holds.
     private static let limitedWindow = Nanoseconds.seconds(2)
 
-    /// What the operator allows.
-    var limit: Int?
+    var limit = StatedLimit()
     var table = FeedTable()
     private(set) var step = SiteStep()
     private(set) var state = UplinkState.open
@@ -45,11 +41,10 @@ struct SiteBudget {
     private var formerLoad = 0
     private var settlingDeadline = Instant.zero
     private var fullDeadline = Instant.zero
-    private var marginDeadline = Instant.zero
 
     /// What feeds may use by measurement; `nil` while the uplink has not been congested.
     private var ceiling: Int? { estimate.ceiling(for: need ?? .max) }
-    private var budget: Int? { [limit, ceiling].compactMap { $0 }.min() }
+    private var budget: Int? { [limit.rate, ceiling].compactMap { $0 }.min() }
 
     mutating func noteReceived(_ total: Int, by page: PageID, at now: Instant) {
         estimate.noteBurst(rate: table.noteReceived(total, by: page, isFull: state == .full, at: now))
@@ -95,7 +90,7 @@ struct SiteBudget {
             }
         }
         if pending == nil {
-            let isOverLimit = table.load(atStep: step.count, where: \.demand.isLasting) > limit ?? .max
+            let isOverLimit = table.load(atStep: step.count, where: \.demand.isLasting) > limit.maximum
             let isWaiting = lasting.contains { table.feeds[$0.page] == nil }
             step.update(
                 lasting, budget: budget, isOverloaded: isOverLimit || hasProof, isWaiting: isWaiting, at: now)
@@ -103,10 +98,8 @@ struct SiteBudget {
         // Feeds stay when the stream's rate rises above the ceiling, but they give way to those of a higher rank.
         let keptRate = ceiling.map { max($0, formerLoad, table.load(atStep: step.count)) } ?? .max
         actions.hasNewGrants = admit(demands, at: now)
-        if table.load(atStep: step.count, where: \.demand.isLasting) > limit ?? .max {
-            marginDeadline = now + Self.marginTime
-        }
-        withdraw(demands, beyond: min(keptRate, limit ?? .max)) { [step] in $0.rate(atStep: step.count) }
+        limit.note(load: table.load(atStep: step.count, where: \.demand.isLasting), at: now)
+        withdraw(demands, beyond: min(keptRate, limit.maximum)) { [step] in $0.rate(atStep: step.count) }
         formerLoad = table.load(atStep: step.count)
 
         let wanted = lasting.reduce(0) { $0 + $1.rate(atStep: 0) }
@@ -206,7 +199,7 @@ struct SiteBudget {
     private mutating func probe(for wanted: Int, among lasting: [FeedDemand], at now: Instant)
         -> [(page: PageID, byteCount: Int)]
     {
-        let goal = min(wanted * (step.count > 0 ? SiteStep.marginPercent : 100) / 100, limit ?? .max)
+        let goal = min(wanted * (step.count > 0 ? SiteStep.marginPercent : 100) / 100, limit.maximum)
         guard let ceiling, ceiling < goal else {
             probes.cancel()
             return []
@@ -241,7 +234,7 @@ struct SiteBudget {
         var ramp = AdmissionRamp(table, ignoring: detector.isExempt, at: now)
         // The load with the higher renditions that feeds have until their next keyframe.
         var load = 0
-        let usableLimit = limit.map { now < marginDeadline ? $0 - $0 / 10 : $0 } ?? .max
+        let usableLimit = limit.admissionRate(at: now)
         let isFirstFeedPrompt =
             firstPage.map { table.isHealthy($0, at: now) && !table.meter(of: $0).hasQueue } ?? true
         var hasGranted = false

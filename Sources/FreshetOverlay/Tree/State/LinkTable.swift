@@ -54,6 +54,11 @@ struct LinkTable {
         indices.first { self[$0]?.member == member && self[$0]?.down != nil }
     }
 
+    /// The link by which `member` is a child, or else any other to it.
+    func link(toMember member: MemberID) -> Int? {
+        link(toChild: member) ?? indices.first { self[$0]?.member == member }
+    }
+
     mutating func open(to address: PeerAddress, _ member: MemberID, _ outbox: inout TreeOutbox) -> Int {
         let link = free.popLast() ?? entries.count
         if link == entries.count { entries.append(nil) }

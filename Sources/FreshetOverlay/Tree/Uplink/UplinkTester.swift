@@ -97,7 +97,7 @@ final class UplinkTester {
         report.hasCarriedPadding = padding?.result
         if padding?.result != nil { padding = nil }
         guard report != TrialReport() else { return }
-        node.note(report, dropping: report.failed.compactMap { link(to: $0, node) }, now: now)
+        node.note(report, dropping: report.failed.compactMap { node.state.links.link(toMember: $0) }, now: now)
     }
 
     private func judge(_ node: borrowing TreeNode, _ history: borrowing RepairSender, now: Instant)
@@ -106,7 +106,7 @@ final class UplinkTester {
         let packetCount =
             node.tally.receivedCount - exchange(&formerPacketCount, with: node.tally.receivedCount)
         let report = trials.judge(now: now) { member in
-            guard let link = link(to: member, node), !node.stripesSent(to: link).isEmpty else { return nil }
+            guard let link = node.state.links.link(toMember: member), !node.stripesSent(to: link).isEmpty else { return nil }
             // A child also requests the packets of a stripe that is only behind its others.
             guard node.stripeCount == 1 else {
                 return ChildTrials.Sample(sentCount: packetCount, requestedCount: 0)
@@ -119,17 +119,10 @@ final class UplinkTester {
         return report
     }
 
-    private func link(to member: MemberID, _ node: borrowing TreeNode) -> Int? {
-        for address in addresses[member] ?? [] {
-            if let link = node.link(to: address), node.member(of: link) == member { return link }
-        }
-        return node.state.links.link(toChild: member)
-    }
-
     private func probe(_ node: borrowing TreeNode, now: Instant) {
         trials.probe(now: now) { member in
             guard
-                let address = link(to: member, node).flatMap({ node.address(of: $0) })
+                let address = node.state.links.link(toMember: member).flatMap({ node.address(of: $0) })
                     ?? addresses[member]?.first
             else { return nil }
             let nonce = random.next()

@@ -66,7 +66,7 @@ import Testing
     @Test(arguments: [2, 5, 15], [nil, 10_000_000] as [Int?])
     func `slow viewers on lines of their own keep nobody waiting`(slowCount: Int, limit: Int?) {
         var site = BudgetBench(capacity: 100_000)
-        site.budget.limit = limit
+        site.budget.limit.rate = limit
         site.add(slowCount, line: 60)
         site.pass(seconds: 20)
         site.add(5)
@@ -79,7 +79,7 @@ import Testing
     @Test(arguments: [1, 2])
     func `under a stated limit, slow viewers give way to those that wait`(count: Int) {
         var site = BudgetBench(capacity: 100_000)
-        site.budget.limit = count * 100_000
+        site.budget.limit.rate = count * 100_000
         site.add(count, line: 50)
         site.add(count)
         site.pass(seconds: 60)
@@ -139,7 +139,7 @@ import Testing
 
     @Test func `a rate that varies around a stated limit does not bring a copy back again and again`() {
         var site = BudgetBench(capacity: 10_000)
-        site.budget.limit = 400_000
+        site.budget.limit.rate = 400_000
         site.add(4)
         for second in 0..<20 {
             site.renditions = [second % 2 == 0 ? 97 : 103]
