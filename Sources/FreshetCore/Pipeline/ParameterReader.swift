@@ -1,14 +1,18 @@
 /// Reads a parameter's text by its kind. Integers only: "1.5s" and "0.05" are read digit by digit.
 public enum ParameterReader {
-    /// The longest span that is read: a year. Sums and small multiples of such stay within 64 bits of nanoseconds.
+    /// The longest span that is read, except in seconds: a year. Sums and small multiples of such stay within 64 bits of
+    /// nanoseconds.
     public static let longestSpan = Nanoseconds.seconds(366 * 86_400)
+    /// The longest that a parameter in seconds takes, such as how long a recording is kept.
+    private static let longestSeconds = longestSpan * 10
 
     /// The value of `text` for `parameter` of the stage (or pipeline) called `owner`.
     public static func read(
         _ text: String, as parameter: StageParameter, of owner: String
     ) throws(StageError) -> ParameterValue {
         if let value = value(text, parameter.kind) { return value }
-        let wanted = isTooLong(text, parameter.kind) ? "a year at most" : expectation(parameter.kind)
+        let limit = parameter.kind == .seconds ? "ten years at most" : "a year at most"
+        let wanted = isTooLong(text, parameter.kind) ? limit : expectation(parameter.kind)
         throw .usage("\(owner): \(parameter.name) must be \(wanted), not '\(text)'")
     }
 
@@ -32,7 +36,7 @@ public enum ParameterReader {
         case .latency:
             return text == "auto" ? .text(text) : duration(text).map { .duration($0) }
         case .seconds:
-            return span(text, bare: 1_000_000_000).map { .duration($0) }
+            return span(text, bare: 1_000_000_000, limit: longestSeconds).map { .duration($0) }
         case .bitRate:
             return bitRate(text).map { .bitRate($0) }
         case .ratio:
@@ -54,7 +58,7 @@ public enum ParameterReader {
                 : "a whole number from \(range.lowerBound) to \(range.upperBound)"
         case .duration: "a time such as 200 (ms), 200ms, 1.5s or 40us"
         case .latency: "a time such as 200 (ms), 200ms or 1.5s, or auto"
-        case .seconds: "a time such as 10 (seconds), 1.5s, 30min, 1h30m or 1:30:00"
+        case .seconds: "a time such as 10 (seconds), 1.5s, 30min, 1h30m, 7d or 1:30:00"
         case .bitRate: "a bit rate such as 800k, 5M or 2.5Mbps (bits per second)"
         case .ratio: "a ratio such as 5%, 0.05 or 1/20"
         case .flag: "true or false"
@@ -72,6 +76,7 @@ public enum ParameterReader {
         case "m", "min", "mins", "minute", "minutes": 60_000_000_000
         case "h", "hr", "hrs", "hour", "hours": 3_600_000_000_000
         case "d", "day", "days": 86_400_000_000_000
+        case "w", "week", "weeks": 604_800_000_000_000
         default: nil
         }
     }
@@ -118,8 +123,8 @@ public enum ParameterReader {
     /// longer than ``longestSpan``.
     public static func duration(_ text: String) -> Nanoseconds? { span(text, bare: 1_000_000) }
 
-    private static func span(_ text: String, bare: Int) -> Nanoseconds? {
-        guard let count = nanoseconds(text, bare: bare), count <= longestSpan.count else { return nil }
+    private static func span(_ text: String, bare: Int, limit: Nanoseconds = longestSpan) -> Nanoseconds? {
+        guard let count = nanoseconds(text, bare: bare), count <= limit.count else { return nil }
         return Nanoseconds(Int64(count))
     }
 

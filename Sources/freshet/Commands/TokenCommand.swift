@@ -54,6 +54,9 @@ enum TokenCommand {
         do { try ControlURL.check(name: stream) } catch { throw .usage("--stream '\(stream)': \(error)") }
         let lifetime = given.duration("expires") ?? .seconds(86_400)
         guard lifetime >= .seconds(1) else { throw .usage("token: --expires must be 1s or more") }
+        guard lifetime <= ParameterReader.longestSpan else {
+            throw .usage("token: --expires must be a year at most")
+        }
         let role = given.text("role").flatMap(ScopedToken.Role.init) ?? .viewer
         var options = CoordinatorOptions()
         (options.certificatePath, options.keyPath) = (given.text("certificate"), given.text("key"))

@@ -60,7 +60,7 @@ extension CommandSyntax {
             section.rows.append(
                 (
                     "DURATION",
-                    "200ms, 1.5s, 30min, 1h30m or 1:30:00. A bare number is \(units.joined(separator: "; "))"
+                    "200ms, 1.5s, 30min, 1h30m, 7d or 1:30:00. A bare number is \(units.joined(separator: "; "))"
                 ))
         }
         if !names(.bitRate).isEmpty {

@@ -57,7 +57,19 @@ import Testing
         }
     }
 
-    @Test(arguments: [.seconds, .duration, .latency] as [StageParameter.Kind])
+    @Test func `seconds may be weeks, and ten years at most`() {
+        #expect(
+            read("1w", .seconds) == read("7d", .seconds) && read("2 weeks", .seconds) == read("14d", .seconds)
+        )
+        #expect(read("730d", .seconds) == .duration(.seconds(730 * 86_400)))
+        let error = #expect(throws: StageError.self) {
+            try ParameterReader.read(
+                "3661d", as: StageParameter("x", .seconds, default: nil, ""), of: "stage")
+        }
+        #expect(error?.message == "stage: x must be ten years at most, not '3661d'")
+    }
+
+    @Test(arguments: [.duration, .latency] as [StageParameter.Kind])
     func `a span is a year at most`(kind: StageParameter.Kind) {
         #expect(read("8784h", kind) == .duration(ParameterReader.longestSpan))
         for long in ["8785h", "9000:00:00", "31622400001", "\(Int64.max)ns"] {
