@@ -7,7 +7,7 @@ internal import FreshetThreads
 ///
 /// One thread appends, any may read. The writer never waits for a reader: what does not fit any more goes, and
 /// a reader who
-/// had not come that far goes on at the newest start, or ends where the stream cannot be entered in the middle.
+/// had not come that far goes on at the newest start. One in the middle of a fragment is first given the rest of that.
 /// With a ``BufferPolicy`` it keeps only what a reader has still to read, and what a new one starts with. Memory
 /// becomes resident as that needs it.
 package final class BroadcastRing: @unchecked Sendable {
@@ -41,13 +41,15 @@ package final class BroadcastRing: @unchecked Sendable {
         case bytes(Int)
         /// The reader has all there is.
         case nothing
-        /// The reader has all there ever will be, or has lost its place for good.
+        /// The reader has all there ever will be.
         case ended
     }
 
     /// The ring's copy of a cursor's position. It counts until the cursor is gone.
     fileprivate final class Pin {
         var position: Int64 = 0
+        /// The rest of the piece that the reader was in when that left the ring. `position` is behind it.
+        var rest: ArraySlice<UInt8> = []
     }
 
     private struct Mark {
@@ -116,9 +118,29 @@ package final class BroadcastRing: @unchecked Sendable {
         guard bytes.count > 0 else { return }
         condition.lock()
         if policy != nil, store.needsBlock(for: bytes.count) { discardUnneeded() }
+        if case .marks = joints { saveStartedPieces(before: end + Int64(bytes.count - store.capacity)) }
         store.append(bytes)
         if waiterCount > 0 { condition.broadcast() }
         condition.unlock()
+    }
+
+    /// Gives each reader whose place is about to leave the ring the rest of its piece. Readers of one piece share a copy.
+    private func saveStartedPieces(before limit: Int64) {
+        guard limit > start else { return }
+        removeUnusedPins()
+        var copy: (start: Int64, bytes: [UInt8]) = (0, [])
+        for pin in pins.filter({ (start..<limit).contains($0.position) }).sorted(by: {
+            $0.position < $1.position
+        })
+        where pin.position < end && !isMark(pin.position) {
+            let next = nextMark(after: pin.position)
+            if next != copy.start + Int64(copy.bytes.count) {
+                copy = (pin.position, [UInt8](repeating: 0, count: Int(next - pin.position)))
+                copy.bytes.withUnsafeMutableBytes { store.copy(from: pin.position, into: $0) }
+            }
+            pin.rest = copy.bytes[Int(pin.position - copy.start)...]
+            pin.position = next
+        }
     }
 
     private func discardUnneeded() {
@@ -214,7 +236,9 @@ package final class BroadcastRing: @unchecked Sendable {
     /// Moves `cursor` to the newest start, if that lies ahead of it.
     func skipAhead(_ cursor: inout Cursor) {
         condition.withLock {
-            if cursor.position >= 0, let mark = newestStart(), mark.position > cursor.position {
+            if cursor.position >= 0, cursor.pin?.rest.isEmpty != false, let mark = newestStart(),
+                mark.position > cursor.position
+            {
                 _ = resume(&cursor)
                 pin(&cursor)
             }
@@ -222,7 +246,7 @@ package final class BroadcastRing: @unchecked Sendable {
     }
 
     private func pin(_ cursor: inout Cursor) {
-        guard policy != nil else { return }
+        if policy == nil, case .every = joints { return }
         if cursor.pin == nil {
             if pins.count == pins.capacity { removeUnusedPins() }
             let pin = Pin()
@@ -241,7 +265,14 @@ package final class BroadcastRing: @unchecked Sendable {
             cursor.headOffset = rest.endIndex == head.count ? nil : rest.endIndex
             if !rest.isEmpty { return .bytes(rest.count) }
         }
-        if cursor.position < start, !resume(&cursor) { return .ended }
+        if let pin = cursor.pin, !pin.rest.isEmpty {
+            let part = pin.rest.prefix(buffer.count)
+            buffer.copyBytes(from: part)
+            pin.rest = part.count == pin.rest.count ? [] : pin.rest.dropFirst(part.count)
+            cursor.position = pin.position
+            return .bytes(part.count)
+        }
+        if cursor.position < start, !resume(&cursor) { return isClosed ? .ended : .nothing }
         var count = min(buffer.count, Int(end - cursor.position))
         switch joints {
         case .every(let size): count -= count % size
@@ -267,10 +298,10 @@ package final class BroadcastRing: @unchecked Sendable {
         return true
     }
 
-    /// Puts a reader who was too slow at the newest start behind its place; false when it is in the midst of
-    /// something.
+    /// Puts a reader who was too slow at the newest start behind its place; false when it must wait for one, or is in
+    /// the middle of a piece.
     private func resume(_ cursor: inout Cursor) -> Bool {
-        if case .marks = joints, !isMark(cursor.position) { return false }
+        if case .marks = joints, cursor.position >= start, !isMark(cursor.position) { return false }
         var target = end
         if let mark = newestStart() { target = mark.position } else if case .marks = joints { return false }
         cursor.skippedByteCount += target - cursor.position

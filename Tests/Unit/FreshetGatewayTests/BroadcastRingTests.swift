@@ -113,7 +113,7 @@ import Testing
         #expect(Self.read(ring, &tables) == Array(25..<30))
     }
 
-    @Test func aStreamWithoutJointsEndsForAReaderInTheMidstOfAPiece() {
+    @Test func `a slow reader gets the rest of its piece, and skips to the newest start`() {
         let ring = BroadcastRing(capacity: 32, joints: .marks)
         var (inside, between) = (BroadcastRing.Cursor(), BroadcastRing.Cursor())
         #expect(Self.read(ring, &inside) == nil)
@@ -125,7 +125,9 @@ import Testing
         Self.append(ring, 8..<24)
         ring.mark(isStart: true, needsHead: false)
         Self.append(ring, 24..<42)
-        #expect(Self.read(ring, &inside) == [])
+        #expect(Self.read(ring, &inside, 3) == [4, 5, 6])
+        #expect(Self.read(ring, &inside) == [7])
+        #expect(Self.read(ring, &inside) == Array(24..<42))
         #expect(Self.read(ring, &between) == Array(24..<42))
         #expect(between.skippedByteCount == 16)
     }
