@@ -84,6 +84,7 @@ final class InputContainer {
             throw nested.refusal ?? InputContainer.openFailure(code, ffmpeg, options.name, bridge, timeout)
         }
         self.context = context
+        formatName = String(cString: context.pointee.iformat.pointee.name)
         usedOptions = settings.taken(of: options.settings)
         timeout.watched = context
         if formatName == "flv" { cffmpeg_release_zero_pages(context) }
@@ -98,7 +99,7 @@ final class InputContainer {
     }
 
     /// The name of the demuxer.
-    var formatName: String { String(cString: context.pointee.iformat.pointee.name) }
+    let formatName: String
     /// True for MP4 and QuickTime.
     var isMP4: Bool { formatName.hasPrefix("mov,") }
     /// True when the container's clock may jump (transport streams).

@@ -1,5 +1,6 @@
 import CFFmpeg
 import FreshetCore
+import Glibc
 
 /// FFmpeg's functions, under their own names, once its libraries are loaded. A copy is one pointer.
 ///
@@ -62,9 +63,12 @@ struct FFmpeg: @unchecked Sendable {
 
     /// True when the last error line that was logged has `words` in it; forgets it.
     func hasLogged(_ words: String) -> Bool {
-        var buffer = [CChar](repeating: 0, count: 512)
-        cffmpeg_take_log(&buffer, buffer.count)
-        return String(terminated: buffer).contains(words)
+        // It may be asked for every frame, and Swift's search of a text is slow.
+        withUnsafeTemporaryAllocation(of: CChar.self, capacity: 512) { buffer in
+            guard let line = buffer.baseAddress else { return false }
+            cffmpeg_take_log(line, buffer.count)
+            return strstr(line, words) != nil
+        }
     }
 
     /// The codec's short name.
