@@ -34,8 +34,8 @@ package struct StreamFeed: ~Copyable {
     private var continuity = ContinuityChecker()
     /// The source whose counters those are.
     private var epoch: UInt32
-    private let carry: UnsafeMutableRawBufferPointer
-    private var carriedByteCount = 0
+    /// `nil` only while it is at work.
+    private var framer: TSFramer? = TSFramer()
     /// Bytes from the last PAT to here, where nothing but tables and such came since.
     private var tableRunByteCount: Int?
     private var hasStart = false
@@ -57,10 +57,7 @@ package struct StreamFeed: ~Copyable {
             ?? BroadcastRing(
                 capacity: capacity, policy: policy, joints: .every(isStream ? StreamFeed.size : 1))
         epoch = first.info.epoch
-        carry = .allocate(byteCount: StreamFeed.size, alignment: 16)
     }
-
-    deinit { carry.deallocate() }
 
     /// Adds a packet's bytes.
     package mutating func take(_ packet: borrowing Packet) {
@@ -69,45 +66,28 @@ package struct StreamFeed: ~Copyable {
             epoch = packet.info.epoch
             continuity.reset()
         }
-        var bytes = packet.unsafeBytes
-        if carriedByteCount > 0 {
-            bytes = completeCarried(bytes)
-            if carriedByteCount > 0 { return }
+        guard var framer = self.framer.take() else { return }
+        let bytes = packet.unsafeBytes
+        var offset = 0
+        while case let piece = framer.next(bytes.bytes, &offset), piece != .none {
+            if piece == .packetInInput {
+                offset += takeRun(UnsafeRawBufferPointer(rebasing: bytes[offset...]))
+                continue
+            }
+            if case .stray(let count) = piece {
+                strayByteCount += count
+            } else {
+                framer.withCarriedPacket { carried in _ = carried.withUnsafeBytes { takeRun($0) } }
+            }
+            framer.take(piece, offset: &offset)
         }
-        while bytes.count >= StreamFeed.size {
-            let run = takeRun(bytes)
-            bytes = UnsafeRawBufferPointer(rebasing: bytes[run...])
-        }
+        self.framer = consume framer
         peakRate.update(byteCount: leadingByteCount, at: cutter.playedMicroseconds ?? 0)
-        // What is carried over begins with a sync byte.
-        let start = bytes.firstIndex(of: TSPacket.syncByte) ?? bytes.count
-        strayByteCount += start
-        carriedByteCount = bytes.count - start
-        carry.copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes[start...]))
     }
 
-    /// Fills up the packet that began in the bytes before; gives what is behind it.
-    private mutating func completeCarried(_ bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
-        let count = min(StreamFeed.size - carriedByteCount, bytes.count)
-        UnsafeMutableRawBufferPointer(rebasing: carry[carriedByteCount...])
-            .copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes[..<count]))
-        carriedByteCount += count
-        if carriedByteCount == StreamFeed.size {
-            _ = takeRun(UnsafeRawBufferPointer(carry))
-            carriedByteCount = 0
-        }
-        return UnsafeRawBufferPointer(rebasing: bytes[count...])
-    }
-
-    /// Adds the whole packets at the front of `bytes`, up to the next place that needs a mark; or drops what
-    /// is in front of
-    /// the next sync byte. Gives how many bytes it went over.
+    /// Adds the whole packets at the front of `bytes`, up to the next place that needs a mark. Gives how many bytes it went
+    /// over.
     private mutating func takeRun(_ bytes: UnsafeRawBufferPointer) -> Int {
-        guard bytes[0] == TSPacket.syncByte else {
-            let next = bytes.firstIndex(of: TSPacket.syncByte) ?? bytes.count
-            strayByteCount += next
-            return next
-        }
         var place = 0
         while place + StreamFeed.size <= bytes.count, bytes[place] == TSPacket.syncByte {
             let packet = UnsafeRawBufferPointer(rebasing: bytes[place..<place + StreamFeed.size])

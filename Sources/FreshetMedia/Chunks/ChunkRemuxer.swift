@@ -20,16 +20,23 @@ package enum ChunkRemuxer {
     package static func makeOutput(
         of ring: FrameRing, transcoding: Transcoding, output: @escaping (Output) -> Void
     ) throws(StageError) -> LiveOutput {
-        let muxer = ChunkMuxer(transcoding: transcoding, output: output)
         var options = try TranscodeOptions(.all)
         options.keepsVideo = transcoding == .audio
-        let writer = transcoding == .off ? muxer : Transcoder(options, for: .fragmentedMP4, into: muxer)
-        let source = ClosureWriter(finish: writer.finish) { event throws(StageError) in
-            if case .notice(let text) = event { return output(.notice(text)) }
-            if case .format(let format) = event { muxer.source = format.tracks.map(CodecLabel.init) }
-            _ = try writer.take(event)
+        return LiveOutput(guessingFrom: ring) {
+            let muxer = ChunkMuxer(transcoding: transcoding, output: output)
+            let writer = transcoding == .off ? muxer : Transcoder(options, for: .fragmentedMP4, into: muxer)
+            let source = ClosureWriter(finish: writer.finish) { event throws(StageError) in
+                if case .notice(let text) = event { return output(.notice(text)) }
+                if case .format(let format) = event { muxer.source = format.tracks.map(CodecLabel.init) }
+                if case .frame(let sample) = event, sample.mayBeCutShort {
+                    // A browser would show an error in place of the last picture.
+                    return output(
+                        .notice("the stream's last frame may be cut short or damaged, and is left out"))
+                }
+                _ = try writer.take(event)
+            }
+            // A browser plays no sound while it waits for a picture.
+            return KeyframeGate(into: source, keepsStoppedVideo: false)
         }
-        // A browser plays no sound while it waits for a picture.
-        return LiveOutput(of: ring, into: KeyframeGate(into: source, keepsStoppedVideo: false))
     }
 }

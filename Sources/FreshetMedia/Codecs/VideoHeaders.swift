@@ -12,6 +12,10 @@ struct VideoHeaders {
         var extradata: [UInt8] = []
         /// True for a picture that no later one is shown before (IDR).
         var restartsOrder = false
+        /// True for a GOP header of MPEG video that says that its first B-pictures need no earlier GOP.
+        var isClosedGOP = false
+        /// Where the first picture or GOP header is, after its start code.
+        var pictureOffset: Int?
     }
 
     private let codec: AVCodecID
@@ -71,6 +75,8 @@ struct VideoHeaders {
             let kind = kind(of: frame[start])
             if case .picture(let isIDR) = kind {
                 found.restartsOrder = isIDR
+                found.isClosedGOP = isClosedGOP(at: start, in: frame)
+                found.pictureOffset = start
                 break
             }
             place = end(ofUnitAt: start, in: frame)
@@ -85,6 +91,13 @@ struct VideoHeaders {
             if case .sequence = kind { found.signature = Array(isMPEG2 ? unit.prefix(4) : unit) }
         }
         return found
+    }
+
+    /// The flag follows a time code of 25 bits in MPEG-2 (ISO/IEC 13818-2 §6.2.2.6), and of 18 in MPEG-4 (14496-2 §6.2.4).
+    private func isClosedGOP(at start: Int, in frame: UnsafeRawBufferPointer) -> Bool {
+        guard start + 4 < frame.count else { return false }
+        if codec == AV_CODEC_ID_MPEG4 { return frame[start] == 0xB3 && frame[start + 3] & 0x20 != 0 }
+        return frame[start] == 0xB8 && frame[start + 4] & 0x40 != 0
     }
 
     private func nextUnit(in frame: UnsafeRawBufferPointer, from place: Int) -> Int? {

@@ -12,6 +12,8 @@ final class Demuxer: FrameReader {
         var times: DecodeTimes
         var order: PresentationOrder?
         var hidden = HiddenFrames()
+        /// `nil` where frames must not wait, and for MP4, which has no timestamps of single frames.
+        var repair: TimestampRepair?
         var hasBegun = false
         /// The clock of HLS jumps only between segments, and one of MP4 begins with a keyframe, so a gap before any
         /// other picture is a pause. The audio that would show this comes after all of the segment's video.
@@ -39,6 +41,7 @@ final class Demuxer: FrameReader {
     private var queue: [FrameEvent] = []
     private var hasDamagedTimes = false
     private var hasToldOfDamage = false
+    private var hasToldOfRepair = false
     private var isAtEnd = false
     /// What ended the input; thrown when the frames before it are given.
     private var failure: StageError?
@@ -132,6 +135,9 @@ final class Demuxer: FrameReader {
         let track = try MediaTrack(ffmpeg, stream)
         var added = Stream(
             follower: StreamFollower(track, stream: streams.count, isLate: isLate), times: .init(ffmpeg))
+        if track.movesClock, !container.isMP4, options.isLocal || formatName == "hls" {
+            added.repair = TimestampRepair(track, hasDerivedTimes: track.isAudio && container.mayJump)
+        }
         if container.hasOnlyDecodeTimes, PresentationOrder.applies(to: track) {
             added.order = PresentationOrder(ffmpeg)
             container.context.pointee.flags &= ~AVFMT_FLAG_GENPTS
@@ -192,24 +198,31 @@ final class Demuxer: FrameReader {
             if let sample = try container.read() {
                 let index = sample.track
                 while streams.count <= index { try addLateStream() }
-                guard let follower = streams[index]?.follower else { return [] }
-                if streams[index]?.times.complete(sample.packet, follower.track) == true {
-                    if streams[index]?.hasBegun == false { begin(follower.track, with: sample) }
-                    if streams[index]?.isVideoInMP4Segments == true, !sample.isKeyframe {
-                        sample.followsPause = true
-                    }
-                    for kept in streams[index]?.hidden.append(sample, of: follower.track) ?? [] {
-                        try follower.take(kept, ready: &ready)
-                    }
-                } else {
-                    hasDamagedTimes = true
+                for checked in streams[index]?.repair?.append(sample) ?? [sample] {
+                    try follow(checked, ready: &ready)
                 }
                 return ready
             }
         } catch { failure = error }
         isAtEnd = true
+        for index in streams.indices {
+            for sample in streams[index]?.repair?.flush() ?? [] { try? follow(sample, ready: &ready) }
+        }
         for stream in streams { try? stream?.follower.finish(ready: &ready) }
         return ready
+    }
+
+    private func follow(_ sample: Sample, ready: inout [TrackFrame]) throws(StageError) {
+        let index = sample.track
+        guard let follower = streams[index]?.follower else { return }
+        guard streams[index]?.times.complete(sample.packet, follower.track) == true else {
+            return hasDamagedTimes = true
+        }
+        if streams[index]?.hasBegun == false { begin(follower.track, with: sample) }
+        if streams[index]?.isVideoInMP4Segments == true, !sample.isKeyframe { sample.followsPause = true }
+        for kept in streams[index]?.hidden.append(sample, of: follower.track) ?? [] {
+            try follower.take(kept, ready: &ready)
+        }
     }
 
     /// Notes how `track` is stored, and how much of a video an edit list hides if `sample`, its first frame, has come
@@ -247,6 +260,10 @@ final class Demuxer: FrameReader {
             }
         }
         if isAtEnd { tracks.finish() }
+        if !hasToldOfRepair, streams.contains(where: { $0?.repair?.hasRepaired == true }) {
+            hasToldOfRepair = true
+            tracks.events.append(.notice(TimestampRepair.notice(of: options.name)))
+        }
         let hasDamage =
             container.isCutShort || hasDamagedTimes || streams.contains { $0?.follower.hasDamage == true }
         if hasDamage, !hasToldOfDamage {

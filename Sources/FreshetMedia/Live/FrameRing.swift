@@ -12,6 +12,8 @@ package final class FrameRing: @unchecked Sendable {
     /// What an output is given.
     enum Item {
         case frame(Sample, MediaFormat)
+        /// A picture that is probably whole. The next picture says whether it was (``Sample/confirmsGuess``).
+        case guess(Sample, MediaFormat)
         /// The PCR, in microseconds.
         case clock(Int64)
         /// The stream has stalled.
@@ -32,7 +34,8 @@ package final class FrameRing: @unchecked Sendable {
     }
 
     private struct Entry {
-        var item: Item
+        /// `nil` for a guess that a later one has replaced.
+        var item: Item?
         var isStart = false
         var byteCount = InterleaveLimits.frameOverhead
         /// How long the stream had played by then, in microseconds.
@@ -55,6 +58,7 @@ package final class FrameRing: @unchecked Sendable {
     private var byteCount = 0
     /// The keyframes among them.
     private var starts: [(number: Int, arrival: Instant)] = []
+    private var guessNumber: Int?
     private var cursors: [Cursor] = []
     private var played: Int64 = 0
     private var keepsHistory = true
@@ -92,6 +96,14 @@ package final class FrameRing: @unchecked Sendable {
         }
     }
 
+    /// Moves `cursor` to the newest keyframe, also backwards.
+    func restart(_ cursor: Cursor) {
+        condition.withLock {
+            cursor.number = starts.last?.number ?? numbers.upperBound
+            cursor.needsStart = true
+        }
+    }
+
     /// The next item for `cursor`, after waiting up to `timeout` for one.
     func next(_ cursor: Cursor, waiting timeout: Nanoseconds) -> Item? {
         condition.withLock {
@@ -110,10 +122,10 @@ package final class FrameRing: @unchecked Sendable {
             }
             while let entry = entries[cursor.number] {
                 cursor.number += 1
-                guard entry.isStart || !cursor.needsStart else { continue }
+                guard let item = entry.item, entry.isStart || !cursor.needsStart else { continue }
                 cursor.needsStart = false
                 cursor.backlogMicroseconds = played - entry.played
-                return entry.item
+                return item
             }
             return isClosed ? .end : nil
         }
@@ -128,6 +140,9 @@ package final class FrameRing: @unchecked Sendable {
     private func append(_ entry: Entry) {
         condition.withLock {
             if entry.isStart { starts.append((numbers.upperBound, FrameRing.now)) }
+            if case .guess = entry.item, let former = exchange(&guessNumber, with: numbers.upperBound) {
+                entries[former]?.item = nil
+            }
             entries[numbers.upperBound] = entry
             numbers = numbers.lowerBound..<numbers.upperBound + 1
             byteCount += entry.byteCount
@@ -175,6 +190,12 @@ package final class FrameRing: @unchecked Sendable {
                 ring.append(entry)
             }
             return true
+        }
+
+        override func take(guess: TrackFrame) {
+            guard format.tracks.first === guess.track else { return }
+            guess.sample.track = 0
+            ring.append(Entry(item: .guess(guess.sample, format), played: played))
         }
 
         override func advance(to microseconds: Int64) {

@@ -29,6 +29,7 @@ package final class LiveFrameReader {
     package func append(_ bytes: UnsafeRawBufferPointer) throws(StageError) {
         try reader.append(bytes)
         try passEvents()
+        if let guess = reader.takeGuess() { output.take(guess: guess) }
         guard reader.hasStarted, let clock = reader.clockMicroseconds,
             lastClock.map({ abs(clock - $0) > 200_000 }) ?? true
         else { return }

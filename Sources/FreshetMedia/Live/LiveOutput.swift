@@ -1,3 +1,4 @@
+import CFFmpeg
 package import FreshetCore
 
 /// One output of a ``FrameRing``: its place there, and the muxer that it feeds. One thread uses it at a time.
@@ -7,7 +8,11 @@ package final class LiveOutput {
     private let transcodes: (MediaFormat) -> Bool
     private let ring: FrameRing
     private let cursor: FrameRing.Cursor
-    private let writer: FrameWriter
+    private var writer: FrameWriter
+    /// Makes the writer again after a wrong guess; `nil` for an output that takes no guesses.
+    private var remake: (() -> FrameWriter)?
+    /// The decoding time of the guess that was written last, until its picture has come.
+    private var guessed: Int64?
     private var format: MediaFormat?
     private var hasToldOfSkip = false
 
@@ -23,6 +28,13 @@ package final class LiveOutput {
         cursor = ring.makeCursor(inThePast: inThePast)
     }
 
+    /// An output that takes pictures as soon as they are probably whole. If one was not, it starts again at the newest
+    /// keyframe, with another writer that `make` gives, and guesses no more.
+    convenience init(guessingFrom ring: FrameRing, make: @escaping () -> FrameWriter) {
+        self.init(of: ring, into: make())
+        remake = make
+    }
+
     /// For how long the frames play that it has not yet written.
     package var backlog: Nanoseconds { .microseconds(cursor.backlogMicroseconds) }
 
@@ -35,14 +47,37 @@ package final class LiveOutput {
         case nil: return .idle
         case .clock(let microseconds): try writer.advance(to: microseconds)
         case .stall: try writer.flush()
+        case .guess(let sample, let format):
+            guard remake != nil, guessed == nil else { break }
+            guessed = sample.packet.pointee.dts
+            if try !write(sample, of: format) { return try end() }
         case .frame(let sample, let format):
-            if try write(sample, of: format) { break }
-            fallthrough
-        case .end:
-            try writer.finish()
-            return .ended
+            if sample.track == 0, let guessed = guessed.take() {
+                if !sample.confirmsGuess || sample.packet.pointee.dts != guessed { try restart() }
+                break
+            }
+            if try !write(sample, of: format) { return try end() }
+        case .end: return try end()
         }
         return .written
+    }
+
+    private func end() throws(StageError) -> Progress {
+        try writer.finish()
+        return .ended
+    }
+
+    private func restart() throws(StageError) {
+        guard let remake = remake.take() else { return }
+        if !cursor.hasSkipped {
+            _ = try writer.take(
+                .notice(
+                    "a picture was passed on before its end, so the stream starts again at the last keyframe; "
+                        + "each picture now waits for the next one"))
+        }
+        writer = remake()
+        format = nil
+        ring.restart(cursor)
     }
 
     private func write(_ sample: Sample, of next: MediaFormat) throws(StageError) -> Bool {

@@ -24,19 +24,30 @@ final class ElementaryReader {
     private(set) var probe: CodecProbe?
     /// The codec that the probe has found, if the PMT names another.
     private(set) var probedCodec: AVCodecID?
+    /// True once a damaged PES packet was left out.
+    private(set) var hasLeftOutDamage = false
+    private(set) var repair: TimestampRepair
     private let isLive: Bool
     private let parser: FrameParser
     private var assembler: PESAssembler
     private var times: DecodeTimes
     private var pictureTimes = PictureTimes()
+    private let headers: VideoHeaders?
+    private var keyframes = KeyframeFlags()
+    private var guesser = FrameGuesser()
     private var damagedCount = 0
+    /// True while the PES packet that began last is in the clear. Some descramblers leave the packets' flags set.
+    private var isDescrambled = false
     /// The decoding times of the last PES packet and of the last frame.
     private var lastStamp: Int64?
     private var lastDecode: Int64?
-    /// The PCR at the last TS packet; `nil` once that is flushed.
+    private var lastDuration: Int64 = 0
+    private var lead = LeadCheck()
+    /// The first PCR since the last TS packet; `nil` until that has come, and once the packet is flushed.
     private var lastArrival: Int64?
+    private var hasArrivedSincePCR = false
 
-    /// A reader of `listed`. One that `isLive` gives each frame with its last packet, and leaves out damaged ones.
+    /// A reader of `listed`. One that `isLive` also guesses pictures, and leaves out damaged frames.
     init(_ listed: StreamListing.Stream, number: Int, clock: ProgramClock, isLive: Bool) throws(StageError) {
         let track = listed.track
         self.listed = listed
@@ -44,20 +55,35 @@ final class ElementaryReader {
         self.clock = clock
         self.isLive = isLive
         follower = StreamFollower(track, stream: number, isLate: true)
-        parser = try FrameParser(
-            track.ffmpeg, track.parameters, timeBase: track.timeBase, isImmediate: isLive)
+        parser = try FrameParser(track.ffmpeg, track.parameters, timeBase: track.timeBase)
         follower.parser = parser
-        assembler = PESAssembler(isImmediate: isLive && track.isVideo)
+        assembler = PESAssembler(isVideo: track.isVideo, isImmediate: isLive && track.isVideo)
+        repair = TimestampRepair(track)
+        headers = VideoHeaders(track.codec, extradata: [])
         times = DecodeTimes(track.ffmpeg)
         let isOftenWrong = [AV_CODEC_ID_MP3, AV_CODEC_ID_AAC, AV_CODEC_ID_AAC_LATM].contains(track.codec)
         if listed.isUnidentified || isOftenWrong { probe = CodecProbe() }
     }
 
-    /// Adds the stream's next TS packet, and appends the frames that it completes to `ready`.
-    func append(_ packet: TSPacket, bytes: RawSpan, ready: inout [TrackFrame]) throws(StageError) {
-        guard packet.flags.contains(.hasPayload), !listed.isUnidentified || probe != nil else { return }
-        lastArrival = clock.run?.upperBound
+    /// Adds the stream's next TS packet, and appends the frames that it completes to `ready`. False if it is scrambled.
+    func append(_ packet: TSPacket, bytes: RawSpan, ready: inout [TrackFrame]) throws(StageError) -> Bool {
+        let isStart = packet.flags.contains(.startsUnit)
+        if isStart {
+            isDescrambled = packet.scrambling != 0 && PESHeader(leniently: packet, bytes: bytes) != nil
+        }
+        guard packet.scrambling == 0 || isDescrambled else { return false }
+        guard !listed.isUnidentified || probe != nil else { return true }
+        if packet.flags.contains(.hasPayload) {
+            hasArrivedSincePCR = true
+            if !isStart { guesser.withdraw() }
+        }
         for complete in assembler.append(packet, bytes: bytes) { try read(complete, ready: &ready) }
+        return true
+    }
+
+    /// The last PES packet of live video as a frame, if it is probably a whole one. That frame is given again later.
+    func takeGuess() -> TrackFrame? {
+        guesser.take().map { TrackFrame(sample: $0, stream: number, track: follower.track) }
     }
 
     /// Goes on where `other` has found this reader's codec on the same PID.
@@ -67,8 +93,10 @@ final class ElementaryReader {
         for packet in other.probe?.packets ?? [] { try read(packet, ready: &ready) }
     }
 
-    /// Appends the last frame before a pause, when the PCR has run past it. Only the next frame would show its end.
+    /// A PCR has come. Appends the last frame before a pause, whose end only the next frame would show.
     func flushIfPaused(ready: inout [TrackFrame]) throws(StageError) {
+        // Rare PCRs may be a whole pause apart.
+        if exchange(&hasArrivedSincePCR, with: false) { lastArrival = clock.run?.upperBound }
         guard listed.track.isPlayed, let run = clock.run, let arrival = lastArrival, run.contains(arrival),
             run.upperBound - max(arrival, lastStamp ?? arrival) > ElementaryReader.pauseTicks,
             assembler.isAtBoundary || listed.track.isVideo
@@ -89,8 +117,13 @@ final class ElementaryReader {
 
     private func flush(isWhole: Bool, ready: inout [TrackFrame]) throws(StageError) {
         lastArrival = nil
-        if let last = assembler.finish(isWhole: isWhole) { try read(last, ready: &ready) }
-        for frame in try parser.flush() { try follow(frame, ready: &ready) }
+        hasArrivedSincePCR = false
+        let last = assembler.finish(isWhole: isWhole)
+        if let last { try read(last, ready: &ready) }
+        let frames = try parser.flush()
+        if isLive, last?.mayBeCutShort == true, last?.isDamaged == false { frames.last?.mayBeCutShort = true }
+        try take(frames, ready: &ready)
+        for frame in repair.flush() { try follow(frame, ready: &ready) }
     }
 
     private func read(_ packet: PESPacket, ready: inout [TrackFrame]) throws(StageError) {
@@ -103,14 +136,14 @@ final class ElementaryReader {
         if probedCodec != nil { return }
         if probe?.isExhausted == true || (track.isPlayed && follower.track.isKnown) { probe = nil }
         damagedCount = packet.isDamaged ? damagedCount + 1 : 0
-        if listed.isUnidentified || (isLive && (1...ElementaryReader.dropLimit).contains(damagedCount)) {
-            return
-        }
+        if listed.isUnidentified { return }
+        if isLive, (1...ElementaryReader.dropLimit).contains(damagedCount) { return hasLeftOutDamage = true }
         let sample = try Sample(track.ffmpeg, bytes: packet.payload)
         if let stamps = packet.times {
             sample.packet.pointee.dts = clock.time(of: stamps.decode, isPlayed: track.isPlayed)
             sample.packet.pointee.pts = clock.time(of: stamps.presentation, isPlayed: false)
             lastStamp = sample.packet.pointee.dts
+            lead.note(decode: sample.packet.pointee.dts, clock: clock.run?.upperBound)
         } else if !track.isPlayed {
             sample.packet.pointee.dts = clock.lastPlayed ?? clock.run?.upperBound ?? 0
         }
@@ -119,7 +152,40 @@ final class ElementaryReader {
             track.ffmpeg.calls.av_packet_new_side_data(sample.packet, AV_PKT_DATA_MPEGTS_STREAM_ID, 1)?
                 .pointee = packet.streamID
         }
-        for frame in try parser.frames(of: sample) { try follow(frame, ready: &ready) }
+        let heldCount = parser.holdsFrame ? 1 : 0
+        let frames = try parser.frames(of: sample)
+        try take(frames, ready: &ready)
+        if isLive, !packet.mayBeCutShort, frames.count == heldCount, let found = headers?.read(sample.bytes) {
+            guess(sample, headers: found)
+        }
+    }
+
+    /// Lets the guesser take the PES packet `sample` for the frame that the parser will make of it.
+    private func guess(_ sample: Sample, headers found: VideoHeaders.Found) {
+        let isKeyframe = keyframes.expectsKeyframe(headers: found)
+        let mayGive =
+            follower.track.isKnown && isKeyframe != nil && found.pictureOffset != nil
+            && (found.signature == nil || found.signature == follower.signature)
+            && repair.passes(sample, isConfirmed: lead.confirms(sample))
+            && !pictureTimes.derivesDecodeTimes(of: follower.track)
+        guesser.expect(sample, mayGive: mayGive)
+        guard mayGive, sample.packet.pointee.dts != unknownTimestamp else { return }
+        if isKeyframe == true { sample.packet.pointee.flags |= AV_PKT_FLAG_KEY }
+        sample.packet.pointee.duration = lastDuration
+        markGap(before: sample)
+    }
+
+    private func take(_ frames: [Sample], ready: inout [TrackFrame]) throws(StageError) {
+        guard listed.track.isPlayed else {
+            for frame in frames { try follow(frame, ready: &ready) }
+            return
+        }
+        for frame in frames {
+            guesser.check(frame)
+            for checked in repair.append(frame, isConfirmed: isLive && lead.confirms(frame)) {
+                try follow(checked, ready: &ready)
+            }
+        }
     }
 
     private func follow(_ sample: Sample, ready: inout [TrackFrame]) throws(StageError) {
@@ -128,22 +194,24 @@ final class ElementaryReader {
         guard isTimed || lastDecode != nil || lastStamp == nil, times.complete(sample.packet, follower.track)
         else { return }
         if !listed.track.isVideo { sample.packet.pointee.flags |= AV_PKT_FLAG_KEY }
-        if isLive, sample.isKeyframe, listed.track.codec == AV_CODEC_ID_H264,
-            let headers = VideoHeaders(AV_CODEC_ID_H264, extradata: [])?.read(sample.bytes),
-            headers.signature == nil, !headers.restartsOrder
-        {
-            // The parser also marks the I-frame of a scene cut, which has no parameter sets to start with.
-            sample.packet.pointee.flags &= ~AV_PKT_FLAG_KEY
+        if let found = headers?.read(sample.bytes) {
+            keyframes.correct(
+                sample, headers: found, isH264: listed.track.codec == AV_CODEC_ID_H264, isLive: isLive)
         }
         try follower.take(sample, ready: &ready)
         if listed.track.isVideo { pictureTimes.complete(sample, of: follower.track, isTimed: isTimed) }
-        // A recording also keeps the pictures before its first keyframe.
+        // These pictures show for how long the first keyframe has been awaited.
         if !isLive, listed.track.isVideo, !follower.track.isKnown {
             ready.append(TrackFrame(sample: sample, stream: number, track: follower.track))
         }
+        markGap(before: sample)
+        lastDecode = sample.packet.pointee.dts
+        lastDuration = sample.packet.pointee.duration
+    }
+
+    private func markGap(before sample: Sample) {
         let decode = sample.packet.pointee.dts
         sample.followsPause = clock.confirmsGap(from: lastDecode ?? decode, to: decode)
         sample.isLagging = clock.confirmsLag(at: decode)
-        lastDecode = decode
     }
 }

@@ -54,13 +54,16 @@ struct ElementaryReaders {
     /// The PMT has changed, so what was probed may no longer hold.
     mutating func forgetProbedCodecs() { probedCodecs = [:] }
 
-    /// Passes a packet to its readers; true when one of them has found another codec.
+    /// Passes a packet to its readers. Says whether one of them has found another codec, and whether it is scrambled video
+    /// or audio.
     mutating func append(_ packet: TSPacket, bytes: RawSpan, ready: inout [TrackFrame]) throws(StageError)
-        -> Bool
+        -> (hasProbed: Bool, isScrambled: Bool)
     {
         var hasProbed = false
-        for reader in byPID[packet.pid] ?? [] where packet.scrambling == 0 {
-            try reader.append(packet, bytes: bytes, ready: &ready)
+        var isScrambled = false
+        for reader in byPID[packet.pid] ?? [] {
+            let isClear = try reader.append(packet, bytes: bytes, ready: &ready)
+            if !isClear, reader.listed.track.isPlayed { isScrambled = true }
             guard let codec = reader.probedCodec else { continue }
             probedCodecs[packet.pid] = codec
             hasProbed = true
@@ -69,11 +72,8 @@ struct ElementaryReaders {
             clock.advance(by: packet)
             for reader in all where reader.clock === clock { try reader.flushIfPaused(ready: &ready) }
         }
-        return hasProbed
+        return (hasProbed, isScrambled)
     }
-
-    /// True for the PID of video or audio that is read.
-    func isPlayed(_ pid: UInt16) -> Bool { byPID[pid]?.first?.listed.track.isPlayed == true }
 
     private mutating func number(of stream: StreamListing.Stream) -> Int {
         if let known = numbered.firstIndex(where: { $0 == (stream.pid, stream.track.codec) }) { return known }

@@ -3,25 +3,17 @@ import FreshetCore
 
 /// Cuts the PES packets of one stream into frames, with libavcodec's parser.
 ///
-/// The parser of video finds a frame's end at the beginning of the next, which costs a frame of delay. Once some PES
-/// packets in a row were one frame each, it is told so, until a packet shows otherwise.
+/// The parser of video finds a frame's end at the beginning of the next one.
 final class FrameParser {
-    private static let probationCount = 4
-
     private let ffmpeg: FFmpeg
     private let context: UnsafeMutablePointer<AVCodecContext>
     private let timeBase: AVRational
     private var parser: UnsafeMutablePointer<AVCodecParserContext>?
-    /// PES packets in a row that were one frame; `nil` where that is not to be expected.
-    private var alignedCount: Int?
-    private var lastByteCount = 0
+    /// True while the parser has bytes that it has not given as a frame.
+    private(set) var holdsFrame = false
 
-    /// A parser for a stream with `parameters`. Packets of a codec that has none are frames. Only one that
-    /// `isImmediate` relies on PES packets being frames.
-    init(
-        _ ffmpeg: FFmpeg, _ parameters: UnsafePointer<AVCodecParameters>, timeBase: AVRational,
-        isImmediate: Bool
-    )
+    /// A parser for a stream with `parameters`. Packets of a codec that has none are frames.
+    init(_ ffmpeg: FFmpeg, _ parameters: UnsafePointer<AVCodecParameters>, timeBase: AVRational)
         throws(StageError)
     {
         guard let context = ffmpeg.calls.avcodec_alloc_context3(nil) else {
@@ -31,7 +23,6 @@ final class FrameParser {
         _ = ffmpeg.calls.avcodec_parameters_to_context(context, parameters)
         // The parser counts Opus at this rate, and does not say so.
         if context.pointee.codec_id == AV_CODEC_ID_OPUS { context.pointee.sample_rate = 48000 }
-        alignedCount = isImmediate && context.pointee.codec_type == AVMEDIA_TYPE_VIDEO ? 0 : nil
         openParser()
     }
 
@@ -41,8 +32,6 @@ final class FrameParser {
         ffmpeg.calls.avcodec_free_context(&context)
     }
 
-    private var isAligned: Bool { alignedCount ?? 0 >= FrameParser.probationCount }
-
     private func openParser() {
         ffmpeg.calls.av_parser_close(parser)
         parser = ffmpeg.calls.av_parser_init(Int32(context.pointee.codec_id.rawValue))
@@ -50,31 +39,9 @@ final class FrameParser {
 
     /// The frames that are complete with the PES packet `sample`.
     func frames(of sample: Sample) throws(StageError) -> [Sample] {
-        let packet = sample.packet.pointee
-        let beginsFrame =
-            packet.pts != unknownTimestamp
-            && (sample.bytes.starts(with: [0, 0, 1]) || sample.bytes.starts(with: [0, 0, 0, 1]))
-        if isAligned, !beginsFrame {
-            alignedCount = nil
-            openParser()
-        }
-        guard let parser else { return [sample] }
-        var frames = try parse(packet)
-        if isAligned {
-            for frame in frames {
-                (frame.packet.pointee.pts, frame.packet.pointee.dts) = (packet.pts, packet.dts)
-            }
-            return frames
-        }
-        // A start code's first zero may be counted to either frame.
-        let wasFrame = beginsFrame && frames.count == 1 && abs(frames[0].bytes.count - lastByteCount) <= 1
-        alignedCount = alignedCount.map { wasFrame ? $0 + 1 : 0 }
-        lastByteCount = sample.bytes.count
-        if isAligned {
-            frames += try finish()
-            parser.pointee.flags |= PARSER_FLAG_COMPLETE_FRAMES
-        }
-        return frames
+        guard parser != nil else { return [sample] }
+        holdsFrame = true
+        return try parse(sample.packet.pointee)
     }
 
     /// Gives `track` the parameters that the parser has found.
@@ -84,12 +51,9 @@ final class FrameParser {
 
     /// The frame that the parser still holds.
     func flush() throws(StageError) -> [Sample] {
-        if isAligned { return [] }
+        guard holdsFrame else { return [] }
+        holdsFrame = false
         defer { openParser() }
-        return try finish()
-    }
-
-    private func finish() throws(StageError) -> [Sample] {
         var end = AVPacket()
         (end.pts, end.dts) = (unknownTimestamp, unknownTimestamp)
         return try parse(end)
@@ -113,6 +77,9 @@ final class FrameParser {
             }
             frame.packet.pointee.data.update(from: data, count: Int(size))
             describe(frame.packet, by: parser.pointee)
+            frame.parsed = Sample.Parsed(
+                isIntra: parser.pointee.pict_type == AV_PICTURE_TYPE_I.rawValue,
+                orderCount: parser.pointee.output_picture_number)
             frames.append(frame)
         } while packet.size > 0
         return frames

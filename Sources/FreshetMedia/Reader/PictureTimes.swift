@@ -11,6 +11,12 @@ struct PictureTimes {
     /// The presentation times that no picture is decoded at yet, sorted.
     private var unused: [Int64] = []
     private var hasDecodeTimes = false
+    private var order = PictureOrder()
+
+    /// True when the pictures of `track` get other decoding times than their PES packets state.
+    func derivesDecodeTimes(of track: MediaTrack) -> Bool {
+        !hasDecodeTimes && track.parameters.pointee.video_delay > 0
+    }
 
     /// Completes the times of `sample`, a picture of `track`. Unless it `isTimed`, it follows the one before.
     mutating func complete(_ sample: Sample, of track: MediaTrack, isTimed: Bool) {
@@ -26,9 +32,12 @@ struct PictureTimes {
             packet.pointee.pts = packet.pointee.dts + last.delay
         } else if packet.pointee.pts != packet.pointee.dts {
             hasDecodeTimes = true
-        } else if !hasDecodeTimes, track.parameters.pointee.video_delay > 0 {
+        } else if derivesDecodeTimes(of: track) {
             packet.pointee.dts = decodeTime(
                 for: packet.pointee.pts, depth: Int(track.parameters.pointee.video_delay), duration: duration)
+        }
+        if track.parameters.pointee.video_delay > 0 {
+            order.complete(sample, of: track, isTimed: isTimed, duration: nominal)
         }
         if let last, packet.pointee.dts > last.decode {
             steps = steps.suffix(2) + [packet.pointee.dts - last.decode]

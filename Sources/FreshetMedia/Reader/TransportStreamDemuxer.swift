@@ -2,11 +2,16 @@ import FreshetCore
 
 /// Pulls the frames of a transport stream from its bytes, through a ``TransportStreamReader``.
 final class TransportStreamDemuxer: FrameReader {
-    /// A stream that has no PMT in so many bytes has none.
-    private static let tableByteLimit = 3 << 20
+    /// Bytes that bring no frame for so long are a stall. Video alone may stand still for longer.
+    private static let stallTimeout = Nanoseconds.seconds(10)
+    private static let videoStallTimeout = Nanoseconds.seconds(60)
     /// How long a track that the PMT lists is awaited at the start.
     private static let startTimeoutMicroseconds: Int64 = 5_000_000
 
+    /// Is called once for each stall, when the frames before it are given.
+    var onStall: (() throws(StageError) -> Void)?
+    /// For how long bytes have come since the last frame; `nil` once that was a stall.
+    private var frameless: Nanoseconds?
     private let bytes: MediaBytes
     private let reader: TransportStreamReader
     private let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 32 * 1024, alignment: 64)
@@ -16,7 +21,7 @@ final class TransportStreamDemuxer: FrameReader {
     private var failure: StageError?
 
     /// Opens the transport stream in `bytes`, and waits for its first frames. libavformat's own demuxer takes a stream
-    /// without tables, and one for which the user has given it options.
+    /// for which the user has given it options.
     static func open(_ ffmpeg: FFmpeg, _ options: Demuxer.Options, bytes: MediaBytes, interleaves: Bool)
         throws(StageError) -> FrameReader
     {
@@ -24,13 +29,8 @@ final class TransportStreamDemuxer: FrameReader {
         options.formatName = "mpegts"
         guard options.settings.isEmpty else { return try Demuxer(ffmpeg, options, bytes: bytes) }
         let demuxer = TransportStreamDemuxer(ffmpeg, options, bytes: bytes, interleaves: interleaves)
-        let reader = demuxer.reader
-        while !reader.hasStarted, !demuxer.isAtEnd, reader.early?.count ?? 0 < tableByteLimit {
-            try demuxer.read()
-        }
-        guard let early = reader.early else { return demuxer }
-        if let failure = demuxer.failure { throw failure }
-        return try Demuxer(ffmpeg, options, bytes: ReplayedBytes(early, then: bytes))
+        while !demuxer.reader.hasStarted, !demuxer.isAtEnd { try demuxer.read() }
+        return demuxer
     }
 
     private init(_ ffmpeg: FFmpeg, _ options: Demuxer.Options, bytes: MediaBytes, interleaves: Bool) {
@@ -46,7 +46,18 @@ final class TransportStreamDemuxer: FrameReader {
     override var isEndless: Bool { true }
 
     override func next() throws(StageError) -> FrameEvent? {
-        while events.isEmpty, !isAtEnd { try read() }
+        while events.isEmpty, !isAtEnd {
+            let timeout = reader.expectsSteadyFrames ? Self.stallTimeout : Self.videoStallTimeout
+            guard let onStall, let frameless, frameless >= timeout else {
+                try read()
+                continue
+            }
+            try reader.flush()
+            events = reader.popEvents()[...]
+            if !events.isEmpty { break }
+            self.frameless = nil
+            try onStall()
+        }
         if events.isEmpty, let failure { throw failure }
         return events.popFirst()
     }
@@ -55,13 +66,16 @@ final class TransportStreamDemuxer: FrameReader {
         let start = SilenceTimeout.now()
         var count = 0
         do throws(StageError) { count = try bytes.read(into: buffer) } catch { failure = error }
-        if !bytes.canSeek { reader.noteWait(microseconds: (SilenceTimeout.now() - start) / 1000) }
+        let wait = Nanoseconds(SilenceTimeout.now() - start)
+        if !bytes.canSeek { reader.noteWait(microseconds: wait.count / 1000) }
         isAtEnd = count == 0
         if isAtEnd {
-            try reader.finish()
+            do throws(StageError) { try reader.finish() } catch { throw failure ?? error }
         } else {
             try reader.append(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
         }
         events = reader.popEvents()[...]
+        // A silence of the input is no stall of its frames.
+        frameless = events.isEmpty ? frameless.map { $0 + min(wait, .seconds(1)) } : .zero
     }
 }

@@ -10,28 +10,30 @@ import FreshetWire
 final class TransportStreamReader {
     /// Which streams are read, and for whom.
     enum Purpose {
-        /// The first video and the audio of the first program, without delay and without damaged frames.
+        /// The first video and the audio of the main program, without damaged frames.
         case live
         /// All frames of the selected streams, in the order of their times if it `interleaves`.
         case whole(StreamSelection, interleaves: Bool = false)
     }
 
     /// So much of a stream is kept while its tables are awaited.
-    private static let earlyByteLimit = 4 << 20
+    private static let earlyByteLimit = 8 << 20
     /// So many scrambled packets without a frame mean that nothing can be played.
     private static let scrambledLimit = 1000
+    /// Fewer scrambled packets in all may be damage.
+    private static let scrambledNoticeCount = 100
 
     /// True once the first format is made.
     private(set) var hasStarted = false
-    /// The packets before the tables; `nil` once those have come.
-    private(set) var early: [UInt8]? = []
     /// True once a stream or a program was left out.
     private(set) var hasOthers = false
     private let ffmpeg: FFmpeg
     private let name: String
     private let selection: StreamSelection?
     private let startTimeoutMicroseconds: Int64
-    private var aligner = PacketAligner()
+    /// The packets before the tables; `nil` once those have come.
+    private var early: [UInt8]? = []
+    private var framer = TSFramer()
     private var maps: ProgramMaps
     private var readers: ElementaryReaders
     private var first = FirstFrames()
@@ -42,7 +44,12 @@ final class TransportStreamReader {
     private let interleaves: Bool
     private var interleaver: InputInterleaver?
     private var scrambledCount = 0
+    /// The scrambled packets of video and audio since the first format.
+    private var leftOutCount = 0
     private var hasToldOfDamage = false
+    private var hasToldOfRepair = false
+    /// The program of a multiplex that is read.
+    private var chosenNumber: UInt16?
 
     /// A reader of the stream that messages call `name`. At the start it awaits a listed track for the timeout.
     init(_ ffmpeg: FFmpeg, name: String, for purpose: Purpose, startTimeoutMicroseconds: Int64) {
@@ -51,19 +58,33 @@ final class TransportStreamReader {
         self.startTimeoutMicroseconds = startTimeoutMicroseconds
         selection = if case .whole(let selection, _) = purpose { selection } else { nil }
         interleaves = if case .whole(_, true) = purpose { true } else { false }
-        maps = ProgramMaps(isFirstOnly: selection == nil)
+        maps = ProgramMaps(isMainOnly: selection == nil)
         readers = ElementaryReaders(isLive: selection == nil)
     }
 
     /// The PIDs that are read, in the order of the PMT.
     var pids: [UInt16] { readers.all.map(\.listed.pid) }
-    /// The first program's PCR, in microseconds of the frames' clock.
+    /// The main program's PCR, in microseconds of the frames' clock.
     var clockMicroseconds: Int64? { readers.all.first?.clock.run.map { $0.upperBound * 100 / 9 } }
 
     private var isLive: Bool { selection == nil }
 
     /// Adds the stream's next bytes.
-    func append(_ bytes: UnsafeRawBufferPointer) throws(StageError) { try aligner.append(bytes.bytes, read) }
+    func append(_ bytes: UnsafeRawBufferPointer) throws(StageError) {
+        try framer.forEachPacket(in: bytes.bytes, read)
+    }
+
+    /// The newest picture of a live stream, if it is probably whole. It follows the events so far, and comes again as one
+    /// of the next.
+    func takeGuess() -> TrackFrame? {
+        guard tracks?.isHolding == false else { return nil }
+        return readers.all.first(where: \.listed.track.isVideo)?.takeGuess()
+    }
+
+    /// True when the stream has audio, or is being scrambled. Video alone may rightly pause for long.
+    var expectsSteadyFrames: Bool {
+        scrambledCount > 0 || readers.all.contains(where: \.listed.track.isAudio)
+    }
 
     /// Removes and returns the events that are ready.
     func popEvents() -> [FrameEvent] {
@@ -86,7 +107,7 @@ final class TransportStreamReader {
 
     /// The stream has ended: makes events of all that is held.
     func finish() throws(StageError) {
-        if early != nil, !maps.isEmpty { try followMaps() }
+        if early != nil { try stopWaitingForTables() }
         var ready: [TrackFrame] = []
         for reader in readers.all { try reader.finish(ready: &ready) }
         if !hasStarted, first.isEmpty, ready.isEmpty, scrambledCount > 0 { throw scrambled }
@@ -101,27 +122,53 @@ final class TransportStreamReader {
 
     private func read(_ bytes: RawSpan) throws(StageError) {
         guard let packet = TSPacket(parsing: bytes), packet.pid != TSPacket.nullPID else { return }
-        if maps.update(with: packet, bytes: bytes) { return try followMaps() }
+        if maps.update(with: packet, bytes: bytes) { try followMaps() }
         guard let count = early?.count else { return try demultiplex(packet, bytes: bytes) }
-        if count > TransportStreamReader.earlyByteLimit { early = [] }
         bytes.withUnsafeBytes { early?.append(contentsOf: $0) }
+        if packet.scrambling != 0 { scrambledCount += 1 }
+        let isScrambled = scrambledCount == TransportStreamReader.scrambledLimit && packet.scrambling != 0
+        if count > TransportStreamReader.earlyByteLimit || isScrambled && maps.hasNoFrames {
+            try stopWaitingForTables()
+        }
+    }
+
+    private func stopWaitingForTables() throws(StageError) {
+        if maps.stopWaiting() { return try followMaps() }
+        early = []
+        if !isLive { throw scrambledCount > 0 ? scrambled : .failure("\(name) has no video and no audio") }
     }
 
     private func demultiplex(_ packet: TSPacket, bytes: RawSpan) throws(StageError) {
         var ready: [TrackFrame] = []
-        let hasProbed = try readers.append(packet, bytes: bytes, ready: &ready)
+        let (hasProbed, isScrambled) = try readers.append(packet, bytes: bytes, ready: &ready)
         if !ready.isEmpty { try pass(ready, drains: false) }
         if hasProbed { try updateReaders() }
-        guard packet.scrambling != 0, readers.isPlayed(packet.pid) else { return }
+        if isScrambled, hasStarted, !isLive { noteLeftOutPacket() }
+        guard isScrambled, !maps.hasAlternative else { return }
         scrambledCount += 1
         // A recording that has begun goes on after a scrambled programme. A multiplex may have clear programs too.
         let limit = TransportStreamReader.scrambledLimit * (isLive ? 1 : readers.all.count)
         if scrambledCount >= limit, isLive || (!hasStarted && first.isEmpty) { throw scrambled }
     }
 
+    private func noteLeftOutPacket() {
+        leftOutCount += 1
+        guard leftOutCount == TransportStreamReader.scrambledNoticeCount else { return }
+        earlierEvents.append(.notice("\(name) has scrambled parts, which are left out"))
+    }
+
     private func followMaps() throws(StageError) {
         readers.forgetProbedCodecs()
         try updateReaders()
+        if let former = exchange(&chosenNumber, with: maps.chosenNumber), let chosenNumber,
+            chosenNumber != former
+        {
+            earlierEvents.append(
+                .notice(
+                    "program \(chosenNumber) is played in place of program \(former), as the first that arrives; "
+                        + "--streams p:NUMBER chooses one"))
+        }
+        if early != nil { scrambledCount = 0 }
         let packets = early.take() ?? []
         for offset in stride(from: 0, to: packets.count, by: TSPacket.byteCount) {
             let bytes = packets.span.bytes.extracting(offset..<offset + TSPacket.byteCount)
@@ -138,7 +185,7 @@ final class TransportStreamReader {
         }
         let unidentified = listing.streams.filter(\.isUnidentified)
         if isLive, selected.isEmpty, unidentified.isEmpty {
-            throw .failure("the stream's first program has no video and no audio")
+            throw .failure("the stream's main program has no video and no audio")
         }
         if selected.isEmpty, unidentified.isEmpty, tracks == nil { _ = try medium(of: listing) }
         hasOthers = maps.hasOtherPrograms || selected.count < listing.streams.count
@@ -185,10 +232,18 @@ final class TransportStreamReader {
         let known = frames.filter(\.track.isKnown)
         for frame in interleaver?.interleave(known, drains: drains) ?? known { tracks?.take(frame) }
         tracks?.dropped = []
-        if !isLive, !hasToldOfDamage, readers.all.contains(where: \.follower.hasDamage) {
+        reportFaults()
+    }
+
+    private func reportFaults() {
+        if !hasToldOfDamage, readers.all.contains(where: { $0.hasLeftOutDamage || $0.follower.hasDamage }) {
             hasToldOfDamage = true
             tracks?.events.append(
                 .notice("\(name) is cut short or damaged: frames that are not whole are left out"))
+        }
+        if !hasToldOfRepair, readers.all.contains(where: \.repair.hasRepaired) {
+            hasToldOfRepair = true
+            tracks?.events.append(.notice(TimestampRepair.notice(of: name)))
         }
     }
 

@@ -51,7 +51,8 @@ struct RenditionMuxer {
         if isKeyframe, let own = slots.firstIndex(where: { $0.presentationTime == time }) { skip(own) }
         var slot = Slot(
             decodeTime: (last?.decodeTime ?? time) + 1, presentationTime: time, shift: last?.shift ?? 0)
-        if !slots.isEmpty { slot = slots.removeFirst() }
+        // A picture that shares the PES packet of another has no slot of its own.
+        if let next = slots.first, last == nil || next.decodeTime <= time { slot = slots.removeFirst() }
         (slot.decodeTime, slot.presentationTime, slot.isKeyframe) = (
             min(slot.decodeTime, time), time, isKeyframe
         )

@@ -23,13 +23,15 @@ final class RenditionScaler {
     private var waiting: [RenditionPlan]
     private let ffmpeg: FFmpeg
     private var finder = KeyframeFinder()
-    private var tables = RenditionTables()
     private var video = SourceVideo()
     /// The video that the decoder and the encoders are for.
     private var stream = (pid: TSPacket.nullPID, type: UInt8(0))
     /// `nil` until the next keyframe.
     private var decoder: SourceDecoder?
-    private var assembler = PESAssembler(isImmediate: true)
+    private var assembler = PESAssembler(isVideo: true, isImmediate: true)
+    private var head: FrameHead?
+    /// True while the PES packets that are decoded belong to a keyframe.
+    private var isInKeyframe = false
     /// The slot of the frame that is being assembled.
     private var openSlot: RenditionMuxer.Slot?
     private var told: Set<String> = []
@@ -37,33 +39,58 @@ final class RenditionScaler {
     init(_ plans: [RenditionPlan], _ ffmpeg: FFmpeg) { (waiting, self.ffmpeg) = (plans, ffmpeg) }
 
     /// The packets that follow came at `arrival`, and have waited for `lag`.
-    func note(arrival: Instant, lag: Nanoseconds) {
+    func note(arrival: Instant, lag: Nanoseconds) throws(StageError) {
         (self.arrival, self.lag) = (arrival, lag)
         // The other streams do not wait for a video that has stopped.
         guard arrival - videoArrival > .milliseconds(500) else { return }
+        if assembler.isAtBoundary {
+            if let last = assembler.finish(isWhole: true) { try decode(last) }
+            try decoder?.decodeLastFrame(encode)
+        }
         for encoder in encoders { encoder.muxer.skipAll() }
     }
 
     /// Takes the next transport packet.
     func take(_ bytes: RawSpan) throws(StageError) {
         guard let packet = TSPacket(parsing: bytes), packet.pid != TSPacket.nullPID else { return }
-        let (isTable, header) = (finder.reader.wants(packet), finder.take(packet, bytes: bytes))
-        if isTable {
-            if (finder.pid, finder.streamType) != stream { try follow() }
-            return copy(tables.replace(packet, bytes: bytes, finder))
+        let mapCount = finder.reader.mapCount
+        _ = finder.take(packet, bytes: bytes)
+        let hasMap = finder.reader.mapCount != mapCount
+        if (finder.pid, finder.streamType) != stream { try follow() }
+        if packet.pid == finder.reader.program.mapPID, finder.streamType != RenditionTables.streamType {
+            return hasMap ? copy(RenditionTables.mapPackets(of: finder)) : ()
         }
         guard finder.isVideo, packet.pid == finder.pid else {
             return encoders.isEmpty ? () : copy(bytes.withUnsafeBytes { Array($0) })
         }
         if packet.flags.contains(.hasPayload) { videoArrival = arrival }
+        if packet.flags.contains(.startsUnit) {
+            try takeHead(isKeyframe: false)
+            head = FrameHead(first: packet)
+        }
+        guard head != nil else { return try takeVideo(packet, bytes: bytes, hasSlot: false) }
+        head?.append(packet, bytes: bytes)
+        if let isKeyframe = head?.isKeyframe(finder) { try takeHead(isKeyframe: isKeyframe) }
+    }
+
+    /// Opens the slot of the frame whose first packets are held, and takes those.
+    private func takeHead(isKeyframe: Bool) throws(StageError) {
+        guard let head = head.take() else { return }
         var hasSlot = false
-        if let header {
+        if let header = head.header {
             if let last = assembler.finish(isWhole: true) { try decode(last) }
-            let isKeyframe = finder.isKeyframe(packet, bytes: bytes, header: header)
-            openSlot = video.slot(of: packet, header: header, isKeyframe: isKeyframe)
+            openSlot = video.slot(of: head.first, header: header, isKeyframe: isKeyframe)
             if let openSlot { try begin(openSlot) }
             hasSlot = openSlot != nil && decoder != nil
         }
+        for bytes in head.packets {
+            guard let packet = TSPacket(parsing: bytes.span.bytes) else { continue }
+            try takeVideo(packet, bytes: bytes.span.bytes, hasSlot: exchange(&hasSlot, with: false))
+        }
+    }
+
+    /// The PCR of a packet that `hasSlot` is in that.
+    private func takeVideo(_ packet: TSPacket, bytes: RawSpan, hasSlot: Bool) throws(StageError) {
         if packet.flags.contains(.hasClockReference), !hasSlot {
             let isJump = packet.flags.contains(.isDiscontinuity)
             copy(
@@ -74,6 +101,7 @@ final class RenditionScaler {
 
     /// Writes all that is still held.
     func finish() throws(StageError) {
+        try takeHead(isKeyframe: false)
         if let last = assembler.finish(isWhole: true) { try decode(last) }
         try endDecoder()
         for encoder in encoders {
@@ -110,6 +138,8 @@ final class RenditionScaler {
         }
         if slot.isKeyframe {
             let hadEncoders = !encoders.isEmpty
+            // The parser still has the last keyframe, whose size may be another.
+            if !hadEncoders, decoder?.track != nil { try decoder?.decodeLastFrame(encode) }
             admit()
             // A decoder that was given only keyframes would take the pictures of an open GOP in a wrong order.
             if decoder == nil ? lag < .milliseconds(300) : !hadEncoders && !encoders.isEmpty {
@@ -126,7 +156,7 @@ final class RenditionScaler {
         if isOnBackup {
             if hasMeasuredSource { return }
             encoders += exchange(&waiting, with: []).map {
-                RenditionEncoder($0, pid: finder.pid, tables: tables.packets)
+                RenditionEncoder($0, pid: finder.pid, tables: RenditionTables.packets(of: finder))
             }
         }
         guard let height = decoder?.track?.parameters.pointee.height, let rate = video.rates?.bits else {
@@ -141,7 +171,8 @@ final class RenditionScaler {
                     "the rendition \(plan.rendition) is left out while the source's video has less than its bit rate"
                 )
             } else {
-                encoders.append(RenditionEncoder(plan, pid: finder.pid, tables: tables.packets))
+                encoders.append(
+                    RenditionEncoder(plan, pid: finder.pid, tables: RenditionTables.packets(of: finder)))
                 return true
             }
             return false
@@ -151,8 +182,9 @@ final class RenditionScaler {
     private func decode(_ packet: PESPacket) throws(StageError) {
         let slot = openSlot.take()
         video.count(packet.payload.count)
+        isInKeyframe = slot?.isKeyframe ?? isInKeyframe
         // While no rendition has begun, keyframes tell enough.
-        guard !encoders.isEmpty || decoder?.track == nil || slot?.isKeyframe == true else { return }
+        guard !encoders.isEmpty || decoder?.track == nil || isInKeyframe else { return }
         try decoder?.decode(packet.payload, times: slot.map { ($0.presentationTime, $0.decodeTime) }, encode)
     }
 

@@ -1,30 +1,26 @@
 import FreshetWire
 
 /// The PAT and PMT of renditions: the source's, in which the video is H.264.
-struct RenditionTables {
+enum RenditionTables {
     /// The stream type of H.264.
     static let streamType: UInt8 = 0x1B
 
-    private var source = ProgramReader()
-    private var result = ProgramReader()
+    /// What a rendition begins with, in a stream whose video `finder` has found.
+    static func packets(of finder: KeyframeFinder) -> [UInt8] {
+        finder.reader.associationPackets + mapPackets(of: finder)
+    }
 
-    /// What a rendition begins with.
-    var packets: [UInt8] { result.tables }
-
-    /// The packets that replace the table packet `bytes`, in a stream whose video `finder` has found.
-    mutating func replace(_ packet: TSPacket, bytes: RawSpan, _ finder: KeyframeFinder) -> [UInt8] {
-        let isKept =
-            packet.pid == TSPacket.programAssociationPID || finder.streamType == RenditionTables.streamType
-        var packets = isKept ? bytes.withUnsafeBytes { Array($0) } : []
-        source.take(packet, bytes: bytes) { map in
-            if isKept { return }
-            let section = RenditionTables.rewrite(map.bytes.withUnsafeBytes { Array($0) }, video: finder.pid)
-            TableSection(parsing: section.span.bytes)?.write(endingWith: packet, into: &packets)
-        }
-        for offset in stride(from: 0, to: packets.count, by: TSPacket.byteCount) {
-            guard let header = TSPacket(parsing: packets.span.bytes, at: offset) else { continue }
-            result.take(header, bytes: packets.span.bytes, at: offset) { _ in }
-        }
+    /// The packets that replace the source's last PMT.
+    static func mapPackets(of finder: KeyframeFinder) -> [UInt8] {
+        let reader = finder.reader
+        var packets = reader.mapPackets
+        guard finder.streamType != streamType,
+            let main = reader.directory.programs.first(where: { $0.entry == reader.program }),
+            !main.map.isEmpty
+        else { return packets }
+        let section = rewrite(main.map, video: finder.pid)
+        TableSection(parsing: section.span.bytes)?
+            .write(pid: main.entry.mapPID, lastCounter: main.mapCounter, into: &packets)
         return packets
     }
 

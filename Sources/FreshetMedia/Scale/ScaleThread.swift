@@ -59,19 +59,19 @@ package final class ScaleThread {
 
     private static func run(_ scaler: RenditionScaler, _ exchange: Exchange, wakeup: Int32) throws(StageError)
     {
-        var aligner = PacketAligner()
+        var framer = TSFramer()
         while true {
-            let next: [UInt8]? = exchange.condition.withLock {
+            let next: (bytes: [UInt8], arrival: Instant, lag: Nanoseconds)? = exchange.condition.withLock {
                 exchange.condition.wait { !exchange.input.isEmpty || exchange.isClosed }
                 guard !exchange.input.isEmpty else { return nil }
                 let (bytes, time, isBackup) = exchange.input.removeFirst()
                 exchange.inputByteCount -= bytes.count
                 scaler.isOnBackup = isBackup
-                scaler.note(arrival: time, lag: exchange.now - time)
-                return bytes
+                return (bytes, time, exchange.now - time)
             }
-            guard let next else { return try scaler.finish() }
-            try aligner.append(next.span.bytes, scaler.take)
+            guard let (bytes, arrival, lag) = next else { return try scaler.finish() }
+            try scaler.note(arrival: arrival, lag: lag)
+            try framer.forEachPacket(in: bytes.span.bytes, scaler.take)
             publish(scaler, to: exchange, wakeup: wakeup)
         }
     }

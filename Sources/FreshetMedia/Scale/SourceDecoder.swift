@@ -18,6 +18,7 @@ final class SourceDecoder {
     private let ffmpeg: FFmpeg
     private let parser: FrameParser
     private let decoder: Decoder
+    private var lastTime: Int64?
 
     /// A decoder of video with the PMT's `streamType`.
     init(_ ffmpeg: FFmpeg, streamType: UInt8) throws(StageError) {
@@ -27,8 +28,7 @@ final class SourceDecoder {
         let coded = try MediaTrack(ffmpeg, nil, .init(timeBase: SourceDecoder.timeBase))
         (coded.parameters.pointee.codec_type, coded.parameters.pointee.codec_id) = (AVMEDIA_TYPE_VIDEO, codec)
         self.ffmpeg = ffmpeg
-        parser = try FrameParser(
-            ffmpeg, coded.parameters, timeBase: SourceDecoder.timeBase, isImmediate: true)
+        parser = try FrameParser(ffmpeg, coded.parameters, timeBase: SourceDecoder.timeBase)
         // Each further thread delays the pictures by one frame.
         let threadCount = codec == AV_CODEC_ID_HEVC ? min(4, Processors.available.count) : 1
         decoder = try Decoder(ffmpeg, coded, threadCount: Int32(threadCount))
@@ -48,10 +48,36 @@ final class SourceDecoder {
         } else {
             samples = try parser.flush() + [nil]
         }
+        try decode(samples, body)
+    }
+
+    /// The video has paused: decodes the frame whose end only the next one would show.
+    func decodeLastFrame(_ body: (UnsafeMutablePointer<AVFrame>, MediaTrack) throws(StageError) -> Void)
+        throws(StageError)
+    {
+        try decode(try parser.flush(), body)
+    }
+
+    private func decode(
+        _ samples: [Sample?], _ body: (UnsafeMutablePointer<AVFrame>, MediaTrack) throws(StageError) -> Void
+    ) throws(StageError) {
         for sample in samples {
             _ = try decoder.decode(sample) { frame throws(StageError) in
-                try body(frame, try describe(frame.pointee))
+                let track = try describe(frame.pointee)
+                let stated = decoder.context.pointee.framerate
+                completeTime(of: frame, rate: stated.num > 0 ? stated : track.attributes.frameRate)
+                try body(frame, track)
             }
+        }
+    }
+
+    /// Only the first picture of a PES packet has a timestamp. Another follows the one that is shown before it.
+    private func completeTime(of frame: UnsafeMutablePointer<AVFrame>, rate: AVRational) {
+        if frame.pointee.pts == unknownTimestamp, let lastTime, rate.num > 0 {
+            frame.pointee.best_effort_timestamp = lastTime + 90_000 * Int64(rate.den) / Int64(rate.num)
+        }
+        if frame.pointee.best_effort_timestamp != unknownTimestamp {
+            lastTime = frame.pointee.best_effort_timestamp
         }
     }
 

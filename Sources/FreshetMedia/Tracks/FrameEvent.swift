@@ -39,6 +39,8 @@ class FrameReader {
 class FrameWriter {
     /// Takes one event; false when no more are wanted.
     func take(_ event: FrameEvent) throws(StageError) -> Bool { true }
+    /// Takes a picture of a live stream that is probably whole. It comes again as an event when that is known.
+    func take(guess: TrackFrame) {}
     /// The PCR of a live stream has reached `microseconds` of the frames' clock.
     func advance(to microseconds: Int64) throws(StageError) {}
     /// A live stream has stalled. More events may follow.

@@ -3,12 +3,22 @@ import FreshetCore
 
 /// A coded frame: one AVPacket, freed with this object. One thread has it at a time.
 final class Sample {
+    /// What libavcodec's parser has found in a picture.
+    struct Parsed {
+        var isIntra = false
+        /// The picture order count of H.264 and HEVC.
+        var orderCount: Int32 = 0
+    }
+
     /// Bits of the packet's flags that FFmpeg does not use, and copies with the others.
     private static let pauseFlag: Int32 = 1 << 30
     private static let lagFlag: Int32 = 1 << 29
+    private static let guessFlag: Int32 = 1 << 28
 
     /// FFmpeg's packet.
     let packet: UnsafeMutablePointer<AVPacket>
+    /// Stays with this object: a copy does not have it.
+    var parsed = Parsed()
     private var isOwner = true
 
     /// Takes over `packet`.
@@ -66,6 +76,16 @@ final class Sample {
     var followsPause: Bool {
         get { self[flag: Sample.pauseFlag] }
         set { self[flag: Sample.pauseFlag] = newValue }
+    }
+    /// True for the last frame of a live stream, if nothing shows that it is whole.
+    var mayBeCutShort: Bool {
+        get { self[flag: AV_PKT_FLAG_CORRUPT] }
+        set { self[flag: AV_PKT_FLAG_CORRUPT] = newValue }
+    }
+    /// True for a picture that is just what ``FrameGuesser`` has taken its PES packet for.
+    var confirmsGuess: Bool {
+        get { self[flag: Sample.guessFlag] }
+        set { self[flag: Sample.guessFlag] = newValue }
     }
 
     /// A second reference to the coded data, with times and flags of its own.

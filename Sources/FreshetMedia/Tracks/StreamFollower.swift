@@ -20,6 +20,7 @@ struct TrackFrame {
 final class StreamFollower {
     /// Audio frames that must agree on a new coding: a damaged one can have any header.
     private static let witnessCount = 3
+    private static let retryMicroseconds: Int64 = 900_000
 
     /// The current coding.
     private(set) var track: MediaTrack
@@ -37,7 +38,9 @@ final class StreamFollower {
     /// Runs once the sample rate is not the one that libavformat has probed.
     private var clock: AudioClock?
     /// The in-band header of ``track``.
-    private var signature: [UInt8]?
+    private(set) var signature: [UInt8]?
+    /// The in-band header and the time of the last picture, if that has not described the video.
+    private var failure: (header: [UInt8]?, time: Int64)?
     /// The configuration that the container has given for the next track.
     private var nextExtradata: [UInt8]?
     /// The first frames of the next audio track, and their header.
@@ -107,19 +110,30 @@ final class StreamFollower {
         let found = headers?.signature
         let canStart = sample.isKeyframe || found != nil
         let isOther = found != nil && signature != nil && found != signature
-        if nextExtradata != nil || isOther || (isDescribing && canStart) {
+        if nextExtradata != nil
+            || (isOther || (isDescribing && canStart)) && isWorthDecoding(sample, header: found)
+        {
             let hasStartCodes = found != nil && video?.lengthByteCount == 0
             let next = try candidate(extradata: nextExtradata ?? (hasStartCodes ? headers?.extradata : nil))
             // The container's word holds even where the frame is damaged.
             if describe(next, by: [sample]) || (nextExtradata != nil && !isDescribing) {
                 adopt(next)
                 signature = found
+                failure = nil
+            } else {
+                failure = (found, label(sample).time)
             }
-        } else if found != nil {
+        } else if found != nil, !isOther, !isDescribing {
             signature = found
         }
         // Nobody can decode what comes before the first keyframe of a late stream.
         if !isDescribing { ready.append(label(sample)) }
+    }
+
+    /// Opening a decoder takes long, so a header that has told nothing is tried again only after a while.
+    private func isWorthDecoding(_ sample: Sample, header: [UInt8]?) -> Bool {
+        guard let failure, failure.header == header else { return true }
+        return !(0..<StreamFollower.retryMicroseconds).contains(label(sample).time - failure.time)
     }
 
     private func takeAudio(_ sample: Sample, ready: inout [TrackFrame]) throws(StageError) {

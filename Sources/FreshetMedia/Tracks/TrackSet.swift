@@ -59,6 +59,9 @@ struct TrackSet {
         events = [.format(format)]
     }
 
+    /// True while frames wait for a change to be complete.
+    var isHolding: Bool { !held.isEmpty }
+
     /// Takes the next frame of the input.
     mutating func take(_ frame: TrackFrame) {
         // A second change of one stream belongs to the next format.

@@ -17,10 +17,10 @@ package struct HealthMonitor: ~Copyable {
     /// Changes when ``programs`` may have.
     package private(set) var revision = 0
     private var directory = ProgramDirectory()
+    private var listing = ProgramListing()
     private var clock = StreamClock()
     private var continuity = ContinuityChecker()
     private var monitors: [PIDMonitor] = []
-    private var assemblers: [UInt16: SectionAssembler] = [:]
     /// For each PID, its index in `monitors`, or 255.
     private var slots = [UInt8](repeating: .max, count: Int(TSPacket.nullPID) + 1)
     /// Packets in a row without the sync byte, and the good ones that are still needed after a loss of sync.
@@ -37,7 +37,7 @@ package struct HealthMonitor: ~Copyable {
 
     /// The programs that the stream lists now.
     package var programs: [ProgramSummary] {
-        directory.programs.map { program in
+        listing.programs.map { program in
             var program = program
             for (index, track) in program.tracks.enumerated() {
                 let slot = Int(slots[Int(track.pid)])
@@ -124,11 +124,12 @@ package struct HealthMonitor: ~Copyable {
         }
         if case .frames = monitors[slot].content { return true }
         guard case .table = monitors[slot].content else { return false }
-        var hasChanged = false
-        assemblers[packet.pid]?.take(packet, bytes: bytes) { [pid = packet.pid] in
-            if directory.take($0, on: pid) { hasChanged = true }
+        let formerRevision = directory.revision
+        directory.take(packet, bytes: bytes) { _ in }
+        if directory.revision != formerRevision {
+            listing.read(directory)
+            arrangeMonitors()
         }
-        if hasChanged { arrangeMonitors() }
         return false
     }
 
@@ -154,7 +155,7 @@ package struct HealthMonitor: ~Copyable {
 
     /// Gives each PID that the tables name a monitor. One whose content is unchanged keeps its state.
     private mutating func arrangeMonitors() {
-        let (programs, former) = (directory.programs, monitors)
+        let (programs, former) = (listing.programs, monitors)
         let clockPIDs = programs.compactMap(\.clockPID)
         var wanted: [(UInt16, PIDMonitor.Content)] = [(TSPacket.programAssociationPID, .table(.pat))]
         wanted += programs.map { ($0.mapPID, .table(.pmt)) }
@@ -172,11 +173,7 @@ package struct HealthMonitor: ~Copyable {
             }
             slots[Int(pid)] = UInt8(monitors.count)
             monitors.append(known ?? PIDMonitor(pid: pid, content: content, carriesClock: carriesClock))
-            monitors[monitors.count - 1].exemption = directory.exemptions[pid]
-        }
-        let tablePIDs = [TSPacket.programAssociationPID] + programs.map(\.mapPID)
-        assemblers = Dictionary(tablePIDs.map { ($0, assemblers[$0] ?? SectionAssembler()) }) { first, _ in
-            first
+            monitors[monitors.count - 1].exemption = listing.exemptions[pid]
         }
     }
 }

@@ -3,7 +3,7 @@ import FreshetWire
 
 /// Finds the clock of a transport stream: which PID's references say how time goes by, and what they say.
 ///
-/// The first PID that carries a PCR is the clock, until the program tables name the first program's PCR
+/// The first PID that carries a PCR is the clock, until the program tables name the main program's PCR
 /// PID and that one carries some. When the clock falls silent while another PID's references go on for a
 /// second of stream, the other takes over. Without any PCR the decoding times of the video (else of the first
 /// elementary stream that has any) serve as the clock; a PCR that comes later outranks them. Between rare PCRs,
@@ -44,7 +44,10 @@ struct ClockFinder: Sendable {
     private var otherReference: Candidate?
     private var decodingTimes: Candidate?
     private var sparse = SparseClock()
-    private var tables = ProgramClock()
+    private var tables = ProgramReader()
+    /// The main program's PCR PID, and whether it is still to take over.
+    private var namedPID = TSPacket.nullPID
+    private var isNamedPIDNew = false
     private var hasVideo = false
 
     /// True when the packet examined last begins a picture (or, without video, a frame) that decoding can
@@ -59,9 +62,10 @@ struct ClockFinder: Sendable {
 
     init() {}
 
-    /// True when the packet with the header `head` has nothing to say: no adaptation field, no start of a unit.
+    /// True when the packet with the header `head` has nothing to say: no adaptation field, no start of a unit, and
+    /// no rest of a table.
     @inline(__always)
-    static func isSilent(_ head: UInt32) -> Bool { head & 0x0040_0020 == 0 }
+    func isSilent(_ head: UInt32) -> Bool { head & 0x0040_0020 == 0 && !tables.directory.isInSection }
 
     /// Looks at the 188-byte packet that starts at `position`.
     @inline(__always)
@@ -70,7 +74,7 @@ struct ClockFinder: Sendable {
         let marks = packet.uint8(at: 1)
         let control = packet.uint8(at: 3)
         // Nearly every packet: no adaptation field, no start of a unit.
-        if control & 0x20 == 0, marks & 0x40 == 0 { return .none }
+        if control & 0x20 == 0, marks & 0x40 == 0, !tables.directory.isInSection { return .none }
         if marks & 0x80 != 0 { return .none }
         return examineHead(packet, at: position, marks: marks, control: control)
     }
@@ -86,6 +90,7 @@ struct ClockFinder: Sendable {
     ) -> Finding {
         let pid = UInt16(marks & 0x1F) << 8 | UInt16(packet.uint8(at: 2))
         if pid == TSPacket.nullPID { return .none }
+        if marks & 0x40 != 0 || tables.directory.isInSection { followTables(packet) }
         var payload = 4
         var hasRandomAccessMark = false
         var finding = Finding.none
@@ -107,7 +112,7 @@ struct ClockFinder: Sendable {
             return finding
         }
         isWithinFrame = false
-        if tables.take(packet, pid: pid, payload: payload) { return finding }
+        if pid == TSPacket.programAssociationPID || pid == tables.program.mapPID { return finding }
         let unit = PESHeader(parsing: packet.extracting(payload..<TSPacket.byteCount))
         if let unit, unit.isVideo {
             hasVideo = true
@@ -125,6 +130,14 @@ struct ClockFinder: Sendable {
             finding == .none
         else { return finding }
         return .reference(value: value, isDiscontinuity: false)
+    }
+
+    private mutating func followTables(_ bytes: RawSpan) {
+        guard let packet = TSPacket(parsing: bytes) else { return }
+        var named = namedPID
+        tables.take(packet, bytes: bytes) { named = $0.clockPID ?? named }
+        if named != namedPID { isNamedPIDNew = true }
+        namedPID = named
     }
 
     /// No reference came where one had to: the decoding times gathered so far, from now on the clock. `nil`
@@ -161,10 +174,10 @@ struct ClockFinder: Sendable {
             guard sparse.take(reference: value, isDiscontinuity: isDiscontinuous) else { return .none }
             return .reference(value: value, isDiscontinuity: isDiscontinuous)
         }
-        let isWanted = tables.isClockNew && pid == tables.clockPID
+        let isWanted = isNamedPIDNew && pid == namedPID
         var candidate = Candidate(pid: pid, isVideo: false, first: sample, last: sample)
         if kind != .clockReference || isWanted {
-            if isWanted { tables.isClockNew = false }
+            if isWanted { isNamedPIDNew = false }
             adopt(candidate, kind: .clockReference)
             return .changed(first: sample, last: nil)
         }

@@ -213,7 +213,7 @@ public struct TSPacketizer: ~Copyable {
     /// looked at in one go: so the processor waits for many at once, each of which is far away where bytes are lent.
     private func silentCount(_ input: borrowing PacketBatch) -> Int {
         var count = 0
-        while count < input.count, let marks = marks(of: input[count]), ClockFinder.isSilent(marks) {
+        while count < input.count, let marks = marks(of: input[count]), finder.isSilent(marks) {
             count &+= 1
         }
         return count

@@ -10,7 +10,6 @@ package struct ProgramFilter: ~Copyable {
     private static let timePID: UInt16 = 0x14
 
     private var framer = TSFramer()
-    private var carried = [UInt8](repeating: 0, count: TSPacket.byteCount)
     private var selector: PacketSelector
     /// Bytes that were in no packet, and so were left out.
     package private(set) var strayByteCount = 0
@@ -47,10 +46,7 @@ package struct ProgramFilter: ~Copyable {
             case .none: return true
             case .stray(let count): strayByteCount &+= count
             case .packetInInput: selector.take(bytes.extracting(offset..<offset &+ TSPacket.byteCount), emit)
-            case .packetCarried:
-                framer.copyCarried(TSPacket.byteCount, to: &carried, at: 0)
-                let packet = carried
-                selector.take(RawSpan(_elements: packet.span), emit)
+            case .packetCarried: framer.withCarriedPacket { selector.take($0, emit) }
             }
             framer.take(piece, offset: &offset)
         }
@@ -60,8 +56,6 @@ package struct ProgramFilter: ~Copyable {
     /// Decides for each packet, and assembles the tables for the tracker.
     private struct PacketSelector {
         var tracker: ProgramTracker
-        var association = SectionAssembler()
-        var map = SectionAssembler()
         var services = SectionAssembler()
         var events = SectionAssembler()
 
@@ -80,12 +74,11 @@ package struct ProgramFilter: ~Copyable {
         private mutating func takeTable(_ bytes: RawSpan) -> Bool {
             guard let packet = TSPacket(parsing: bytes) else { return false }
             switch packet.pid {
-            case TSPacket.programAssociationPID:
-                association.take(packet, bytes: bytes) { tracker.take(association: $0) }
+            case TSPacket.programAssociationPID: tracker.take(association: packet, bytes: bytes)
             case tracker.mapPID:
                 // The PCR may travel in the PMT's packets.
                 let passes = !tracker.isMapShared || tracker.pids.contains(packet.pid)
-                map.take(packet, bytes: bytes) { tracker.take(map: $0, isWritten: !passes) }
+                tracker.take(map: packet, bytes: bytes, isWritten: !passes)
                 if passes { tracker.mapCounter = packet.continuityCounter }
                 return passes
             case ServiceTable.pid: services.take(packet, bytes: bytes) { tracker.take(services: $0) }

@@ -48,14 +48,14 @@ struct ProgramSearch {
     }
 
     /// What the stream has in place of program `number`, in words.
-    func description(of list: ProgramList, without number: UInt16) -> String {
-        let numbers = list.numbers
-        if numbers.isEmpty { return list.isComplete ? "its PAT lists no program" : "it has no PAT" }
+    func description(of directory: ProgramDirectory, without number: UInt16) -> String {
+        let numbers = Set(directory.programs.map(\.entry.programNumber)).sorted()
+        if numbers.isEmpty { return directory.isComplete ? "its PAT lists no program" : "it has no PAT" }
         let shown = numbers.prefix(ProgramSearch.listedLimit).map { number in
             names[number, default: ""].isEmpty ? "\(number)" : "\(number) (\(names[number, default: ""]))"
         }
         let rest = numbers.count > shown.count ? " and \(numbers.count - shown.count) more" : ""
-        return (list.has(number) ? "its PMT is missing; " : "") + "its programs are "
+        return (numbers.contains(number) ? "its PMT is missing; " : "") + "its programs are "
             + shown.joined(separator: ", ") + rest
     }
 }

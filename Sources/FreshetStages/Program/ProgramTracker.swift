@@ -1,7 +1,7 @@
 import FreshetCore
 import FreshetWire
 
-/// Follows one program through the tables of a multiplex, and writes the tables of a stream that has it alone.
+/// Writes the tables of a stream that has one program of a multiplex alone.
 struct ProgramTracker {
     /// DVB's event information, and its table of this stream's present and following events.
     static let eventPID: UInt16 = 0x12
@@ -19,7 +19,7 @@ struct ProgramTracker {
     var notice: String?
     private(set) var search = ProgramSearch()
     private var hasMap = false
-    private var list = ProgramList()
+    private var directory = ProgramDirectory()
     private var association = TableWriter(pid: TSPacket.programAssociationPID)
     private var services = TableWriter(pid: ServiceTable.pid)
     private var eventCounter: UInt8 = 0x0F
@@ -27,7 +27,7 @@ struct ProgramTracker {
     init(number: UInt16) { self.number = number }
 
     /// What the stream has in place of the program, in words.
-    var alternatives: String { search.description(of: list, without: number) }
+    var alternatives: String { search.description(of: directory, without: number) }
 
     private mutating func reportMissing() {
         notice = "cannot find program \(number) in the stream; \(alternatives)"
@@ -35,45 +35,64 @@ struct ProgramTracker {
 
     /// A packet has come while the PAT does not list the program.
     mutating func notePacket() {
-        if !list.isComplete, search.notePacket() { reportMissing() }
+        if !directory.isComplete, search.notePacket() { reportMissing() }
     }
 
-    /// Takes a section on the PAT's PID.
-    mutating func take(association section: borrowing TableSection) {
-        guard section.tableID == TableSection.programAssociation, section.isCurrent else { return }
-        if let pid = list.take(section, lookingFor: number) {
-            // The streams of the old PMT pass until the new one has come.
-            if pid != mapPID { (mapPID, isMapShared, hasMap) = (pid, false, false) }
-            let entry = UInt32(number) << 16 | 0xE000 | UInt32(pid)
-            association.write(replacing: section, into: &output) { body in
-                for index in 0..<4 { body.append(UInt8(truncatingIfNeeded: entry >> (24 - 8 * index))) }
+    /// Takes a packet of the PAT.
+    mutating func take(association packet: TSPacket, bytes: RawSpan) {
+        var hasEnded = false
+        directory.take(packet, bytes: bytes) { section in
+            guard section.tableID == TableSection.programAssociation, section.isCurrent else { return }
+            hasEnded = section.number == section.lastNumber
+            for index in 0..<section.programCount {
+                guard let entry = section.program(at: index), entry.programNumber == number, number != 0
+                else {
+                    continue
+                }
+                return association.write(replacing: section, into: &output) { body in
+                    body.append(bigEndian: UInt32(entry.programNumber) << 16 | 0xE000 | UInt32(entry.mapPID))
+                }
             }
-        } else if list.isComplete, !list.has(number) {
-            (mapPID, hasMap) = (nil, false)
-            pids.removeAll()
+        }
+        followDirectory()
+        if !hasMap, hasEnded, search.noteAssociation() { reportMissing() }
+    }
+
+    private mutating func followDirectory() {
+        let own = directory.programs.last { $0.entry.programNumber == number }?.entry
+        // The streams of the old PMT pass until the new one has come.
+        if own?.mapPID != mapPID, own != nil || directory.isComplete {
+            mapPID = own?.mapPID
+            isMapShared = false
+            hasMap = false
+            if own == nil { pids.removeAll() }
         }
         // It stays so, since the source's continuity counters would not follow those written here.
-        if let mapPID, list.isShared(mapPID, by: number) { isMapShared = true }
-        if !hasMap, section.number == section.lastNumber, search.noteAssociation() { reportMissing() }
+        if directory.programs.contains(where: {
+            $0.entry.mapPID == mapPID && $0.entry.programNumber != number
+        }) {
+            isMapShared = true
+        }
     }
 
-    /// Takes a section on the PMT's PID. With `isWritten`, the program's own is added to the output.
-    mutating func take(map section: borrowing TableSection, isWritten: Bool) {
-        guard let mapPID, section.tableID == TableSection.programMap, section.tableIDExtension == number
-        else {
-            return
+    /// Takes a packet on the PMT's PID. With `isWritten`, the program's own PMT is added to the output.
+    mutating func take(map packet: TSPacket, bytes: RawSpan, isWritten: Bool) {
+        directory.take(packet, bytes: bytes) { section in
+            guard section.tableID == TableSection.programMap, section.tableIDExtension == number else {
+                return
+            }
+            if isWritten { output.add(section: section.bytes, pid: packet.pid, counter: &mapCounter) }
+            guard section.isCurrent else { return }
+            pids.read(section)
+            hasMap = true
+            if search.noteFound() { notice = "program \(number) is there now" }
         }
-        if isWritten { output.add(section: section.bytes, pid: mapPID, counter: &mapCounter) }
-        guard section.isCurrent else { return }
-        pids.read(section)
-        hasMap = true
-        if search.noteFound() { notice = "program \(number) is there now" }
     }
 
     /// Takes a section on the SDT's PID.
     mutating func take(services section: borrowing TableSection) {
         guard section.tableID == ServiceTable.tableID, section.isCurrent else { return }
-        var isWritten = list.isComplete && mapPID == nil
+        var isWritten = directory.isComplete && mapPID == nil
         ServiceTable.forEachService(in: section) { id, service in
             if !hasMap { search.note(service: service, number: id) }
             guard id == number, !isWritten else { return }

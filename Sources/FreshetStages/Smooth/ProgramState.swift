@@ -30,13 +30,14 @@ struct ProgramState {
     private(set) var videoPID = TSPacket.nullPID
     /// When its current frame is decoded, as a media time.
     private(set) var frameTime: Int64?
-    private(set) var hasSeveralPrograms = false
     private(set) var reader = ProgramReader()
     private var clockPID = TSPacket.nullPID
     private var offset: Int64?
     /// The tracks of the last PMT, and space for those of the next.
     private var tracks: [Track] = []
     private var listed: [Track] = []
+
+    var hasSeveralPrograms: Bool { reader.directory.programs.count > 1 }
 
     /// `nil` until a PMT and a PCR have come.
     var clock: Clock? { offset.map { Clock(pid: clockPID, offset: $0) } }
@@ -88,16 +89,6 @@ struct ProgramState {
     }
 
     private mutating func takeTable(_ packet: TSPacket, bytes: RawSpan) -> Change? {
-        if packet.pid == TSPacket.programAssociationPID, packet.flags.contains(.startsUnit) {
-            let payload = bytes.extracting(packet.payloadOffset..<TSPacket.byteCount)
-            if let table = TableSection.first(inPayload: payload) {
-                var count = 0
-                for index in 0..<table.programCount where table.program(at: index)?.programNumber != 0 {
-                    count += 1
-                }
-                hasSeveralPrograms = count > 1
-            }
-        }
         var found: (video: UInt16, clock: UInt16)?
         var next = exchange(&listed, with: [])
         defer { listed = next }

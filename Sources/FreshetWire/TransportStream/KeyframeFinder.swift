@@ -1,5 +1,5 @@
-/// Follows the tables of a transport stream to the stream that its first program is cut by, and finds that one's
-/// keyframes. That is the first video, or without one the first stream of frames.
+/// Follows the tables of a transport stream to the stream that its main program is cut by, and finds that one's
+/// keyframes. That is the first video, or without one the first audio.
 package struct KeyframeFinder {
     /// The leading stream's PID; the null PID until a PMT has come.
     package private(set) var pid = TSPacket.nullPID
@@ -15,9 +15,9 @@ package struct KeyframeFinder {
 
     /// Takes the next packet, whose header is `packet`. Returns the PES header if a frame of the leading stream begins.
     package mutating func take(_ packet: TSPacket, bytes: RawSpan) -> PESHeader? {
-        if reader.wants(packet) { noteTables(packet, bytes) }
-        guard packet.pid == pid, packet.flags.contains(.startsUnit) else { return nil }
-        return PESHeader(parsing: bytes.extracting(packet.payloadOffset..<TSPacket.byteCount))
+        guard packet.flags.contains(.startsUnit) || reader.directory.isInSection else { return nil }
+        noteTables(packet, bytes)
+        return packet.pid == pid ? PESHeader(leniently: packet, bytes: bytes) : nil
     }
 
     private mutating func noteTables(_ packet: TSPacket, _ bytes: RawSpan) {
@@ -26,7 +26,7 @@ package struct KeyframeFinder {
             found = (TSPacket.nullPID, 0, false)
             var streams = map.streams
             while !found.isVideo, let stream = streams.next() {
-                guard found.pid == TSPacket.nullPID || stream.isVideo, !stream.carriesSections else {
+                guard found.pid == TSPacket.nullPID || stream.isVideo, stream.mayBePlayed else {
                     continue
                 }
                 found = (stream.pid, stream.streamType, stream.isVideo)
@@ -38,19 +38,27 @@ package struct KeyframeFinder {
     /// True when a decoder can start with the frame that begins in `packet`: it is marked so, or has parameter sets or
     /// an IDR picture (H.264, HEVC), or a sequence header (MPEG video). Audio always can.
     package func isKeyframe(_ packet: TSPacket, bytes: RawSpan, header: PESHeader) -> Bool {
-        if !isVideo || packet.flags.contains(.isRandomAccess) { return true }
         let payload = bytes.extracting(packet.payloadOffset..<TSPacket.byteCount)
+        return packet.flags.contains(.isRandomAccess)
+            || isKeyframe(beginningWith: payload, header: header) == true
+    }
+
+    /// The same for the first bytes of a PES packet; `nil` when they end before the picture begins, and do not tell.
+    package func isKeyframe(beginningWith payload: RawSpan, header: PESHeader) -> Bool? {
+        guard isVideo else { return true }
         var place = header.headerByteCount
         while let next = payload.nextUnit(from: place) {
             let unit = payload.uint8(at: next)
             switch streamType {
-            case 0x1B: if unit & 0x1F == 5 || unit & 0x1F == 7 { return true }
-            case 0x24: if (16...21).contains(unit >> 1 & 0x3F) || unit >> 1 & 0x3F == 32 { return true }
-            case 0x10: if unit == 0xB0 { return true }
-            default: if unit == 0xB3 { return true }
+            case 0x1B where unit & 0x1F == 1 || unit & 0x1F == 5 || unit & 0x1F == 7: return unit & 0x1F != 1
+            case 0x24 where unit >> 1 & 0x3F <= 32:
+                return (16...21).contains(unit >> 1 & 0x3F) || unit >> 1 & 0x3F == 32
+            case 0x10 where unit == 0xB0 || unit == 0xB6: return unit == 0xB0
+            case 0x1B, 0x24, 0x10: break
+            default: if unit == 0xB3 || unit == 0 { return unit == 0xB3 }
             }
             place = next
         }
-        return false
+        return nil
     }
 }

@@ -40,6 +40,33 @@ public struct PESHeader: Equatable, Sendable {
         decodingTime = stamps == 3 ? PESHeader.time(payload, at: 14, mark: 1) : nil
     }
 
+    /// The same, as players read it: whatever its marker bits are, since some encoders set them wrongly.
+    package init?(leniently payload: RawSpan) {
+        guard payload.byteCount >= 6, payload.uint32(at: 0) >> 8 == 1 else { return nil }
+        streamID = payload.uint8(at: 3)
+        packetLength = Int(payload.uint16(at: 4))
+        let hasHeader = streamID < 0xBC || PESHeader.hasOptionalHeader(streamID)
+        guard !hasHeader || payload.byteCount >= 9 else { return nil }
+        headerByteCount = hasHeader ? 9 &+ Int(payload.uint8(at: 8)) : 6
+        let stamps = hasHeader ? payload.uint8(at: 7) >> 6 : 0
+        let hasPresentationTime = stamps >= 2 && headerByteCount >= 14
+        let hasDecodingTime = stamps == 3 && headerByteCount >= 19
+        guard payload.byteCount >= (hasDecodingTime ? 19 : hasPresentationTime ? 14 : 0) else { return nil }
+        presentationTime = hasPresentationTime ? PESHeader.time(payload, at: 9) : nil
+        decodingTime = hasDecodingTime ? PESHeader.time(payload, at: 14) : nil
+    }
+
+    /// The header of the PES packet that begins in the TS packet at `offset` of `bytes`, read leniently.
+    package init?(leniently packet: TSPacket, bytes: RawSpan, at offset: Int = 0) {
+        guard packet.flags.contains(.startsUnit), !packet.flags.contains(.hasTransportError) else {
+            return nil
+        }
+        self.init(leniently: bytes.extracting(offset &+ packet.payloadOffset..<offset &+ TSPacket.byteCount))
+    }
+
+    /// When it is decoded: the DTS, or else the PTS.
+    package var time: Int64? { decodingTime ?? presentationTime }
+
     /// Program stream map and directory, padding, private stream 2, ECM, EMM, DSM-CC and H.222.1 type E carry no header.
     private static func hasOptionalHeader(_ streamID: UInt8) -> Bool {
         switch streamID {
@@ -53,7 +80,13 @@ public struct PESHeader: Equatable, Sendable {
         let high = bytes.uint8(at: offset)
         let low = bytes.uint32(at: offset &+ 1)
         guard high >> 4 == mark, high & 1 == 1, low & 0x0001_0001 == 0x0001_0001 else { return nil }
-        return Int64(high >> 1 & 7) << 30 | Int64(low >> 17) << 15 | Int64(low >> 1 & 0x7FFF)
+        return time(bytes, at: offset)
+    }
+
+    private static func time(_ bytes: RawSpan, at offset: Int) -> Int64 {
+        let low = bytes.uint32(at: offset &+ 1)
+        return Int64(bytes.uint8(at: offset) >> 1 & 7) << 30 | Int64(low >> 17) << 15
+            | Int64(low >> 1 & 0x7FFF)
     }
 
     /// Writes `ticks90k` as a PTS or DTS to the five bytes at `offset`: `mark` is 2 for a PTS alone, 3 for one with a DTS,

@@ -57,7 +57,7 @@ public struct TableSection: ~Escapable {
 }
 
 /// A program of a PAT (§2.4.4.3).
-public struct ProgramEntry: Equatable, Sendable {
+public struct ProgramEntry: Hashable, Sendable {
     /// The program's number; 0 is not a program but the network information table.
     public let programNumber: UInt16
     /// Where its PMT is found (the network table, for number 0).
@@ -119,6 +119,14 @@ public struct ElementaryStream: ~Escapable {
         case 0x05, 0x0A...0x0D, 0x13, 0x16, 0x86: true
         default: false
         }
+    }
+
+    /// False for sections, metadata, teletext and DVB subtitles (ETSI EN 300 468 table 12).
+    package var mayBePlayed: Bool {
+        var isText = false
+        Descriptors.forEach(0x56, in: descriptors) { _ in isText = true }
+        Descriptors.forEach(0x59, in: descriptors) { _ in isText = true }
+        return !isText && !carriesSections && streamType != 0x15
     }
 
     /// True for MPEG-1, MPEG-2, MPEG-4, H.264, HEVC and VVC video.

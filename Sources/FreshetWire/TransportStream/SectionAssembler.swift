@@ -2,14 +2,24 @@
 ///
 /// One section at a time, up to 1024 bytes of storage taken at the start: longer ones, which tables other than PAT and
 /// PMT may have, are passed over, as is one that lost a packet.
-public struct SectionAssembler {
+public struct SectionAssembler: Sendable {
     private var storage = [UInt8](repeating: 0, count: TableSection.byteCountLimit)
     private var byteCount = 0
     private var isCollecting = false
     private var counter: UInt8?
+    /// True until a section has had the right CRC, if the assembler was made to accept a wrong one.
+    private var acceptsConstantError = false
+    private var lastError: UInt32 = 0
 
     /// An assembler that has seen nothing.
     public init() {}
+
+    /// One that `acceptsConstantError` corrects a CRC that is wrong in the same way twice in a row, and has never been
+    /// right. Some muxers compute it wrongly.
+    init(acceptsConstantError: Bool) { self.acceptsConstantError = acceptsConstantError }
+
+    /// True while it has a part of a section.
+    var isInSection: Bool { byteCount > 0 }
 
     /// Takes the packet `bytes`, whose header is `packet`, and calls `body` with each section that it completes.
     ///
@@ -45,6 +55,16 @@ public struct SectionAssembler {
         isCollecting = false
     }
 
+    private mutating func correctChecksum(byteCount total: Int) {
+        let error = SectionChecksum.of(RawSpan(_elements: storage.span).extracting(first: total))
+        acceptsConstantError = error != 0
+        let isConstant = error == lastError
+        lastError = error
+        guard isConstant else { return }
+        let checksum = SectionChecksum.of(RawSpan(_elements: storage.span).extracting(first: total - 4))
+        for index in 0..<4 { storage[total - 1 - index] = UInt8(truncatingIfNeeded: checksum >> (8 * index)) }
+    }
+
     private mutating func append(_ bytes: RawSpan, _ body: (borrowing TableSection) -> Void) {
         var place = 0
         while isCollecting, place < bytes.byteCount {
@@ -57,6 +77,7 @@ public struct SectionAssembler {
             let total = 3 &+ (Int(storage[1] & 0x0F) << 8 | Int(storage[2]))
             if total > TableSection.byteCountLimit { return drop() }
             guard byteCount >= total else { continue }
+            if acceptsConstantError, total >= 12 { correctChecksum(byteCount: total) }
             if let section = TableSection(parsing: RawSpan(_elements: storage.span).extracting(first: total))
             {
                 body(section)

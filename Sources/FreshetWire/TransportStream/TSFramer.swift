@@ -92,6 +92,23 @@ package struct TSFramer: ~Copyable {
         for index in 0..<count { storage[start &+ index] = carry[index] }
     }
 
+    /// Calls `body` with the packet that was carried over.
+    package func withCarriedPacket<Failure>(_ body: (RawSpan) throws(Failure) -> Void) throws(Failure) {
+        try body(RawSpan(_elements: carry.span).extracting(first: TSPacket.byteCount))
+    }
+
+    /// Takes all of `bytes`, and calls `body` with each packet that is complete. Stray bytes are left out.
+    package mutating func forEachPacket<Failure>(
+        in bytes: RawSpan, _ body: (RawSpan) throws(Failure) -> Void
+    ) throws(Failure) {
+        var offset = 0
+        while case let piece = next(bytes, &offset), piece != .none {
+            if piece == .packetInInput { try body(bytes.extracting(offset..<offset &+ TSPacket.byteCount)) }
+            if piece == .packetCarried { try withCarriedPacket(body) }
+            take(piece, offset: &offset)
+        }
+    }
+
     /// What comes next in `bytes` from `offset` on; moves `offset` over bytes it carries over. Gives the same
     /// piece until it is taken by ``take(_:offset:)``.
     @inlinable @inline(__always)

@@ -102,6 +102,17 @@ private final class Chunked {
         #expect(try Probe.frameCount("a", [audio(runs[0])]) >= 85)
     }
 
+    @Test func `a picture that was taken for whole too early comes again, and no later one is`() throws {
+        let clip = try clips.show("in.ts", seconds: 4, "-bf 0")
+        let stream = TransportEdits.stuffingPicture(
+            80, of: TransportEdits.stuffingPicture(35, of: try Clips.read(clip)))
+        let runs = try Chunked(stream).runs
+        try #require(runs.count == 2)
+        let pictures = try Probe.pictures([clip])
+        #expect(try Probe.pictures([video(runs[0])]).starts(with: pictures[..<35]))
+        #expect(try Probe.pictures([video(runs[1])]) == Array(pictures[25...]))
+    }
+
     @Test func `a private data stream holds no frame back`() throws {
         let clip = try clips.show("in.ts", seconds: 4, "-map 0 -map 1 -map 1 -c:a:1 pcm_s16le")
         let runs = try Chunked(try Clips.read(clip)).runs
@@ -116,10 +127,7 @@ private final class Chunked {
     }
 
     @Test func `a scrambled stream is refused`() throws {
-        var stream = try Clips.read(try clips.show("in.ts", seconds: 6))
-        for offset in stride(from: 0, to: stream.count, by: 188) where stream[offset + 1] & 0x1F == 1 {
-            stream[offset + 3] |= 0x80
-        }
+        let stream = TransportEdits.scrambled(try Clips.read(try clips.show("in.ts", seconds: 6)))
         let error = #expect(throws: StageError.self) { _ = try Chunked(stream + stream) }
         #expect(error?.message == "the stream is scrambled")
     }

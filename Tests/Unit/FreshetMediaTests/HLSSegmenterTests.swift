@@ -135,14 +135,15 @@ import Testing
         #expect(try Probe.lines(result.path, "stream=codec_name,channels", streams: "a") == ["aac", "2"])
     }
 
-    @Test func `a frame that the source has not completed is left out, at a restart and at the end`() throws {
+    @Test func `a frame that the source has not completed is left out at a restart`() throws {
         let stream = try Clips.read(clips.show("a.ts", seconds: 4, "-an"))
         let keyframes = stride(from: 0, to: stream.count, by: 188).filter {
             TSPacket(parsing: stream.span.bytes, at: $0)?.flags.contains(.isRandomAccess) == true
         }
         let part = Array(stream[..<(keyframes[3] + 3 * 188)])
-        // The frame before it goes too at a restart, since continuity counters may hide the damage.
-        #expect(try Contents.times(segment(part + part).path, 0).count == 74 + 75)
+        // The frame before it goes too at a restart, since continuity counters may hide the damage. At the end,
+        // nothing tells it from a whole one.
+        #expect(try Contents.times(segment(part + part).path, 0).count == 74 + 76)
     }
 
     @Test func `a program without video and audio is a failure, and no stream at all is none`() throws {
@@ -150,7 +151,7 @@ import Testing
         // Teletext.
         let stream = TransportEdits.changingMap(of: clip) { $0[12...] = [0x06, 0xE1, 0, 0xF0, 2, 0x56, 0] }
         let failure = #expect(throws: StageError.self) { try segment(stream) }
-        #expect(failure?.message == "the stream's first program has no video and no audio")
+        #expect(failure?.message == "the stream's main program has no video and no audio")
         #expect(try segment([]).segments.isEmpty)
     }
 }

@@ -101,6 +101,66 @@ enum TransportEdits {
         }
     }
 
+    /// `stream` as it is without its key: only the tables can be read. libavformat numbers the streams from PID 0x100 on.
+    static func scrambled(_ stream: [UInt8], pids: ClosedRange<UInt16> = 0x100...0x1FF) -> [UInt8] {
+        var random = PRNG(seed: 3)
+        return packets(stream).flatMap { packet -> [UInt8] in
+            guard pids.contains(pid(packet)), let header = TSPacket(parsing: packet.span.bytes) else {
+                return packet
+            }
+            var bytes = packet
+            bytes[3] |= 0x80
+            for offset in header.payloadOffset..<188 {
+                bytes[offset] = UInt8(truncatingIfNeeded: random.next())
+            }
+            return bytes
+        }
+    }
+
+    /// `stream` without `pids` in `range` of its length, which is 0 to 1.
+    static func removing(_ pids: Set<UInt16>, from stream: [UInt8], in range: Range<Double> = 0..<1)
+        -> [UInt8]
+    {
+        packets(stream).enumerated().flatMap { index, packet in
+            pids.contains(pid(packet)) && range.contains(Double(index * 188) / Double(stream.count))
+                ? [] : packet
+        }
+    }
+
+    /// `stream` with `change` applied to the PES packet of `number` on `pid`: to its first TS packet, and where it begins.
+    static func changingUnit(
+        _ number: Int, on pid: UInt16, of stream: [UInt8], _ change: (inout [UInt8], Int) -> Void
+    ) -> [UInt8] {
+        var count = 0
+        return packets(stream).flatMap { packet -> [UInt8] in
+            guard let header = TSPacket(parsing: packet.span.bytes), header.pid == pid,
+                header.flags.contains(.startsUnit)
+            else { return packet }
+            var bytes = packet
+            if count == number { change(&bytes, header.payloadOffset) }
+            count += 1
+            return bytes
+        }
+    }
+
+    /// `stream` with stuffing in the middle of the picture of `number`.
+    static func stuffingPicture(_ number: Int, of stream: [UInt8]) -> [UInt8] {
+        var (count, counter, isDone) = (-1, UInt8(0), false)
+        return packets(stream).flatMap { packet -> [UInt8] in
+            guard pid(packet) == 0x100 else { return packet }
+            if packet[1] & 0x40 != 0 { count += 1 }
+            var parts = [packet]
+            if count >= number, !isDone, packet[1] & 0x40 == 0, packet[3] & 0x30 == 0x10 {
+                let header: [UInt8] = packet[..<3] + [0x30, 91, 0] + repeatElement(0xFF, count: 90)
+                (parts, isDone) = ([header + packet[4..<96], header + packet[96...]], true)
+            }
+            return parts.flatMap { part -> [UInt8] in
+                counter &+= part[3] >> 4 & 1
+                return part[..<3] + [part[3] & 0xF0 | counter & 15] + part[4...]
+            }
+        }
+    }
+
     private static func padded(_ packet: [UInt8]) -> [UInt8] {
         packet + repeatElement(0xFF, count: 188 - packet.count)
     }

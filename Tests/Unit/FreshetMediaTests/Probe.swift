@@ -120,6 +120,12 @@ extension Clips {
     /// Writes a text file.
     func write(_ name: String, text: String) throws -> String { try write(name, Array(text.utf8)) }
 
+    /// Dates the last write of the file `name` back by `seconds`.
+    func age(_ name: String, by seconds: Double) throws {
+        try FileManager.default.setAttributes(
+            [.modificationDate: Date(timeIntervalSinceNow: -seconds)], ofItemAtPath: path(name))
+    }
+
     /// The files of a recording to `stem.ending`, in order.
     func recording(_ stem: String, _ ending: String) -> [String] {
         (1...9).map { path($0 == 1 ? "\(stem).\(ending)" : "\(stem)-\($0).\(ending)") }

@@ -19,7 +19,7 @@ import Testing
         )
         for offset in stride(from: 0, to: bytes.count, by: 188) {
             let part = Double(offset) / Double(bytes.count)
-            scaler.note(arrival: .zero + .milliseconds(Int64(part * 3000)), lag: lag(part))
+            try scaler.note(arrival: .zero + .milliseconds(Int64(part * 3000)), lag: lag(part))
             try scaler.take(bytes.span.bytes.extracting(offset..<offset + 188))
         }
         try scaler.finish()
@@ -108,7 +108,7 @@ import Testing
             try scaler.take(source.span.bytes.extracting(offset..<offset + 188))
         }
         let audio: [UInt8] = [0x47, 1, 1, 0x10] + repeatElement(7, count: 184)
-        scaler.note(arrival: .zero + .seconds(1), lag: .zero)
+        try scaler.note(arrival: .zero + .seconds(1), lag: .zero)
         try scaler.take(audio.span.bytes)
         #expect(Array(scaler.encoders[0].muxer.output.suffix(188)) == audio)
     }

@@ -1,4 +1,5 @@
 import FreshetCore
+import FreshetWire
 
 /// A transport stream made for tests: 188-byte packets with seeded payload, and references where they are
 /// asked for.
@@ -60,18 +61,22 @@ struct MadeStream {
         for (number, pid) in maps {
             packet += [UInt8(number >> 8), UInt8(number & 0xFF), 0xE0 | UInt8(pid >> 8), UInt8(pid & 0xFF)]
         }
-        packet += [0, 0, 0, 0]
-        close(packet)
+        closeSection(packet)
     }
 
     /// A PMT on `pid` that names `clockPID`.
-    mutating func map(pid: UInt16, clockPID: UInt16) {
+    mutating func map(of number: UInt8 = 1, pid: UInt16, clockPID: UInt16) {
         var packet = header(pid, starts: true, control: 0x10)
         packet += [
-            0, 2, 0xB0, 13, 0, 1, 0xC1, 0, 0, 0xE0 | UInt8(clockPID >> 8), UInt8(clockPID & 0xFF), 0xF0, 0,
+            0, 2, 0xB0, 13, 0, number, 0xC1, 0, 0, 0xE0 | UInt8(clockPID >> 8), UInt8(clockPID & 0xFF), 0xF0,
+            0,
         ]
-        packet += [0, 0, 0, 0]
-        close(packet)
+        closeSection(packet)
+    }
+
+    private mutating func closeSection(_ packet: [UInt8]) {
+        let checksum = SectionChecksum.of(packet.span.bytes.extracting(5..<packet.count))
+        close(packet + (0..<4).map { UInt8(truncatingIfNeeded: checksum >> (24 - 8 * $0)) })
     }
 
     /// A null packet.

@@ -153,8 +153,8 @@ import Testing
         let bitRate: Int64 = 5_000_000
         var stream = MadeStream(seed: 18)
         stream.programmes([(0, 16), (7, 1000), (8, 1001)])
-        stream.map(pid: 1001, clockPID: 200)
-        stream.map(pid: 1000, clockPID: 100)
+        stream.map(of: 8, pid: 1001, clockPID: 200)
+        stream.map(of: 7, pid: 1000, clockPID: 100)
         for index in 0..<5_000 {
             let ticks = MadeStream.ticks(stream.position, at: bitRate)
             if index % 40 == 5 {
