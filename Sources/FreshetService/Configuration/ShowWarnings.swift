@@ -39,7 +39,10 @@ enum ShowWarnings {
     /// The warnings about `channels`, which are those of `service` with the API's changes.
     static func of(_ channels: [ChannelDefinition], in service: ServiceConfiguration) -> [String] {
         lazy var ownPin = readOwnPin()
-        return channels.compactMap { channel in
+        let onDemand = channels.filter { $0.linger != nil && !$0.recordedPaths.isEmpty }.map {
+            "channel \($0.name): with on-demand, it records only while somebody watches; remove on-demand to record always"
+        }
+        let ofAccess: [String] = channels.compactMap { channel in
             if exampleKeys.contains(channel.publishKey ?? "") {
                 return
                     "channel \(channel.name): its publish-key is that of the example, so anybody can publish; replace it"
@@ -54,6 +57,7 @@ enum ShowWarnings {
                 "channel \(channel.name): it cannot verify the links of the service that it takes the stream from; "
                 + "as the gateway of a site, it needs token-signer"
         }
+        return onDemand + ofAccess
     }
 
     /// That of this service's key, which an earlier set-up has copied from the first service.

@@ -46,6 +46,16 @@ import Testing
         #expect(try warnings(site + ", 'token-signer': '\(TestTokens().key.signer.text)'") == [])
     }
 
+    @Test func `a channel that records on demand is named`() throws {
+        let channel = "source: 'rtp://239.77.1.1:5004', record: 'a.ts'"
+        let service = try configuration(
+            "{ channels: { a: { \(channel), 'on-demand': true }, b: { \(channel.replacing("a.ts", with: "b.ts")) } } }"
+        )
+        let warnings = ShowWarnings.of(service.channels, in: service)
+        #expect(
+            warnings.count == 1 && warnings[0].hasPrefix("channel a: with on-demand, it records only while"))
+    }
+
     @Test func `the groups of renditions and all ports of a tree can clash`() throws {
         let warnings = try configuration(
             """
