@@ -104,7 +104,12 @@ struct EngineBuilder {
         var rest = stages[...]
         while let first = rest.first {
             let isBlocking = blocks(first)
-            let segment = rest.prefix { isBlocking == blocks($0) }
+            var segment = rest.prefix { isBlocking == blocks($0) }
+            if isBlocking, inlet == nil, first.kind.waiting(first.arguments) == .long {
+                // A recorder has timers, which must run while a silent source waits.
+                let count = segment.dropFirst().prefix { $0.kind.descriptor.batchInterval == .zero }.count
+                segment = segment.prefix(1 + count)
+            }
             rest = rest.dropFirst(segment.count)
             let pool = isBlocking ? blockingPool() : mainPool
             var steps: [LineStep] = []
