@@ -50,7 +50,9 @@ package final class SiteNode {
     package var uplinkState: UplinkState { budget.state }
 
     /// Sets what the operator allows on the uplink.
-    package func setLimit(bitsPerSecond: Int?) { budget.limit.rate = bitsPerSecond.map { min($0, 1 << 40) / 8 } }
+    package func setLimit(bitsPerSecond: Int?) {
+        budget.limit.rate = bitsPerSecond.map { min($0, 1 << 40) / 8 }
+    }
 
     /// Adds a page of `channel` that has sent `share`. It meets others only if it `mayShare`.
     package func add(

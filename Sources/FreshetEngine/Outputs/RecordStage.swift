@@ -1,5 +1,5 @@
 public import FreshetCore
-import FreshetMedia
+package import FreshetMedia
 internal import FreshetNet
 internal import Synchronization
 
@@ -68,6 +68,18 @@ public struct RecordStage: Stage, ~Copyable {
         try Recorder.check(options(arguments))
     }
 
+    /// What may be a slip in the limits of a stage with `arguments`.
+    static func warnings(of arguments: StageArguments) -> [String] {
+        (try? options(arguments)).map { $0.retention.warnings(segment: $0.segment) } ?? []
+    }
+
+    /// The retention of a channel's stage with `arguments`, for while it does not run; `nil` if it has none.
+    package static func idleRetention(of arguments: StageArguments, rule: FileRule) -> IdleRetention? {
+        guard var options = try? options(arguments) else { return nil }
+        options.fileRule = rule
+        return IdleRetention(options)
+    }
+
     private static func options(_ arguments: StageArguments) throws(StageError) -> Recorder.Options {
         var options = Recorder.Options(path: arguments.text("output"))
         options.formatName = arguments.text("format")
@@ -82,9 +94,9 @@ public struct RecordStage: Stage, ~Copyable {
             options.retention.byteCount = try ByteSize.read(
                 arguments.text("keep-size"), name: "record: keep-size")
         }
-        if options.retention != RecordingRetention.Limits(),
-            options.indexPath.isEmpty || options.segment == .zero
-        {
+        options.retention.ageText = arguments.givenTexts.last { $0.name == "keep" }?.text ?? ""
+        options.retention.sizeText = arguments.text("keep-size")
+        if options.retention.isSet, options.indexPath.isEmpty || options.segment == .zero {
             throw .usage("record: keep and keep-size need segment and index; only listed files are deleted")
         }
         return options
@@ -102,7 +114,7 @@ public struct RecordStage: Stage, ~Copyable {
         retry = input.isEmpty ? nil : context.now + .milliseconds(5)
     }
 
-    /// Hands what has waited to the system.
+    /// Ends what time alone ends, and reports what the disk has done.
     public mutating func advance(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {

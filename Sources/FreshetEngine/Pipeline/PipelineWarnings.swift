@@ -40,7 +40,8 @@ package struct PipelineWarnings {
             for claim in PortClaim.all(of: stage) { add(claim, of: owner) }
             found +=
                 missingFiles(of: stage) + unknownNames(of: stage)
-                + [shortKeep(of: stage), ExecPorts.warning(for: stage), TLSFiles.problem(of: stage)]
+                + (stage.name == "record" ? RecordStage.warnings(of: stage.arguments) : [])
+                + [ExecPorts.warning(for: stage), TLSFiles.problem(of: stage)]
                 .compactMap { $0 }
             found += sharedGroups(of: stage, owner: owner)
             let folder = stage.text(ifAny: "cache")
@@ -122,13 +123,6 @@ package struct PipelineWarnings {
         return hosts.map { "the host name '\($0)' is not known now" }
             + interfaces.filter { !$0.isEmpty && (try? NetworkInterface.named($0)) == nil }
             .map { "this host has no interface '\($0)' now" }
-    }
-
-    private func shortKeep(of stage: PlannedStage) -> String? {
-        guard stage.name == "record", let keep = stage.arguments.duration("keep"), keep > .zero,
-            let segment = stage.arguments.duration("segment"), keep < segment
-        else { return nil }
-        return "keep is shorter than a segment, so each file is deleted soon after it is finished"
     }
 
     private func isLoop(

@@ -27,11 +27,16 @@ package struct FileRule: Sendable {
         /// For each channel: its last recording without an index, and the files that this has completed.
         fileprivate let unlisted = Mutex<[String: (name: String, files: [RecordedFile])]>([:])
 
+        fileprivate let channels = Mutex<Set<String>>([])
+
         /// Allows the API no files.
         package init() {}
 
         /// Applies `limits` to every file that is opened from now on, also by channels that are running.
         package func apply(_ limits: FileLimits) { self.limits.withLock { $0 = limits } }
+
+        /// Notes the `names` of the service's channels.
+        package func setChannels(_ names: [String]) { channels.withLock { $0 = Set(names) } }
     }
 
     /// So many files of a recording without an index are remembered.
@@ -74,6 +79,9 @@ package struct FileRule: Sendable {
 
     /// True when `path` may be used now.
     package func allows(_ path: String, for use: Use) -> Bool { (try? check(path, for: use)) != nil }
+
+    /// True when the service has a channel called `name`.
+    func isChannel(_ name: String) -> Bool { shared?.channels.withLock { $0.contains(name) } ?? false }
 
     /// Notes that this channel writes the index at `path`.
     func noteIndex(_ path: String) { shared?.indexWriters.withLock { $0[path] = channel } }

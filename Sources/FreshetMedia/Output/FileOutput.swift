@@ -33,6 +33,8 @@ final class FileOutput: MuxedBytes {
     /// For a file with a generated name: the folders that were made for it.
     private var madeFolders: [String]?
     private var isRemoved = false
+    /// True once ``sync()`` has stored the file's name. Only the thread that syncs uses it.
+    private var isNameStored = false
 
     /// Opens the reserved file, or creates it.
     convenience init(_ reservation: OutputReservation) throws(StageError) {
@@ -61,11 +63,16 @@ final class FileOutput: MuxedBytes {
         var status = stat()
         if lstat(path, &status) == 0 { return nil }
         try rule.check(path, for: .output, name: name)
-        let folders = try Folder.create(for: path, name: name)
+        var folders = try Folder.create(for: path, name: name)
         guard let reservation = try? OutputReservation(path: path, policy: .refuse, status: nil) else {
             return nil
         }
-        let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL)
+        var descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL)
+        if descriptor < 0, errno == ENOENT {
+            // Retention has just removed the empty folder.
+            folders = try Folder.create(for: path, name: name)
+            descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL)
+        }
         guard descriptor >= 0 else {
             if errno == EEXIST { return nil }
             defer { Folder.remove(folders) }
@@ -140,6 +147,24 @@ final class FileOutput: MuxedBytes {
         guard ftruncate(descriptor, off_t(byteCount)) == 0 else { throw .cannotWrite(path) }
     }
 
+    /// Waits until what was written is on the disk, and the file's name too. One thread may do so while another writes.
+    func sync() throws(StageError) {
+        guard !hasReader else { return }
+        // Not every file system can do it.
+        if fsync(descriptor) != 0, ![EINVAL, ENOTSUP, EROFS].contains(errno) {
+            throw .cannotWrite(name ?? path)
+        }
+        if !exchange(&isNameStored, with: true) { Folder.sync(above: reservation.resolvedPath) }
+    }
+
+    /// True when its path leads to another file now, or to none.
+    var isUnlinked: Bool {
+        stat.of(path).map(FileIdentity.init) != stat.of(descriptor: descriptor).map(FileIdentity.init)
+    }
+
+    /// A path by which it can be read, even after it was deleted.
+    var descriptorPath: String { "/proc/self/fd/\(descriptor)" }
+
     /// Writes all of `text`.
     func write(text: String) throws(StageError) {
         if Array(text.utf8).withUnsafeBytes(write) < 0 { throw failure ?? .failure("cannot write \(path)") }
@@ -204,62 +229,5 @@ final class FileOutput: MuxedBytes {
             return -code
         }
         return 0
-    }
-}
-
-/// Gathers small pieces into large writes: at most ``capacity`` bytes wait, and no longer than ``interval``.
-final class GatheredWriter {
-    /// How long bytes may wait.
-    static let interval = Nanoseconds.milliseconds(250)
-    private let buffer: UnsafeMutableRawBufferPointer
-    // Unchecked exclusivity: a writer belongs to one stage on one thread.
-    @exclusivity(unchecked) private var count = 0
-    @exclusivity(unchecked) private var firstByte: Instant?
-
-    /// A writer that gathers up to `capacity` bytes.
-    init(capacity: Int = 256 * 1024) { buffer = .allocate(byteCount: capacity, alignment: 4096) }
-
-    deinit { buffer.deallocate() }
-
-    /// When ``flush(to:)`` is due; `nil` when nothing waits.
-    var deadline: Instant? { firstByte.map { $0 + GatheredWriter.interval } }
-
-    /// Adds `bytes` when there is room for them; false when what was gathered must be written first.
-    @inline(__always)
-    func add(_ bytes: UnsafeRawBufferPointer, now: Instant) -> Bool {
-        guard let source = bytes.baseAddress, bytes.count <= buffer.count - count else { return false }
-        (buffer.baseAddress! + count).copyMemory(from: source, byteCount: bytes.count)
-        count += bytes.count
-        if firstByte == nil { firstByte = now }
-        return true
-    }
-
-    /// Adds `bytes`; writes what was gathered to `file` when there is no room for more.
-    func append(_ bytes: UnsafeRawBufferPointer, to file: FileOutput, now: Instant) throws(StageError) {
-        if bytes.isEmpty || add(bytes, now: now) { return }
-        try flush(to: file)
-        if !add(bytes, now: now) { try GatheredWriter.write(bytes, to: file) }
-    }
-
-    /// Adds `bytes`, as far as they fit what is left of the buffer after a flush.
-    func append(_ bytes: [UInt8], to file: FileOutput, now: Instant) throws(StageError) {
-        if bytes.count > buffer.count - count { try flush(to: file) }
-        for byte in bytes.prefix(buffer.count - count) {
-            buffer[count] = byte
-            count += 1
-        }
-        if firstByte == nil { firstByte = now }
-    }
-
-    /// Writes what was gathered.
-    func flush(to file: FileOutput) throws(StageError) {
-        let waiting = UnsafeRawBufferPointer(rebasing: buffer[..<count])
-        count = 0
-        firstByte = nil
-        try GatheredWriter.write(waiting, to: file)
-    }
-
-    private static func write(_ bytes: UnsafeRawBufferPointer, to file: FileOutput) throws(StageError) {
-        if file.write(bytes) < 0 { throw file.failure ?? .failure("cannot write \(file.path)") }
     }
 }

@@ -57,8 +57,8 @@ struct FileNamePattern {
 
     // MARK: Earlier files
 
-    /// For each of `paths`: true when this pattern can give it at some time, with or without a suffix such as `-2`.
-    func matches(_ paths: [String]) -> [Bool] {
+    /// Recognises the paths that this pattern can give at some time.
+    func makeMatcher() -> FileNameMatcher {
         let expression = parts.map { part in
             switch part {
             case .literal(let text): FileNamePattern.escaped(text)
@@ -66,19 +66,19 @@ struct FileNamePattern {
             case .number(let width): "[0-9]{\(width),}"
             }
         }
-        var compiled = regex_t()
-        guard regcomp(&compiled, "^\(expression.joined())$", REG_EXTENDED | REG_NOSUB) == 0 else {
-            return paths.map { _ in false }
-        }
-        defer { regfree(&compiled) }
-        return paths.map { path in
-            if regexec(&compiled, path, 0, nil, 0) == 0 { return true }
-            let (stem, fileExtension) = FileNamePattern.split(path)
-            guard let dash = stem.lastIndex(of: "-"), UInt(stem[dash...].dropFirst()) != nil else {
-                return false
+        return FileNameMatcher(expression.joined())
+    }
+
+    /// A pattern of glob(3) that all its paths match.
+    var wildcards: String {
+        parts.map { part in
+            switch part {
+            case .literal(let text): Glob.literal(text)
+            case .time(let field):
+                FileNamePattern.format(field, time(nil)).map { $0 == "/" ? "/" : "*" }.joined()
+            case .number: "*"
             }
-            return regexec(&compiled, stem[..<dash] + fileExtension, 0, nil, 0) == 0
-        }
+        }.joined()
     }
 
     /// A regular expression for the values of the strftime field that gave `sample`.
@@ -97,20 +97,17 @@ struct FileNamePattern {
     /// The highest segment number among the files on disk and `listed`, whenever they were begun; 0 when there is none.
     func highestNumber(listed: [String], seconds: Int) -> Int {
         guard let width = numberWidth else { return 0 }
-        var (wildcards, expression) = ("", "^")
+        var expression = "^"
         for part in parts {
             switch part {
             case .literal(let text):
-                wildcards += Glob.literal(text)
                 expression += FileNamePattern.escaped(text)
             case .time(let field):
                 let sample = FileNamePattern.format(field, seconds)
-                wildcards += sample.map { $0 == "/" ? "/" : "*" }.joined()
                 let isFixed =
                     field.count == 2 && sample.allSatisfy(\.isNumber) && !"ekl".contains(field.suffix(1))
                 expression += isFixed ? "[0-9]{\(sample.count)}" : ".+"
             case .number:
-                wildcards += "*"
                 // Numbers outgrow their width, but a date such as 20240101 is no segment number.
                 expression += "([0-9]{\(width),\(max(width + 1, 7))})"
             }

@@ -4,9 +4,9 @@ import FreshetCore
 /// Writes coded frames to a recording's files. A new file begins at the first keyframe after each segment's length, and
 /// where a track changes or begins in a way that the container cannot follow.
 ///
-/// Around a cut two files are open. Frames decoded before the cut go to the old one, wherever they stand in the stream,
-/// until every track is past it or the leading one is two seconds ahead. Video that has not changed stays in the old file
-/// until its next keyframe, so that every frame can be decoded.
+/// Around a cut several files are open. Frames decoded before the cut go to the old one, wherever they stand in the stream,
+/// until every track is past it or the leading one is two seconds ahead. A video stays in the file that has its last
+/// keyframe, so that every picture can be decoded.
 final class FrameRecording: FrameWriter {
     /// What to record to.
     struct Options {
@@ -15,51 +15,47 @@ final class FrameRecording: FrameWriter {
         var durationMicroseconds: Int64 = 0
     }
 
-    /// A file being written.
-    private struct Part {
-        var file: FileOutput
-        var muxer: MediaMuxer
-        /// Decoding time that this file starts at, in microseconds of the recording's timeline.
-        var start: Int64
-        /// Where the last frame ends.
-        var end: Int64
+    /// What is known of one track.
+    private struct Track {
+        /// Its latest decoding time.
+        var latest = Int64.min
+        /// For video: the file that has its last keyframe, and where it can be decoded from.
+        var home: MuxedFile?
+        var start = DecodableStart()
     }
 
     /// How far a track may be behind the leading one, in microseconds, before a file is completed without it.
     private static let longestLag: Int64 = 2_000_000
-    /// How long the old file waits for a keyframe; video with intra refresh has none.
-    private static let longestKeyframeWait: Int64 = 30_000_000
-    /// And through how many further changes of the format.
-    private static let interveningLimit = 8
+    /// A track that is so far behind has stopped, and is not waited for at a cut.
+    private static let stopTimeout: Int64 = 5_000_000
+    private static let keyframeTimeout = StreamCutter.keyframeTimeoutMicroseconds
+    private static let openFileLimit = 32
 
     private let ffmpeg: FFmpeg
     private let options: Options
-    private let files: RecordingFiles
+    private let disk: RecordingDisk
     private let board: NoticeBoard
     private var format = MediaFormat([], .init())
     private var timeline = Timeline()
-    private var current: Part?
-    private var previous: Part?
-    /// Files between those two, which have ended while the previous one awaited a keyframe. They are listed after it.
-    private var intervening: [Part] = []
-    /// The last format that the current file could carry, once there is one that it cannot.
+    /// The open files, oldest first. They are completed in this order.
+    private var parts: [MuxedFile] = []
+    /// The last format that the newest file could carry, once there is one that it cannot.
     private var outdated: MediaFormat?
-    /// Video tracks that are still written to the previous file.
-    private var awaitsKeyframe: Set<Int> = []
-    /// The recording's first decoding time, and the latest one of each track.
+    private var tracks: [Track] = []
+    /// The recording's first decoding time.
     private var first: Int64?
-    private var latest: [Int64] = []
     /// Subtitles and data that have come before the first picture or sound.
     private var earlySubtitles: ArraySlice<(sample: Sample, time: Int64)> = []
+    private var told: Set<String> = []
     private var isComplete = false
     private var lastFlush: Int64 = 0
 
-    /// A recording to `files` that has written nothing. It posts its notices on `board`, and marks that when its duration
+    /// A recording to `disk` that has written nothing. It posts its notices on `board`, and marks that when its duration
     /// is reached.
-    init(_ ffmpeg: FFmpeg, _ options: Options, files: RecordingFiles, board: NoticeBoard) {
+    init(_ ffmpeg: FFmpeg, _ options: Options, disk: RecordingDisk, board: NoticeBoard) {
         self.ffmpeg = ffmpeg
         self.options = options
-        self.files = files
+        self.disk = disk
         self.board = board
     }
 
@@ -72,8 +68,7 @@ final class FrameRecording: FrameWriter {
         let now = SilenceTimeout.now()
         if now - lastFlush >= GatheredWriter.interval.count {
             lastFlush = now
-            previous?.muxer.flush()
-            current?.muxer.flush()
+            for part in parts { part.muxer.flush() }
         }
         if isComplete { board.markComplete() }
         return !isComplete
@@ -81,24 +76,23 @@ final class FrameRecording: FrameWriter {
 
     /// Completes the files. A later frame begins the next one.
     override func finish() throws(StageError) {
-        try complete(&previous)
-        try complete(&current)
-        (outdated, awaitsKeyframe) = (nil, [])
+        while !parts.isEmpty { try completeOldest() }
+        outdated = nil
     }
 
     private func begin(_ next: MediaFormat) throws(StageError) {
-        let predecessors = next.predecessors(in: format.tracks)
-        latest = predecessors.map { $0.map { latest[$0] } ?? .min }
-        awaitsKeyframe = Set(
-            predecessors.indices.filter { predecessors[$0].map(awaitsKeyframe.contains) == true })
+        tracks = next.predecessors(in: format.tracks).map { $0.map { tracks[$0] } ?? Track() }
         timeline.begin(next)
         earlySubtitles = []
-        previous?.muxer.bind(next)
-        if let current {
-            outdated = try current.muxer.follow(next) ? nil : outdated ?? format
-            report(current.muxer)
+        for part in parts.dropLast() { part.muxer.bind(next) }
+        if let newest = parts.last {
+            outdated = try newest.muxer.follow(next) ? nil : outdated ?? format
+            report(newest.muxer)
         }
         format = next
+        for index in tracks.indices where tracks[index].home?.muxer.takes(track: index) == false {
+            tracks[index] = Track(latest: tracks[index].latest)
+        }
     }
 
     private func write(_ sample: Sample) throws(StageError) {
@@ -108,70 +102,85 @@ final class FrameRecording: FrameWriter {
         guard format.tracks[track].movesClock || !format.tracks.contains(where: \.movesClock) else {
             return try write(subtitle: sample, at: decode)
         }
-        latest[track] = decode
+        tracks[track].latest = decode
+        guard isDecodable(sample) else { return }
         let excess = decode - (first ?? decode) - options.durationMicroseconds
         if options.durationMicroseconds > 0, excess >= 0 {
             // Tracks that are behind still have frames for the time before.
             isComplete = isPast(decode - excess)
             return
         }
-        var part: Part
-        if let current, outdated == nil { part = current } else { part = try openForFormat(at: placement) }
-        let isLeading = track == part.muxer.leadingTrack
+        var part: MuxedFile
+        if let newest = parts.last, outdated == nil {
+            part = newest
+        } else {
+            part = try openForFormat(at: placement)
+        }
+        let isLeading = track == leadingTrack(of: part)
         if isLeading, part.start == first, decode < part.start {
             // A frame of another track stood in front of it, which is decoded later.
             part.start = decode
             first = decode
         }
-        if sample.isKeyframe || decode - part.start > FrameRecording.longestKeyframeWait {
-            awaitsKeyframe.remove(track)
-        }
-        if isLeading, options.segmentMicroseconds > 0, sample.isKeyframe,
-            decode - part.start >= options.segmentMicroseconds
+        let overdue = decode - part.start - options.segmentMicroseconds
+        let hasBegun = tracks[track].home != nil || !format.tracks[track].isVideo
+        if isLeading, hasBegun, options.segmentMicroseconds > 0,
+            overdue >= (sample.isKeyframe ? 0 : FrameRecording.keyframeTimeout)
         {
-            try complete(&previous)
-            previous = part
-            part = try open(
-                at: decode,
-                .init(container: options.container, zeroMicroseconds: decode, examples: part.muxer.examples))
-            part.muxer.notices.removeAll()
+            part = try cut(after: part, at: decode)
+            tracks[track].home = nil
         }
-        current = part
         while let early = earlySubtitles.popFirst() { try write(subtitle: early.sample, at: early.time) }
-        // What is so much older than both files belongs to one that is complete: the last frames of a track that fell
+        // What is so much older than all files belongs to one that is complete: the last frames of a track that fell
         // silent come when the stream ends.
-        let oldest = (previous ?? part).start
-        if decode < oldest - FrameRecording.longestLag, oldest != first { return }
-        // The leading track was cut here: even if its clock steps back a little, what comes now is the new file's.
-        let isOld = awaitsKeyframe.contains(track) || (decode < part.start && !isLeading)
-        if isOld, previous?.muxer.takes(track: track) == true {
-            try put(sample, until: decode + placement.span, in: &previous)
-        } else {
-            try put(sample, until: decode + placement.span, in: &current)
+        if decode < parts[0].start - FrameRecording.longestLag, parts[0].start != first { return }
+        if format.tracks[track].isVideo {
+            if sample.isKeyframe || tracks[track].home == nil { tracks[track].home = part }
+            part = tracks[track].home ?? part
+        } else if !isLeading {
+            // What the leading track brings is the new file's, even if its clock steps back a little.
+            part = self.part(at: decode, for: track) ?? part
         }
-        if previous != nil, awaitsKeyframe.isEmpty, isPast(part.start) { try complete(&previous) }
+        try put(sample, until: decode + placement.span, in: part)
+        try completeEndedParts()
     }
+
+    /// False for a picture that is left out, since it cannot be decoded.
+    private func isDecodable(_ sample: Sample) -> Bool {
+        let frame = TrackFrame(sample: sample, stream: sample.track, track: format.tracks[sample.track])
+        guard frame.track.isVideo, !options.container.isAudioOnly else { return true }
+        let isAdmitted = tracks[sample.track].start.admits(frame)
+        if !isAdmitted { tell("pictures that need an earlier keyframe than the file has are left out") }
+        if tracks[sample.track].start.isAtOpenGOP, frame.track.codec == AV_CODEC_ID_H264,
+            !options.container.isTransportStream
+        {
+            tell("the video has open GOPs, which Chromium may refuse to play; --transcode all closes them")
+        }
+        return isAdmitted
+    }
+
+    private func tell(_ notice: String) { if told.insert(notice).inserted { board.post([notice]) } }
 
     /// Subtitles and data neither begin nor end a file.
     private func write(subtitle sample: Sample, at time: Int64) throws(StageError) {
-        guard let start = current?.start, outdated == nil else {
+        guard !parts.isEmpty, outdated == nil else {
             earlySubtitles = earlySubtitles.suffix(255) + [(sample, time)]
             return
         }
         if options.durationMicroseconds > 0, time - (first ?? time) >= options.durationMicroseconds { return }
-        if time < start, previous?.muxer.takes(track: sample.track) == true {
-            try put(sample, until: .min, in: &previous)
-        } else {
-            try put(sample, until: .min, in: &current)
-        }
+        if let part = part(at: time, for: sample.track) { try put(sample, until: .min, in: part) }
     }
 
-    private func put(_ sample: Sample, until end: Int64, in part: inout Part?) throws(StageError) {
-        guard let target = part else { return }
-        part?.end = max(target.end, end)
-        do throws(StageError) { try target.muxer.write(sample) } catch { throw target.file.failure ?? error }
-        if let failure = target.file.failure { throw failure }
-        report(target.muxer)
+    /// The file for a frame of `track` at `time`, among those that take the track.
+    private func part(at time: Int64, for track: Int) -> MuxedFile? {
+        let due = parts.lastIndex { $0.start <= time } ?? 0
+        return parts[due...].first { $0.muxer.takes(track: track) }
+    }
+
+    private func put(_ sample: Sample, until end: Int64, in part: MuxedFile) throws(StageError) {
+        part.end = max(part.end, end)
+        try part.muxer.write(sample)
+        report(part.muxer)
     }
 
     private func report(_ muxer: MediaMuxer) {
@@ -180,62 +189,94 @@ final class FrameRecording: FrameWriter {
         muxer.notices.removeAll()
     }
 
-    /// True when every track, or the leading one by two seconds, is past `cut`.
-    private func isPast(_ cut: Int64) -> Bool {
-        guard let furthest = latest.max() else { return true }
-        return furthest - cut > FrameRecording.longestLag
-            || zip(format.tracks, latest).allSatisfy { !$0.movesClock || $1 >= cut }
+    private var furthest: Int64 { tracks.lazy.map(\.latest).max() ?? .min }
+
+    /// True for a track that has brought nothing for a while, or nothing since `part` began.
+    private func hasStopped(_ track: Int, in part: MuxedFile) -> Bool {
+        let latest = tracks[track].latest == .min ? part.start : tracks[track].latest
+        return latest + FrameRecording.stopTimeout < furthest
     }
 
-    /// Opens the first file, or the one for a format that the current file cannot carry.
-    private func openForFormat(at placement: Timeline.Placement) throws(StageError) -> Part {
+    /// The track that segments are cut by: the first video that has not stopped, or else the first other such track.
+    private func leadingTrack(of part: MuxedFile) -> Int {
+        let usual = part.muxer.leadingTrack
+        guard hasStopped(usual, in: part) else { return usual }
+        let running = tracks.indices.filter {
+            format.tracks[$0].movesClock && part.muxer.takes(track: $0) && !hasStopped($0, in: part)
+        }
+        return running.first { format.tracks[$0].isVideo } ?? running.first ?? usual
+    }
+
+    /// True when every track, or the leading one by two seconds, is past `cut`.
+    private func isPast(_ cut: Int64) -> Bool {
+        furthest > cut + FrameRecording.longestLag
+            || zip(format.tracks, tracks).allSatisfy { !$0.movesClock || $1.latest >= cut }
+    }
+
+    /// Opens the next segment. Older ones than `part` are completed, unless a running video is still written to them.
+    private func cut(after part: MuxedFile, at decode: Int64) throws(StageError) -> MuxedFile {
+        try completeBeforeCut()
+        let next = try open(
+            at: decode,
+            .init(container: options.container, zeroMicroseconds: decode, examples: part.muxer.examples))
+        next.muxer.notices.removeAll()
+        return next
+    }
+
+    private func completeBeforeCut() throws(StageError) {
+        while parts.count > 1 {
+            let isAwaited = tracks.indices.contains {
+                tracks[$0].home === parts[0] && !hasStopped($0, in: parts[0])
+            }
+            guard !isAwaited || parts.count >= FrameRecording.openFileLimit else { return }
+            try completeOldest()
+        }
+    }
+
+    /// Opens the first file, or the one for a format that the newest file cannot carry.
+    private func openForFormat(at placement: Timeline.Placement) throws(StageError) -> MuxedFile {
         // A medium starts with what is shown first; one that is joined in its middle starts there.
         let start = format.medium.startMicroseconds + placement.shift
         let isAtStart = abs(placement.decode - start) < 2_000_000
         let muxing = MediaMuxer.Options(
             container: options.container, zeroMicroseconds: isAtStart ? start : placement.decode,
             marksPriming: isAtStart)
-        awaitsKeyframe = awaitsKeyframe.filter { previous?.muxer.takes(track: $0) == true }
-        if awaitsKeyframe.isEmpty || intervening.count >= FrameRecording.interveningLimit {
-            try complete(&previous)
-        }
-        let part = try open(at: placement.decode, muxing)
+        try completeBeforeCut()
+        let changes = outdated.take().map(format.changes(since:))
+        let part = try open(at: placement.decode, muxing, changes: changes)
         first = first ?? placement.decode
-        guard let old = current, let outdated else { return part }
-        if previous == nil {
-            previous = old
-            awaitsKeyframe = Set(
-                format.tracks.indices.filter { format.tracks[$0].isVideo && old.muxer.takes(track: $0) })
-        } else {
-            intervening.append(old)
-        }
-        board.post(["\(format.changes(since: outdated)); the recording continues in \(part.file.path)"])
-        self.outdated = nil
         return part
     }
 
-    private func open(at start: Int64, _ muxing: MediaMuxer.Options) throws(StageError) -> Part {
-        let file = try files.next()
-        do throws(StageError) {
-            return Part(
-                file: file, muxer: try MediaMuxer(ffmpeg, format, into: file, muxing), start: start,
-                end: start)
-        } catch {
-            file.removeIfUnused()
-            throw file.failure ?? error
+    private func open(at start: Int64, _ muxing: MediaMuxer.Options, changes: String? = nil)
+        throws(StageError)
+        -> MuxedFile
+    {
+        let file = disk.makeFile(
+            notice: changes.map { changes in { "\(changes); the recording continues in \($0)" } })
+        let part = try MuxedFile(ffmpeg, format, in: file, muxing, start: start)
+        parts.append(part)
+        return part
+    }
+
+    /// Completes the files that get no more frames.
+    private func completeEndedParts() throws(StageError) {
+        while parts.count > 1, isPast(parts[1].start) {
+            let isAwaited = tracks.contains { $0.home === parts[0] }
+            guard !isAwaited || furthest - parts[1].start > FrameRecording.keyframeTimeout else { return }
+            try completeOldest(hasTimedOut: isAwaited)
         }
     }
 
-    private func complete(_ part: inout Part?) throws(StageError) {
-        guard let done = part else { return }
-        part = nil
-        for each in [done] + exchange(&intervening, with: []) { try close(each) }
-    }
-
-    private func close(_ done: Part) throws(StageError) {
-        do throws(StageError) { try done.muxer.finish() } catch { throw done.file.failure ?? error }
-        if let failure = done.file.failure { throw failure }
-        try files.add(
+    /// A video that is still written to the file waits for its next keyframe, unless it `hasTimedOut` and runs without any.
+    private func completeOldest(hasTimedOut: Bool = false) throws(StageError) {
+        let done = parts.removeFirst()
+        for index in tracks.indices where tracks[index].home === done {
+            tracks[index].home = nil
+            if !hasTimedOut || hasStopped(index, in: done) { tracks[index].start = DecodableStart() }
+        }
+        try done.muxer.finish()
+        disk.complete(
             done.file, startMicroseconds: done.start - (first ?? done.start),
             durationMicroseconds: done.end - done.start)
     }

@@ -30,16 +30,18 @@ public final class Recorder {
         /// Which tracks are re-encoded.
         package var transcoding = TranscodeOptions.auto
         /// Which of the listed files are kept.
-        package var retention = RecordingRetention.Limits()
+        package var retention = RetentionLimits()
         /// Never replace a file: a name that is taken gets `-2`, `-3` and so on, and the index is appended to.
         package var keepsExisting = false
         /// Which files may be written and deleted.
         package var fileRule = FileRule.unrestricted
-        /// Gets each file when it is complete, on the stage's thread. Without it, a status line names the file.
+        /// Gets each file when it is complete and on the disk, on any thread. Without it, a status line names the file.
         package var onComplete: (@Sendable (RecordedFile) -> Void)?
 
         /// Is called after each write to a file, on any thread.
         package var onWrite: (@Sendable () -> Void)?
+
+        var pattern: FileNamePattern { FileNamePattern(path, isSegmented: segment.count > 0) }
 
         /// A recording to `path`.
         public init(path: String) { self.path = path }
@@ -54,17 +56,22 @@ public final class Recorder {
         case interruptedRemux(FrameWriter)
     }
 
+    /// How often the notices of the disk's threads are fetched while no packet comes.
+    private static let reportInterval = Nanoseconds.seconds(1)
+
     private let options: Options
     private let container: MediaContainer
     private let board = NoticeBoard()
     private let files: RecordingFiles
+    private let catalog: RecordingCatalog
     // Unchecked exclusivity: touched by the stage's own thread only.
     @exclusivity(unchecked) private var way = Way.undecided
     @exclusivity(unchecked) private var selection: SampleSelection
     @exclusivity(unchecked) private var isComplete = false
-    @exclusivity(unchecked) private var retention: RecordingRetention?
-    /// When the files' ages are checked next.
-    @exclusivity(unchecked) private var retentionDeadline: Instant?
+    /// `nil` until the recorder is opened.
+    @exclusivity(unchecked) private var disk: RecordingDisk?
+    @exclusivity(unchecked) private var reportDeadline = Instant.zero
+    @exclusivity(unchecked) private var durationTimer: DurationTimer?
     /// Set for a segmented recording of frames or of a transport stream. Other bytes cannot be cut.
     @exclusivity(unchecked) private var outage: OutageTimer?
 
@@ -73,12 +80,16 @@ public final class Recorder {
         self.options = options
         selection = SampleSelection(options.streams)
         container = try Recorder.container(options)
-        files = try RecordingFiles(
-            name: options.path, isSegmented: options.segment.count > 0, indexPath: options.indexPath,
-            noOverwrite: options.noOverwrite, keepsExisting: options.keepsExisting, rule: options.fileRule
-        ) { [board] in board.post([$0]) }
-        files.onComplete = { [board] in board.post($0) }
-        files.onWrite = options.onWrite
+        files = try RecordingFiles(options) { [board] in board.post([$0]) }
+        catalog = try RecordingCatalog(options, isExact: files.isExact) { [board] in board.post([$0]) }
+        catalog.onComplete = { [board, onComplete = options.onComplete] file in
+            onComplete?(file)
+            board.post(file)
+        }
+        if options.duration > .zero {
+            // A channel would only start again.
+            durationTimer = DurationTimer(duration: options.duration, waitsForStream: options.keepsExisting)
+        }
     }
 
     /// Throws for a path or a format that no recorder takes.
@@ -108,27 +119,30 @@ public final class Recorder {
 
     /// Opens and locks the files whose names are known, so that a second recorder is refused before a packet comes.
     public func open() throws(StageError) {
-        try files.open()
-        if options.retention != RecordingRetention.Limits() {
-            files.listUnfinishedFile()
-            retention = RecordingRetention(
-                options.retention, name: options.path,
-                earlier: options.fileRule.unlistedFiles(of: options.path) + files.listedFiles(),
-                rule: options.fileRule)
-            retentionDeadline = .zero
-        }
-        guard options.keepsExisting else { return }
+        _ = try openDisk()
         // A channel's recording is retried. On a full disk it must not seem to work until its first write.
-        board.post(retention?.apply(at: time(nil)) ?? [])
+        guard options.keepsExisting, (try? files.checkSpace()) == nil else { return }
+        // Retention may free some space.
+        while !hasDiskCaughtUp {}
         try files.checkSpace()
+    }
+
+    private func openDisk() throws(StageError) -> RecordingDisk {
+        if let disk { return disk }
+        let opened = try RecordingDisk(files, catalog) { [board] in board.post([$0]) }
+        disk = opened
+        return opened
     }
 
     /// Takes packets of `input`; leaves what it has no room for.
     public func take(_ input: inout PacketBatch, context: inout StageContext) throws(StageError) {
-        if case .stream(let recording) = way { try take(&input, to: recording, context: &context) }
+        if case .stream(let recording) = way { take(&input, to: recording, context: &context) }
         while var packet = input.popFirst() {
             if isComplete { continue }
-            if case .undecided = way { try decide(packet) }
+            if case .undecided = way {
+                try decide(packet)
+                durationTimer?.begin(now: context.now)
+            }
             if case .interruptedRemux(let writer) = way { try remux(to: writer, isTransportStream: true) }
             let byteCount = packet.byteCount
             outage?.note(packet, now: context.now)
@@ -136,7 +150,7 @@ public final class Recorder {
             case .undecided, .interruptedRemux:
                 break
             case .stream(let recording):
-                try recording.write(packet, now: context.now)
+                recording.write(packet, now: context.now)
                 isComplete = recording.isComplete
             case .frames(let writer, let ffmpeg):
                 if let event = FrameEvent.take(from: &packet, ffmpeg),
@@ -161,10 +175,10 @@ public final class Recorder {
 
     private func take(
         _ input: inout PacketBatch, to recording: StreamRecording, context: inout StageContext
-    ) throws(StageError) {
+    ) {
         while !isComplete, let packet = input.popFirst() {
             outage?.note(packet, now: context.now)
-            try recording.write(packet, now: context.now)
+            recording.write(packet, now: context.now)
             isComplete = recording.isComplete
             context.counters.add(.packetsIn)
             context.counters.add(.bytesIn, packet.byteCount)
@@ -173,16 +187,12 @@ public final class Recorder {
 
     /// When ``flushIfDue(now:)`` is wanted.
     public var nextDeadline: Instant? {
-        let deadline = earliest(outage?.deadline, retentionDeadline)
-        if case .stream(let recording) = way { return earliest(recording.deadline, deadline) }
-        return deadline
+        earliest(outage?.deadline, earliest(durationTimer?.deadline, disk == nil ? nil : reportDeadline))
     }
 
-    /// Gives the system what has waited for a quarter of a second, and ends a segment whose input has stopped.
+    /// Throws if the disk has failed, and ends a segment whose input has stopped.
     public func flushIfDue(now: Instant) throws(StageError) {
-        if case .stream(let recording) = way, let deadline = recording.deadline, deadline <= now {
-            try recording.flush()
-        }
+        try disk?.check()
         guard outage?.hasExpired(now: now) == true else { return }
         while try !completeFiles() {}
         if case .remux(_, let writer) = way { way = .interruptedRemux(writer) }
@@ -191,18 +201,22 @@ public final class Recorder {
     /// Completes the files; false when the worker needs more time: call again.
     public func finish(context: inout StageContext) throws(StageError) -> Bool {
         defer { report(context: &context) }
-        if case .undecided = way { throw .failure("nothing came: \(options.path) was not written") }
         outage = nil
-        guard try completeFiles() else { return false }
-        guard files.hasBegun else { throw .failure("no frame came: \(options.path) was not written") }
+        guard try completeFiles(), hasDiskCaughtUp else { return false }
+        try disk?.check()
+        if case .undecided = way { throw .failure("nothing came: \(options.path) was not written") }
+        guard disk?.hasBegun == true else { throw .failure("no frame came: \(options.path) was not written") }
         return true
     }
+
+    /// True when the disk has done all that it was given, after waiting a little for that.
+    var hasDiskCaughtUp: Bool { disk?.isDone(waiting: .milliseconds(100)) ?? true }
 
     /// Writes what demuxer and encoders still hold, and completes the open files; false when the worker needs more time.
     private func completeFiles() throws(StageError) -> Bool {
         switch way {
         case .undecided, .interruptedRemux: break
-        case .stream(let recording): try recording.finish()
+        case .stream(let recording): recording.finish()
         case .frames(let writer, _): try writer.finish()
         case .remux(let worker, _): return try worker.finish(waiting: 100)
         }
@@ -212,19 +226,17 @@ public final class Recorder {
     /// Reports the notices that have gathered, and asks for the end when the recording is complete.
     public func report(context: inout StageContext) {
         for file in board.takeFiles() {
-            if let onComplete = options.onComplete {
-                onComplete(file)
-            } else {
-                context.reportStatus(["wrote \(file.summary)"])
-            }
-            if !files.hasIndex { options.fileRule.noteUnlisted(file, of: options.path) }
+            if options.onComplete == nil { context.reportStatus(["wrote \(file.summary)"]) }
             outage?.beginSegment(now: context.now)
-            retention?.add(file)
-            if retention != nil { retentionDeadline = .zero }
         }
-        if let deadline = retentionDeadline, deadline <= context.now {
-            board.post(retention?.apply(at: time(nil)) ?? [])
-            retentionDeadline = context.now + .seconds(10)
+        reportDeadline = context.now + Recorder.reportInterval
+        let packetCount = context.counters[.packetsIn]
+        if durationTimer?.hasExpired(
+            packetCount: packetCount, progress: disk?.progress ?? 0, now: context.now) == true,
+            !isComplete
+        {
+            isComplete = true
+            board.post(["the duration is over by the clock, and the stream brings no more"])
         }
         let (notices, isWorkComplete) = board.take()
         for notice in notices { context.report(.notice(notice)) }
@@ -245,12 +257,13 @@ public final class Recorder {
             throw .usage(
                 "record gets RTP packets with their headers; put reorder ! depacketize behind their source")
         }
+        let disk = try openDisk()
         if options.segment.count > 0, first.unsafeAttachment != nil || isTransportStream(first.bytes) {
             outage = OutageTimer(segment: options.segment)
         }
         if first.unsafeAttachment != nil {
             let ffmpeg = try FFmpeg.load()
-            way = .frames(writer(ffmpeg), ffmpeg)
+            way = .frames(writer(ffmpeg, to: disk), ffmpeg)
             return
         }
         if container.isTransportStream, options.streams.isEmpty, options.transcoding.mode != .all {
@@ -258,26 +271,29 @@ public final class Recorder {
             var plain = StreamRecording.Options()
             plain.segmentMicroseconds = options.segment.count / 1000
             plain.durationNanoseconds = options.duration.count
-            way = .stream(try StreamRecording(plain, files: files))
+            plain.isListed = !options.indexPath.isEmpty
+            way = .stream(StreamRecording(plain, disk: disk))
             return
         }
-        try remux(to: writer(try FFmpeg.load()), isTransportStream: isTransportStream(first.bytes))
+        try remux(to: writer(try FFmpeg.load(), to: disk), isTransportStream: isTransportStream(first.bytes))
     }
 
     private func remux(to writer: FrameWriter, isTransportStream: Bool) throws(StageError) {
         // The worker opens the file only when it has probed the stream.
-        if outage != nil { files.nextSeconds = time(nil) }
+        if outage != nil { disk?.nextSeconds = time(nil) }
         let worker = try RemuxWorker(
             FFmpeg.load(), name: "the stream", isTransportStream: isTransportStream, streams: options.streams,
             writer: writer, board: outage == nil ? nil : board)
         way = .remux(worker, writer)
     }
 
-    private func writer(_ ffmpeg: FFmpeg) -> FrameWriter {
+    private func writer(_ ffmpeg: FFmpeg, to disk: RecordingDisk) -> FrameWriter {
         var frames = FrameRecording.Options(container: container)
         frames.segmentMicroseconds = options.segment.count / 1000
         frames.durationMicroseconds = options.duration.count / 1000
-        let recording = FrameRecording(ffmpeg, frames, files: files, board: board)
-        return Transcoder(options.transcoding, for: container, into: recording)
+        let recording = FrameRecording(ffmpeg, frames, disk: disk, board: board)
+        let transcoder = Transcoder(options.transcoding, for: container, into: recording)
+        if container.isAudioOnly { return transcoder }
+        return KeyframeStart(into: transcoder, movesKeyframe: container.isMP4)
     }
 }

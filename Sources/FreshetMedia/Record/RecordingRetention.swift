@@ -1,100 +1,152 @@
-package import FreshetCore
+import FreshetCore
 import Glibc
-
-/// A complete file of a recording.
-package struct RecordedFile: Sendable, Equatable {
-    /// Its path.
-    package let path: String
-    /// Its size.
-    package let byteCount: Int64
-    /// How long it plays.
-    package let duration: Nanoseconds
-
-    /// Its path, duration and size, for a person.
-    var summary: String {
-        let seconds = (duration.count + 500_000_000) / 1_000_000_000
-        let time = seconds < 600 ? "\(seconds) s" : "\((seconds + 30) / 60) min"
-        let units: [(size: Int64, name: String)] = [(1_000_000_000, "GB"), (1_000_000, "MB"), (1000, "kB")]
-        let unit = units.first { byteCount >= 10 * $0.size } ?? (size: 1, name: "bytes")
-        return "\(path), \(time), \((byteCount + unit.size / 2) / unit.size) \(unit.name)"
-    }
-}
 
 /// Deletes a recording's oldest files when they are too old or too large together.
 ///
-/// It deletes only a file that the index lists, that lies in the recording's folder, and that is still a regular file of
-/// the listed size. The newest file is never deleted for its size.
-package struct RecordingRetention {
-    /// What is kept; zero is no limit.
-    package struct Limits: Sendable, Equatable {
-        /// How long after its last write.
-        package var age = Nanoseconds.zero
-        /// How many bytes of complete files.
-        package var byteCount = 0
+/// It deletes only a file that it is given, and that is still a regular file of the listed size. The newest file is never
+/// deleted for its size. A limit that looks like a slip spares the files from before it was set.
+struct RecordingRetention {
+    /// Files, oldest first, with the second of their last write.
+    private struct Files {
+        var entries: ArraySlice<(file: RecordedFile, written: Int)> = []
+        var byteCount: Int64 = 0
 
-        /// No limits.
-        package init() {}
+        mutating func append(_ file: RecordedFile, written: Int) {
+            entries.append((file, written))
+            byteCount += file.byteCount
+        }
+
+        mutating func removeFirst() -> RecordedFile {
+            let file = entries.removeFirst().file
+            byteCount -= file.byteCount
+            return file
+        }
     }
 
-    private let limits: Limits
+    /// So many of the last files show how large a segment is.
+    private static let sampleCount = 10
+
+    /// What to tell the user, until it is taken.
+    var notices: [String] = []
+    private let limits: RetentionLimits
     private let folder: String
     private let rule: FileRule
-    /// The files, oldest first, and the second of their last write.
-    private var kept: ArraySlice<(file: RecordedFile, written: Int)> = []
-    private var byteCount: Int64 = 0
+    private var kept = Files()
+    /// The files that were recorded under other limits, if one of the present limits is doubtful from the start.
+    private var spared = Files()
+    private var isAgeDoubtful = false
+    private var isSizeDoubtful = false
+    private var hasApplied = false
 
-    /// The folder that holds all files of the recording called `name`: its path up to the first field, with the slash.
-    package static func folder(of name: String) -> String {
-        let fixed = name.prefix { $0 != "%" }
-        return fixed.lastIndex(of: "/").map { String(fixed[...$0]) } ?? ""
-    }
-
-    /// Retention for the recording called `name`, whose index lists `earlier`. It deletes only what `rule` allows.
-    init(_ limits: Limits, name: String, earlier: [RecordedFile], rule: FileRule = .unrestricted) {
+    /// Retention of the `earlier` files, and of later ones, in the recording's `folder`. It deletes only what `rule`
+    /// allows.
+    init(
+        _ limits: RetentionLimits, segment: Nanoseconds, folder: String, earlier: [RecordedFile],
+        rule: FileRule = .unrestricted
+    ) {
         self.rule = rule
         self.limits = limits
-        folder = RecordingRetention.folder(of: name)
+        self.folder = folder
         // A name that was used again stands for its newest file.
         var seen: Set<String> = []
-        for file in earlier.reversed().filter({ seen.insert($0.path).inserted }).reversed() { add(file) }
+        for file in earlier.reversed().filter({ seen.insert($0.path).inserted }).reversed() { append(file) }
+        // The duration of a file that was cut short is an estimate.
+        let rates = kept.entries.suffix(RecordingRetention.sampleCount).map {
+            Double($0.file.byteCount) / Double(max($0.file.duration, .seconds(1)).count)
+        }.sorted()
+        isAgeDoubtful = limits.isAgeDoubtful(segment: segment)
+        if !rates.isEmpty {
+            checkSize(segmentByteCount: rates[(rates.count - 1) / 2] * Double(segment.count))
+        }
+        if isAgeDoubtful || isSizeDoubtful { spareEarlierFiles() }
     }
 
-    /// Notes a file that the index lists.
+    /// The paths of the files that it knows.
+    var paths: Set<String> { Set((spared.entries + kept.entries).map(\.file.path)) }
+
+    /// Notes a file that has just been listed.
     mutating func add(_ file: RecordedFile) {
-        let rest = file.path.dropFirst(folder.count)
-        guard file.path.hasPrefix(folder), !rest.hasPrefix("/"), !rest.split(separator: "/").contains(".."),
-            let written = RecordingRetention.lastWrite(of: file)
-        else { return }
-        kept.append((file, written))
-        byteCount += file.byteCount
+        append(file)
+        checkSize(segmentByteCount: Double(file.byteCount))
     }
 
-    /// Deletes what is over the limits at wall-clock `seconds`; returns lines for the user.
-    mutating func apply(at seconds: Int) -> [String] {
-        var notices: [String] = []
-        while let (file, written) = kept.first {
-            let isOld = limits.age > .zero && Nanoseconds.seconds(Int64(seconds - written)) > limits.age
-            guard isOld || limits.byteCount > 0 && byteCount > limits.byteCount && kept.count > 1 else {
-                break
-            }
-            kept.removeFirst()
-            byteCount -= file.byteCount
-            do { try rule.check(file.path, for: .output) } catch {
-                notices.append("cannot delete a listed file: \(error.message)")
-                continue
-            }
-            if RecordingRetention.lastWrite(of: file) == nil {
-                if stat.of(file.path) != nil {
-                    notices.append("\(file.path) was changed, so it is not deleted")
-                }
-            } else if unlink(file.path) != 0 {
-                let reason = FileBytes.errorText()
-                notices.append("cannot delete \(file.path): \(reason)")
+    /// Deletes what is over the limits at wall-clock `seconds`.
+    mutating func apply(at seconds: Int) {
+        let before = total
+        defer { if !exchange(&hasApplied, with: true) { reportDeletions(since: before) } }
+        let age = limits.age
+        func isOld(_ written: Int) -> Bool { age > .zero && .seconds(Int64(seconds - written)) > age }
+        while let written = spared.entries.first?.written,
+            isOld(written) && !isAgeDoubtful || isTooLarge && !isSizeDoubtful
+        {
+            delete(spared.removeFirst())
+        }
+        while let written = kept.entries.first?.written,
+            isOld(written) || isTooLarge && kept.entries.count > 1
+        {
+            delete(kept.removeFirst())
+        }
+    }
+
+    private var total: (count: Int, byteCount: Int64) {
+        (spared.entries.count + kept.entries.count, spared.byteCount + kept.byteCount)
+    }
+
+    /// One file is the usual work of retention.
+    private mutating func reportDeletions(since before: (count: Int, byteCount: Int64)) {
+        guard before.count - total.count > 1 else { return }
+        let files = RecordedFile.countText(
+            before.count - total.count, byteCount: before.byteCount - total.byteCount)
+        notices.append("retention deletes \(files) of earlier runs, which are over the limits")
+    }
+
+    private var isTooLarge: Bool {
+        let byteCount = kept.byteCount + (isSizeDoubtful ? 0 : spared.byteCount)
+        return limits.byteCount > 0 && byteCount > limits.byteCount
+            && spared.entries.count + kept.entries.count > 1
+    }
+
+    private mutating func append(_ file: RecordedFile) {
+        if let written = RecordingRetention.lastWrite(of: file) { kept.append(file, written: written) }
+    }
+
+    private mutating func checkSize(segmentByteCount: Double) {
+        guard limits.byteCount > 0, !isSizeDoubtful, segmentByteCount > Double(limits.byteCount) else {
+            return
+        }
+        isSizeDoubtful = true
+        notices.append(
+            "keep-size is smaller than a segment, so each file is deleted when the next one is finished")
+    }
+
+    private mutating func spareEarlierFiles() {
+        for entry in exchange(&kept, with: Files()).entries {
+            if SegmentMark(of: entry.file.path)?.limits != limits.label {
+                spared.append(entry.file, written: entry.written)
             } else {
-                removeEmptyFolders(above: file.path)
+                kept.append(entry.file, written: entry.written)
             }
         }
-        return notices
+        guard !spared.entries.isEmpty else { return }
+        let files = RecordedFile.countText(spared.entries.count, byteCount: spared.byteCount)
+        notices.append(
+            "\(isAgeDoubtful ? "keep" : "keep-size") may be a slip, so it does not delete the \(files) that were "
+                + "recorded under other limits; write one of more than a segment, such as "
+                + (isAgeDoubtful ? "30d or 90min" : "50GB"))
+    }
+
+    private mutating func delete(_ file: RecordedFile) {
+        do { try rule.check(file.path, for: .output) } catch {
+            return notices.append("cannot delete a listed file: \(error.message)")
+        }
+        if RecordingRetention.lastWrite(of: file) == nil {
+            if stat.of(file.path) != nil { notices.append("\(file.path) was changed, so it is not deleted") }
+        } else if unlink(file.path) == 0 {
+            removeEmptyFolders(above: file.path)
+        } else if errno != ENOENT {
+            let reason = FileBytes.errorText()
+            notices.append("cannot delete \(file.path): \(reason)")
+        }
     }
 
     /// Folders that the name's fields made, such as one for each day.

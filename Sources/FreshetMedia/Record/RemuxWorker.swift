@@ -8,9 +8,10 @@ final class RemuxWorker {
     private var thread: WorkerThread?
 
     /// Starts a worker for `writer`. `name` is what messages call the input; `isTransportStream` saves guessing. Up to
-    /// `pipeByteCount` bytes wait for the worker: by default half a second of a slow disk at 60 Mbit/s. With `board`,
-    /// an input that ends before it can be opened is reported there, and is no failure. Unless it
-    /// `interleaves`, a transport stream's frames are passed on as they come.
+    /// `pipeByteCount` bytes wait for the worker: by default half a second of a slow disk at 60 Mbit/s. With `board`, the
+    /// writer has segments: an input that ends before it can be opened is reported there, and is no failure, and the writer
+    /// is finished whenever a transport stream brings no more frames. Unless it `interleaves`, a transport stream's frames
+    /// are passed on as they come.
     init(
         _ ffmpeg: FFmpeg, name: String, isTransportStream: Bool, streams: String, writer: FrameWriter,
         pipeByteCount: Int = 4 << 20, interleaves: Bool = true, board: NoticeBoard? = nil
@@ -35,6 +36,7 @@ final class RemuxWorker {
                 guard let board, pipe.hasNoWriter else { throw error }
                 return board.post(["\(error.message); that part is not recorded"])
             }
+            if board != nil { (reader as? TransportStreamDemuxer)?.onStall = writer.finish }
             try writer.takeAll(of: reader)
         }
     }

@@ -7,16 +7,19 @@ final class StreamRecording {
     struct Options {
         var segmentMicroseconds: Int64 = 0
         var durationNanoseconds: Int64 = 0
+        var isListed = false
     }
+
+    /// A longer time between two packets is a pause of the input.
+    private static let longestArrivalStep = Nanoseconds.seconds(2)
 
     /// True once `durationNanoseconds` of the stream are in: by its own time, or by arrival where it tells none.
     // Unchecked exclusivity here and below: touched by the stage's own thread only.
     @exclusivity(unchecked) private(set) var isComplete = false
     private let options: Options
-    private let files: RecordingFiles
-    private let writer = GatheredWriter()
+    private let disk: RecordingDisk
     /// `nil` from ``finish()`` until the next packet.
-    @exclusivity(unchecked) private var file: FileOutput?
+    @exclusivity(unchecked) private var file: QueuedFile?
     @exclusivity(unchecked) private var cutter: StreamCutter
     /// The cutter only measures the duration, since the recording has neither segments nor a limit.
     private let isUncut: Bool
@@ -26,34 +29,35 @@ final class StreamRecording {
     /// Where the file stands in the recording.
     private var startMicroseconds: Int64 = 0
 
-    /// Makes the first file.
-    init(_ options: Options, files: RecordingFiles) throws(StageError) {
+    /// A recording that has written nothing.
+    init(_ options: Options, disk: RecordingDisk) {
         self.options = options
-        self.files = files
-        file = try files.next()
+        self.disk = disk
         let segment = options.segmentMicroseconds > 0 ? options.segmentMicroseconds : nil
-        cutter = StreamCutter(lengthMicroseconds: segment)
-        isUncut = segment == nil && !files.hasIndex && options.durationNanoseconds == 0
+        var cutter = StreamCutter(lengthMicroseconds: segment)
+        cutter.alwaysEnds = true
+        self.cutter = cutter
+        isUncut = segment == nil && !options.isListed && options.durationNanoseconds == 0
     }
 
-    /// When ``flush()`` is due; `nil` when nothing waits to be written.
-    var deadline: Instant? { writer.deadline }
-
     /// Writes the bytes of one packet.
-    func write(_ packet: borrowing Packet, now: Instant) throws(StageError) {
+    func write(_ packet: borrowing Packet, now: Instant) {
         if begun == nil { begun = now }
-        if fileBegun == nil { fileBegun = now }
+        if fileBegun == nil {
+            fileBegun = now
+        } else if now != latest {
+            cutter.noteArrival(after: min(now - latest, StreamRecording.longestArrivalStep))
+        }
         latest = now
         if hasEnough() {
             isComplete = true
             return
         }
-        var file = try openFile()
+        var file = openFile()
         let bytes = packet.unsafeBytes
         if isUncut { measure(bytes) }
         guard !isUncut, bytes.count % TransportStreamProbe.packetByteCount == 0 else {
-            if !writer.add(bytes, now: now) { try writer.append(bytes, to: file, now: now) }
-            return
+            return file.append(bytes)
         }
         var written = 0
         for place in stride(from: 0, to: bytes.count, by: TransportStreamProbe.packetByteCount) {
@@ -62,15 +66,14 @@ final class StreamRecording {
             let isCut = cutter.cutsBefore(one)
             if hasEnough() {
                 isComplete = true
-                return try writer.append(
-                    UnsafeRawBufferPointer(rebasing: bytes[written..<place]), to: file, now: now)
+                return file.append(UnsafeRawBufferPointer(rebasing: bytes[written..<place]))
             }
             guard isCut else { continue }
-            try writer.append(UnsafeRawBufferPointer(rebasing: bytes[written..<place]), to: file, now: now)
+            file.append(UnsafeRawBufferPointer(rebasing: bytes[written..<place]))
             written = place
-            file = try beginNextFile(now: now)
+            file = beginNextFile(now: now)
         }
-        try writer.append(UnsafeRawBufferPointer(rebasing: bytes[written...]), to: file, now: now)
+        file.append(UnsafeRawBufferPointer(rebasing: bytes[written...]))
     }
 
     /// Shows the cutter the packets that begin a frame or a table, and all packets until it has found a frame.
@@ -91,39 +94,35 @@ final class StreamRecording {
         return (latest - (begun ?? latest)).count >= options.durationNanoseconds
     }
 
-    /// Hands what waits to the system.
-    func flush() throws(StageError) { if let file { try writer.flush(to: file) } }
-
     /// Completes the file. A later packet begins the next one.
-    func finish() throws(StageError) {
+    func finish() {
         cutter.cutAtOutage()
-        try complete()
+        complete()
     }
 
-    private func openFile() throws(StageError) -> FileOutput {
+    private func openFile() -> QueuedFile {
         if let file { return file }
-        let next = try files.next()
+        let next = disk.makeFile()
         file = next
         return next
     }
 
-    private func beginNextFile(now: Instant) throws(StageError) -> FileOutput {
-        try complete()
-        let file = try openFile()
+    private func beginNextFile(now: Instant) -> QueuedFile {
+        complete()
+        let file = openFile()
         fileBegun = now
         // Each file is playable alone: it begins with the tables that say what is in it.
-        try writer.append(cutter.tables, to: file, now: now)
+        cutter.tables.withUnsafeBytes(file.append)
         return file
     }
 
     /// Lists the file: in the stream's own time, by arrival where that tells nothing.
-    private func complete() throws(StageError) {
-        try flush()
+    private func complete() {
         guard let file = file.take() else { return }
         let played = cutter.playedMicroseconds.map { max(0, $0 - startMicroseconds) }
         let span = played ?? (latest - (fileBegun ?? latest)).count / 1000
         fileBegun = nil
-        try files.add(file, startMicroseconds: startMicroseconds, durationMicroseconds: span)
+        disk.complete(file, startMicroseconds: startMicroseconds, durationMicroseconds: span)
         startMicroseconds += span
     }
 }

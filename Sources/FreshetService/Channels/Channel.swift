@@ -33,6 +33,8 @@ final class Channel {
     private var unfinished: [OutputThread] = []
     private var statistics = ChannelStatistics(at: MonotonicClock.now)
     private var reporter: ChannelReporter
+    /// Set while it neither runs nor is about to.
+    private var idleRecordings: IdleRecordings?
 
     init(_ definition: ChannelDefinition, _ resources: ChannelResources) {
         self.resources = resources
@@ -58,6 +60,7 @@ final class Channel {
         let former = exchange(&status.definition, with: next)
         let isChanged = !next.runsLike(former)
         reporter.definition = next
+        idleRecordings = nil
         isRemoved = false
         policy.change(from: former, to: next, resources)
         noteClients(at: MonotonicClock.now)
@@ -172,6 +175,7 @@ final class Channel {
 
     private func start(with claim: ChannelAdmission.Claim, at now: Instant) {
         hasRun = true
+        idleRecordings = nil
         if schedule.isRestart { status.restartCount += 1 }
         status.publishPoint = resources.publishing.directory.point(of: definition.name)
         board.keep(definition.plan.renditions)
@@ -214,6 +218,8 @@ final class Channel {
             for file in output.takeFiles() { reporter.noteComplete(file) }
             unfinished.removeAll { $0 === output }
         }
+        // HTTP outputs go on to the stream's end after the run has ended.
+        while let notice = board.takeNotice() { reporter.log(.warning, notice) }
         guard let hosted = run?.hosted else { return }
         for output in hosted.takeAbandonedOutputs() {
             reporter.log(.warning, "\(output.name) is still being written; the channel does not wait for it")
@@ -221,7 +227,6 @@ final class Channel {
         }
         for report in hosted.takeEvents() { reporter.log(report) }
         for file in hosted.host.takeFiles() { reporter.noteComplete(file) }
-        while let notice = board.takeNotice() { reporter.log(.warning, notice) }
     }
 
     private func end(at now: Instant) {
@@ -293,9 +298,16 @@ final class Channel {
         handle.demand(until: now + linger + .seconds(1))
     }
 
+    private func expireIdleRecordings(at now: Instant) {
+        guard run == nil, !isRemoved, status.state == .idle || schedule.deadline == nil else { return }
+        if idleRecordings == nil { idleRecordings = IdleRecordings(definition, files: resources.files) }
+        for warning in idleRecordings?.advance(to: now) ?? [] { reporter.log(.warning, warning) }
+    }
+
     /// Publishes the counters; called once a second.
     func sample(at now: Instant) {
         policy.routes.releaseIdle()
+        expireIdleRecordings(at: now)
         noteClients(at: now)
         let sample = run?.hosted.sample()
         for line in statistics.sample(sample?.totals, into: &status, at: now) {

@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetEngine
 import FreshetGateway
+import FreshetMedia
 import FreshetNet
 import FreshetTrust
 import Synchronization
@@ -151,6 +152,7 @@ final class ChannelSet {
         let definitions = present.map(\.definition)
         hasPeers = definitions.contains(where: \.plan.hasPeers)
         resources.publishing.setChannels(definitions)
+        resources.files.setChannels(definitions.map(\.name))
         resources.sites.replace(by: configuration.sites.table)
         let access = AccessRules(configuration, channels: definitions, key: key)
         for channel in present { channel.setClosed(access.isClosed(channel: channel.definition.name)) }

@@ -104,7 +104,7 @@ struct ChannelOptions {
         if recording.contains(where: { $0.name.hasPrefix("keep") }),
             !recording.contains(where: { $0.name == "index" })
         {
-            let path = RecordingRetention.folder(of: output.text) + name + "-index.csv"
+            let path = RecordingFolder.path(of: output.text) + name + "-index.csv"
             recording.append(Setting(name: "index", text: path, location: output.location))
         }
         recording.append(output)

@@ -153,7 +153,8 @@ struct BackupTests {
         var scrambled = Array(try Data(contentsOf: URL(filePath: try await clip("show.ts", width: 160))))
         for start in stride(from: 0, to: scrambled.count, by: 188) where scrambled[start + 1] & 0x1F == 1 {
             scrambled[start + 3] |= 0x80
-            for index in start + 12..<start + 188 { scrambled[index] = 0x55 }
+            let payload = scrambled[start + 3] & 0x20 == 0 ? 4 : 5 + Int(scrambled[start + 4])
+            for index in start + payload..<start + 188 { scrambled[index] = 0x55 }
         }
         try Data(scrambled).write(to: URL(filePath: scratch.file("show.ts")))
         let recorder = try await Freshet.startReceiver(

@@ -52,6 +52,89 @@ struct RecordingTests {
         }
     }
 
+    @Test(
+        "A disk that stalls for ten seconds at 8 Mbit/s loses nothing", .rerunAfterStall,
+        arguments: ["ts", "mkv"])
+    func stalledDisk(ending: String) async throws {
+        try await Turnstile.shared.pass {
+            let scratch = try Scratch()
+            let (input, library, stall) = (
+                scratch.file("in.ts"), scratch.file("disk.so"), scratch.file("stall")
+            )
+            let clip =
+                "-f lavfi -i testsrc2=s=320x180:r=25:d=12 -c:v mpeg2video -b:v 8M -minrate 8M -maxrate 8M -bufsize 2M"
+            try #require(
+                try await run("ffmpeg", clip.split(separator: " ").map(String.init) + [input]).status == 0)
+            let source = Repository.path("Tests/System/Recording/disk.c")
+            try #require(try await run("gcc", ["-shared", "-fPIC", "-o", library, source]).status == 0)
+            let place = Place.group()
+            let recorder = try Running(
+                "env",
+                [
+                    "LD_PRELOAD=\(library)", "DISK_ROOT=\(scratch.file("out"))", "DISK_STALL=\(stall)",
+                    Freshet.path,
+                    "record", place.url(), scratch.file("out/%02d.\(ending)"), "--segment", "2s", "--latency",
+                    "1s",
+                ])
+            try await place.isHeard(by: recorder)
+            try Data().write(to: URL(filePath: stall))
+            #expect(try await Freshet.run("send", input, "--to", place.url(), within: 60).status == 0)
+            #expect(!FileManager.default.fileExists(atPath: scratch.file("out")))
+            try FileManager.default.removeItem(atPath: stall)
+            let ended = try await recorder.end(within: 60)
+            #expect(ended.status == 0, "\(ended)")
+            var hashes: [String] = []
+            for name in try FileManager.default.contentsOfDirectory(atPath: scratch.file("out")).sorted() {
+                hashes += try await Frames.decodedVideo(of: scratch.file("out/" + name)).flatMap(\.hashes)
+            }
+            #expect(try await hashes == Frames.decodedVideo(of: input).flatMap(\.hashes))
+        }
+    }
+
+    @Test(
+        "The duration ends a recording whose source has fallen silent", arguments: ["rtp", "udp"],
+        ["ts", "mkv"])
+    func silentSource(scheme: String, ending: String) async throws {
+        try await Turnstile.shared.pass {
+            let (scratch, place) = (try Scratch(), Place.group())
+            let (input, output) = (try await TestMedia.generated("ten.ts"), scratch.file("out." + ending))
+            let recorder = try await Freshet.startReceiver(
+                "record", place.url(scheme), output, "--duration", "9s", listeningOn: place)
+            let sender = try Freshet.start("send", input, "--to", place.url(scheme))
+            try await wait(for: "bytes in the recording", within: 30) { fileSize(output) > 0 }
+            try await sender.stop(SIGKILL)
+            let ended = try await recorder.end(within: 60)
+            #expect(ended.status == 0 && ended.errors.contains("the duration is over"), "\(ended)")
+        }
+    }
+
+    @Test(
+        "The duration ends a recording while FFmpeg waits for a silent source", arguments: ["ts", "mkv"])
+    func silentInput(ending: String) async throws {
+        try await Turnstile.shared.pass {
+            let scratch = try Scratch()
+            let (input, index) = (try await TestMedia.generated("ten.ts"), scratch.file("index.csv"))
+            let port = Place.local().port
+            let script = """
+                import socket, sys, time
+                server = socket.create_server(('127.0.0.1', int(sys.argv[1])))
+                print('ready', flush=True)
+                client, _ = server.accept()
+                client.sendall(open(sys.argv[2], 'rb').read(188 * 2000))
+                time.sleep(120)
+                """
+            let server = try Running("python3", ["-c", script, "\(port)", input])
+            try await wait(for: "the server") { !server.output.isEmpty }
+            let recorder = try Freshet.start(
+                "record", "tcp://127.0.0.1:\(port)", scratch.file("out." + ending), "--duration", "12s",
+                "--segment", "1h", "--index", index)
+            let ended = try await recorder.end(within: 60)
+            #expect(ended.status == 0 && ended.errors.contains("the duration is over"), "\(ended)")
+            #expect(String(decoding: scratch.bytes("index.csv"), as: UTF8.self).contains("out-00001"))
+            server.signal(SIGTERM)
+        }
+    }
+
     @Test("A second signal ends at once")
     func twice() async throws {
         try await Turnstile.shared.pass {

@@ -23,6 +23,28 @@ import Testing
         try text.write(toFile: scratch.file(name), atomically: false, encoding: .utf8)
     }
 
+    @Test func `retention goes on while a channel is idle, and follows its new name`() async throws {
+        let files = ["001.ts", "002.ts"].map(scratch.file)
+        for (path, days) in zip(files, [9.0, 1]) {
+            try "old".write(toFile: path, atomically: false, encoding: .utf8)
+            try FileManager.default.setAttributes(
+                [.modificationDate: Date(timeIntervalSinceNow: -days * 86_400)], ofItemAtPath: path)
+        }
+        try write(
+            "file,start,duration,bytes\n" + files.map { "\($0),0,600,3\n" }.joined(), to: "door-index.csv")
+        let served = try await Served(
+            """
+            channels: { gate: { source: "\(Place.group().url())", "on-demand": true,
+              record: "\(scratch.file("%03d.ts"))", segment: "10min", keep: "1w" } }
+            """, in: scratch)
+        try await wait(for: "the old file to go", within: 60) {
+            !FileManager.default.fileExists(atPath: files[0])
+        }
+        #expect(
+            fileSize(files[1]) == 3 && served.process.errors.contains("records only while somebody watches"))
+        try await served.process.stop()
+    }
+
     @Test func `outputs fail and return while another receives every packet`() async throws {
         let (source, sink, dead) = (Place.group(), Place.local(), Place.local())
         try write("in the way", to: "folder")

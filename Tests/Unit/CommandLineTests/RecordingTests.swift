@@ -43,7 +43,7 @@ struct RecordingTests {
         let foreign = scratch.file("a-00002." + ending)
         let killed = try Freshet.start(
             "run", "demux input=\(clip) loop=true ! packetize ! pace ! depacketize ! " + stage)
-        try await wait(for: "the first segment: \(killed.errors)", within: 60) { fileSize(cut) > 0 }
+        try await wait(for: "the first cluster: \(killed.errors)", within: 60) { fileSize(cut) > 100_000 }
         killed.signal(SIGKILL)
         _ = try await killed.end(within: 60)
         try "kept".write(toFile: foreign, atomically: false, encoding: .utf8)

@@ -135,20 +135,19 @@ import Testing
         }
     }
 
-    private func files(_ name: String, index: String = "", rule: FileRule) throws -> RecordingFiles {
-        let files = try RecordingFiles(
-            name: clips.path(name), isSegmented: true, indexPath: index.isEmpty ? "" : clips.path(index),
-            noOverwrite: false, keepsExisting: true, rule: rule
-        ) { _ in }
-        try files.open()
-        return files
+    private func files(_ name: String, index: String = "", keep: Nanoseconds = .zero, rule: FileRule) throws
+        -> RecordingBench
+    {
+        var options = Recorder.Options(path: clips.path(name))
+        options.segment = .seconds(1)
+        options.indexPath = index.isEmpty ? "" : clips.path(index)
+        options.keepsExisting = true
+        options.retention.age = keep
+        options.fileRule = rule
+        return try RecordingBench(options)
     }
 
-    private func addFile(to files: RecordingFiles) throws {
-        let file = try files.next()
-        try file.write(text: "media")
-        try files.add(file, startMicroseconds: 0, durationMicroseconds: 1_000_000)
-    }
+    private func addFile(to bench: RecordingBench) throws { try bench.add("media") }
 
     @Test func `each segment's name is checked when it is created`() throws {
         let files = try files("in/%03d/a.ts", rule: rule)
@@ -167,11 +166,9 @@ import Testing
         let names = ["in/003/a.ts", "in/other.key", "in/002/a.ts", "in/002/a-2.ts"]
         for name in names { try put("old", at: name) }
         try put(names.map { "@/\($0),0,1,3\n" }.joined(), at: "in/i.csv")
-        var limits = RecordingRetention.Limits()
-        limits.age = .seconds(1)
-        let files = try files("in/%03d/a.ts", index: "in/i.csv", rule: rule)
-        var retention = RecordingRetention(limits, name: files.name, earlier: files.listedFiles(), rule: rule)
-        #expect(retention.apply(at: time(nil) + 60).count == 1)
+        for name in names { try clips.age(name, by: 60) }
+        let bench = try files("in/%03d/a.ts", index: "in/i.csv", keep: .seconds(1), rule: rule)
+        #expect(bench.notices.count { $0.hasPrefix("cannot delete a listed file") } == 1)
         #expect(names.map { FileBytes.exists(clips.path($0)) } == [true, true, false, false])
     }
 

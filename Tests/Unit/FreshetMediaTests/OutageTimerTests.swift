@@ -33,10 +33,11 @@ import Testing
     /// Lets `seconds` pass, and calls `recorder` at its deadlines only.
     private func pass(_ seconds: Int64, _ recorder: Recorder) throws {
         let end = bench.context.now + .seconds(seconds)
-        for _ in 0..<10 {
+        for _ in 0..<100 {
             guard let deadline = recorder.nextDeadline, deadline <= end else { break }
             bench.context.now = max(bench.context.now, deadline)
             try recorder.flushIfDue(now: bench.context.now)
+            while !recorder.hasDiskCaughtUp {}
             recorder.report(context: &bench.context)
         }
         bench.context.now = end

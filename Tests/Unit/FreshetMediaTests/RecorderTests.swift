@@ -210,19 +210,6 @@ import Testing
         #expect(try Contents.times(out, 0).count == 100)
     }
 
-    @Test(arguments: ["mkv", "mp4"]) func aRecordingThatBeginsBetweenKeyframesHoldsAllThatCame(_ kind: String)
-        throws
-    {
-        let source = try Clips.read(try clips.make("a.ts", Self.arguments))
-        let rest = Array(source.dropFirst(188 * 131))
-        let path = try clips.write("rest.ts", rest)
-        let out = clips.path("out.\(kind)")
-        try Bench().record(rest, .init(path: out))
-        for stream in 0...1 {
-            #expect(try Contents.times(out, stream).count == Contents.times(path, stream).count)
-        }
-    }
-
     @Test func framesAreRecordedWithoutATransportStreamBetween() throws {
         let path = try clips.make("a.mp4", Self.arguments)
         let out = clips.path("out.mkv")
@@ -360,18 +347,6 @@ import Testing
         return Array(source.dropFirst(source.count / 188 / 6 * 188))
     }
 
-    @Test(arguments: ["mkv", "mp4"])
-    func `a recording that begins long before a keyframe holds all that came`(_ kind: String) throws {
-        let rest = try streamLongBeforeAKeyframe()
-        let (path, out) = (try clips.write("rest.ts", rest), clips.path("out.\(kind)"))
-        let bench = Bench()
-        try bench.record(rest, .init(path: out))
-        #expect(bench.notices() == [])
-        for stream in 0...1 {
-            #expect(try Contents.times(out, stream).count == Contents.times(path, stream).count)
-        }
-    }
-
     @Test(arguments: [
         "-c:v libx265 -preset ultrafast -x265-params log-level=none -s 160x120",
         "\(Clips.h264) -s 320x240",
@@ -421,15 +396,13 @@ import Testing
     }
 
     /// So short that the next one is seen before this one is opened.
-    @Test func `what follows a short part holds all that came`() throws {
+    @Test func `what follows a short part holds all that can be played`() throws {
         let rest = try streamLongBeforeAKeyframe("-mpegts_start_pid 512")
         let first = try Clips.read(try clips.make("b.ts", Self.arguments))
         let path = try clips.write("rest.ts", rest)
         try Bench().record(Array(first.prefix(188 * 100)) + rest, .init(path: clips.path("out.mkv")))
-        for stream in 0...1 {
-            let count = try Contents.times(clips.path("out-2.mkv"), stream).count
-            #expect(try count == Contents.times(path, stream).count)
-        }
+        #expect(try Contents.times(clips.path("out-2.mkv"), 0).count == 50)
+        #expect(try Contents.times(clips.path("out-2.mkv"), 1).count == Contents.times(path, 1).count)
     }
 
     /// Its first frame is one of sound, which is decoded later than the first picture.
@@ -460,22 +433,9 @@ import Testing
         #expect(abs(ends[0] - ends[1]) < 0.1, "\(ends)")
     }
 
-    /// `stream` as it is without its key: only the tables can be read.
-    private func scrambled(_ stream: [UInt8]) -> [UInt8] {
-        var bytes = stream
-        var random = PRNG(seed: 3)
-        // libavformat numbers the streams from PID 0x100 on.
-        for place in stride(from: 0, to: bytes.count, by: 188) where bytes[place + 1] & 0x1F == 1 {
-            bytes[place + 3] |= 0x80
-            let payload = bytes[place + 3] & 0x20 == 0 ? 4 : 5 + Int(bytes[place + 4])
-            for offset in payload..<188 { bytes[place + offset] = UInt8(truncatingIfNeeded: random.next()) }
-        }
-        return bytes
-    }
-
     @Test(arguments: ["mkv", "mp4"])
     func `a recording of nothing that can be read fails, and says why`(_ kind: String) throws {
-        let source = scrambled(try Clips.read(try clips.make("a.ts", Self.arguments)))
+        let source = TransportEdits.scrambled(try Clips.read(try clips.make("a.ts", Self.arguments)))
         let options = Recorder.Options(path: clips.path("out.\(kind)"))
         let error = #expect(throws: StageError.self) { try Bench().record(source, options) }
         #expect(error?.message == "the stream is scrambled; descramble it first")
@@ -485,6 +445,14 @@ import Testing
         let other = #expect(throws: StageError.self) { try Bench().recordFrames(demuxing, options) }
         #expect(other?.message == "no frame came: \(options.path) was not written")
         #expect(try files("out").isEmpty)
+    }
+
+    @Test func `a scrambled part is left out with a notice`() throws {
+        let clear = try Clips.read(try clips.make("a.ts", Self.arguments))
+        let bench = Bench()
+        try bench.record(
+            clear + TransportEdits.scrambled(clear), Recorder.Options(path: clips.path("out.mkv")))
+        #expect(bench.notices().count { $0.contains("has scrambled parts") } == 1)
     }
 
     @Test func `of a line of frames only the chosen streams are recorded`() throws {

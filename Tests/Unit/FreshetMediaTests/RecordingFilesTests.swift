@@ -25,19 +25,15 @@ import Testing
         _ name: String, count: Int = 1, isSegmented: Bool = true, index: String? = nil,
         noOverwrite: Bool = false
     ) throws -> (names: [String], notices: [String]) {
-        var notices: [String] = []
-        let files = try RecordingFiles(
-            name: clips.path(name), isSegmented: isSegmented, indexPath: index.map(clips.path) ?? "",
-            noOverwrite: noOverwrite
-        ) { notices.append($0) }
-        try files.open()
-        let names = try (0..<Int64(count)).map { number in
-            let file = try files.next(at: day)
-            try file.write(text: "new")
-            try files.add(file, startMicroseconds: number * 2_000_000, durationMicroseconds: 2_000_000)
-            return String(file.path.dropFirst(clips.folder.count + 1))
+        var options = Recorder.Options(path: clips.path(name))
+        options.segment = isSegmented ? .seconds(2) : .zero
+        options.indexPath = index.map(clips.path) ?? ""
+        options.noOverwrite = noOverwrite
+        let bench = try RecordingBench(options)
+        let names = try (0..<count).map { _ in
+            String(try bench.add(at: day).dropFirst(clips.folder.count + 1))
         }
-        return (names, notices)
+        return (names, bench.notices)
     }
 
     @Test(arguments: [

@@ -1,3 +1,4 @@
+import FreshetCore
 import FreshetWire
 import Testing
 
@@ -64,5 +65,28 @@ import Testing
         let radio = try clips.make("a.ts", "-f lavfi -i sine=r=48000:d=4 -map 0:a -map 0:a -c:a mp2")
         let cuts = cuts(withCues(try Clips.read(radio)))
         #expect(cuts.count == 3)
+    }
+
+    /// How many parts of two seconds end in `stream`, which arrives at an even rate in `seconds`.
+    private func forcedCutCount(_ stream: [UInt8], seconds: Int64 = 0) -> Int {
+        var cutter = StreamCutter(lengthMicroseconds: 2_000_000)
+        cutter.alwaysEnds = true
+        let packets = TransportEdits.packets(stream)
+        return packets.count { packet in
+            cutter.noteArrival(after: .microseconds(seconds * 1_000_000 / Int64(packets.count)))
+            return packet.withUnsafeBytes { cutter.cutsBefore($0) }
+        }
+    }
+
+    @Test func `a scrambled stream is cut by its PCR, and one without any clock by its arrival`() throws {
+        let stream = try Clips.read(clips.show("a.ts", seconds: 13, size: "64x48"))
+        #expect(forcedCutCount(stream, seconds: 13) == 6)
+        #expect(forcedCutCount(TransportEdits.scrambled(stream)) == 6)
+        #expect(forcedCutCount(TransportEdits.removing([0x100, 0x101], from: stream), seconds: 13) == 6)
+    }
+
+    @Test func `video without further keyframes is cut all the same`() throws {
+        let clip = try clips.make("a.ts", "-f lavfi -i testsrc2=s=64x48:r=5:d=70 \(Clips.h264) -g 1000")
+        #expect(forcedCutCount(try Clips.read(clip)) == 2)
     }
 }

@@ -37,6 +37,11 @@ import Testing
             "a: { \(group), record: '%05d.ts', segment: '10min', keep: '5min' }",
             "keep is shorter than a segment"
         ),
+        (
+            "a: { \(group), record: '%05d.ts', segment: '10s', keep: 30 }",
+            "keep 30 has no unit, and is read as seconds"
+        ),
+        ("a: { \(group), record: '%05d.ts', segment: '10s', 'keep-size': 700 }", "is read as bytes"),
         ("a: { \(group), interface: 'missing0' }", "this host has no interface 'missing0' now"),
     ])
     func `what cannot run gets one warning`(channels: String, expected: String) throws {

@@ -19,5 +19,7 @@ struct StatedLimit {
     }
 
     /// What the feeds may use with a new one.
-    func admissionRate(at now: Instant) -> Int { rate.map { now < marginDeadline ? $0 - $0 / 10 : $0 } ?? .max }
+    func admissionRate(at now: Instant) -> Int {
+        rate.map { now < marginDeadline ? $0 - $0 / 10 : $0 } ?? .max
+    }
 }

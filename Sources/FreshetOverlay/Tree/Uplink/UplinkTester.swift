@@ -97,7 +97,8 @@ final class UplinkTester {
         report.hasCarriedPadding = padding?.result
         if padding?.result != nil { padding = nil }
         guard report != TrialReport() else { return }
-        node.note(report, dropping: report.failed.compactMap { node.state.links.link(toMember: $0) }, now: now)
+        node.note(
+            report, dropping: report.failed.compactMap { node.state.links.link(toMember: $0) }, now: now)
     }
 
     private func judge(_ node: borrowing TreeNode, _ history: borrowing RepairSender, now: Instant)
@@ -106,7 +107,8 @@ final class UplinkTester {
         let packetCount =
             node.tally.receivedCount - exchange(&formerPacketCount, with: node.tally.receivedCount)
         let report = trials.judge(now: now) { member in
-            guard let link = node.state.links.link(toMember: member), !node.stripesSent(to: link).isEmpty else { return nil }
+            guard let link = node.state.links.link(toMember: member), !node.stripesSent(to: link).isEmpty
+            else { return nil }
             // A child also requests the packets of a stripe that is only behind its others.
             guard node.stripeCount == 1 else {
                 return ChildTrials.Sample(sentCount: packetCount, requestedCount: 0)

@@ -1,0 +1,22 @@
+import FreshetCore
+
+/// One file of a ``FrameRecording``, while it is being written. Times are microseconds of the recording's timeline.
+final class MuxedFile {
+    let file: QueuedFile
+    let muxer: MediaMuxer
+    /// The decoding time that this file starts at.
+    var start: Int64
+    /// Where the last frame ends.
+    var end: Int64
+
+    /// Begins a container for `format` in `file`.
+    init(
+        _ ffmpeg: FFmpeg, _ format: MediaFormat, in file: QueuedFile, _ options: MediaMuxer.Options,
+        start: Int64
+    ) throws(StageError) {
+        self.file = file
+        muxer = try MediaMuxer(ffmpeg, format, into: file, options)
+        self.start = start
+        end = start
+    }
+}

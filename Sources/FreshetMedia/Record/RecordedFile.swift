@@ -1,0 +1,30 @@
+package import FreshetCore
+
+/// A complete file of a recording.
+package struct RecordedFile: Sendable, Equatable {
+    /// Its path.
+    package var path: String
+    /// Its size.
+    package let byteCount: Int64
+    /// How long it plays.
+    package let duration: Nanoseconds
+
+    /// Its path, duration and size, for a person.
+    var summary: String {
+        let seconds = (duration.count + 500_000_000) / 1_000_000_000
+        let time = seconds < 600 ? "\(seconds) s" : "\((seconds + 30) / 60) min"
+        return "\(path), \(time), \(RecordedFile.sizeText(byteCount))"
+    }
+
+    /// A size, for a person.
+    static func sizeText(_ byteCount: Int64) -> String {
+        let units: [(size: Int64, name: String)] = [(1_000_000_000, "GB"), (1_000_000, "MB"), (1000, "kB")]
+        let unit = units.first { byteCount >= 10 * $0.size } ?? (size: 1, name: "bytes")
+        return "\((byteCount + unit.size / 2) / unit.size) \(unit.name)"
+    }
+
+    /// Some files and their size, for a person.
+    static func countText(_ count: Int, byteCount: Int64) -> String {
+        "\(count) \(count == 1 ? "file" : "files") (\(sizeText(byteCount)))"
+    }
+}

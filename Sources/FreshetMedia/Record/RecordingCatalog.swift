@@ -1,0 +1,185 @@
+import FreshetCore
+import Glibc
+
+/// Keeps account of a recording's complete files: stores them, lists them in the index, and applies retention.
+///
+/// Every call may wait for the disk. For one thread at a time.
+final class RecordingCatalog {
+    /// Gets each file when it is complete and listed.
+    var onComplete: (RecordedFile) -> Void = { _ in }
+    private let options: Recorder.Options
+    private let earlier: EarlierFiles
+    private let reservation: OutputReservation?
+    private let report: (String) -> Void
+    private var index: RecordingIndex?
+    private var retention: RecordingRetention?
+    /// The index of the channel's former name, while that channel still writes it.
+    private var awaitedIndex: String?
+
+    /// Reserves the index, and changes nothing on disk. The index of a recording that `isExact` is replaced like that.
+    /// `report` gets the lines for the user.
+    init(_ options: Recorder.Options, isExact: Bool, report: @escaping (String) -> Void) throws(StageError) {
+        self.options = options
+        self.report = report
+        earlier = EarlierFiles(options)
+        reservation =
+            options.indexPath.isEmpty
+            ? nil
+            : try OutputReservation(
+                path: options.indexPath, policy: isExact ? .init(noOverwrite: options.noOverwrite) : .append,
+                createsFolders: !isExact, rule: options.fileRule)
+        if reservation?.policy == .append { try RecordingIndex.checkAppendable(path: options.indexPath) }
+    }
+
+    /// The last file that the index listed when it was opened, as the recording would call it now.
+    var lastEarlierFile: String? { index?.lastEarlierFile.map(earlier.folder.respell) }
+
+    /// The mark of a new file, but for its time; `nil` unless the index is appended to.
+    var mark: SegmentMark? {
+        guard reservation?.policy == .append else { return nil }
+        return SegmentMark(startSeconds: 0, limits: options.retention.label, indexName: earlier.indexName)
+    }
+
+    /// Opens and locks the index. Opening a named pipe waits for its reader, so that is done only `includingPipes`.
+    func open(includingPipes: Bool) throws(StageError) {
+        guard let file = reservation, index == nil, includingPipes || !NamedPipe.isThere(file.path) else {
+            return
+        }
+        try options.fileRule.check(file.path, for: .output)
+        try Folder.create(for: file.path)
+        index = try RecordingIndex(file, in: earlier.folder, report: report)
+    }
+
+    /// Takes stock of what earlier runs have left. It must be called before the first file is added.
+    func recover() {
+        let hasRetention = options.retention.isSet
+        var listed = hasRetention ? earlier.listed(report: report) : []
+        if let index, let mark, hasRetention || index.lastEarlierFile == nil {
+            if hasRetention { SegmentMark.migrateNote(of: options.indexPath, in: earlier.folder, like: mark) }
+            listed += listMarkedFiles(beside: listed, in: index)
+        }
+        guard hasRetention else { return }
+        options.retention.warnings(segment: options.segment).forEach(report)
+        beginRetention(listed: listed)
+    }
+
+    private func beginRetention(listed: [RecordedFile]) {
+        let former = earlier.formerIndexes()
+        awaitedIndex = former.map(\.path).first(where: WriterLock.isHeld)
+        let retention = RecordingRetention(options, in: earlier.folder, former: former, listed: listed)
+        if awaitedIndex == nil, let others = earlier.folder.describeOthers(than: retention.paths) {
+            report(others)
+        }
+        self.retention = retention
+        applyRetention()
+    }
+
+    /// A file is begun.
+    func begin() throws(StageError) {
+        try open(includingPipes: true)
+        try index?.begin()
+    }
+
+    /// Lists a complete file, once it is on the disk.
+    func add(_ file: FileOutput, startMicroseconds: Int64, durationMicroseconds: Int64) throws(StageError) {
+        try file.sync()
+        let complete = RecordedFile(
+            path: file.path, byteCount: file.byteCount, duration: .microseconds(durationMicroseconds))
+        try index?.add(complete, startMicroseconds: startMicroseconds)
+        if mark != nil { markListed(complete) }
+        if reservation == nil { options.fileRule.noteUnlisted(complete, of: options.path) }
+        onComplete(complete)
+        retention?.add(complete)
+        applyRetention()
+    }
+
+    /// Does what time alone makes due.
+    func maintain() throws(StageError) {
+        applyRetention()
+        try index?.restoreIfUnlinked()
+        if let awaitedIndex, !WriterLock.isHeld(path: awaitedIndex) {
+            beginRetention(listed: earlier.listed { _ in })
+        }
+    }
+
+    private func applyRetention() {
+        retention?.apply(at: time(nil))
+        retention?.notices.forEach(report)
+        retention?.notices = []
+    }
+
+    private func markListed(_ file: RecordedFile) {
+        var mark = SegmentMark(of: file.path)
+        mark?.milliseconds = Int((file.duration.count + 500_000) / 1_000_000)
+        mark?.indexName = earlier.indexName
+        mark?.write(to: file.path)
+    }
+
+    /// Lists the files of an index that was deleted. With retention, also lists those that were cut short, once they are
+    /// whole. A row that the user has removed stays removed. Returns the files for retention.
+    private func listMarkedFiles(beside listed: [RecordedFile], in index: RecordingIndex) -> [RecordedFile] {
+        let found = earlier.marked(beside: listed).filter {
+            $0.mark.milliseconds == nil ? options.retention.isSet : index.lastEarlierFile == nil
+        }
+        var unplayable: [RecordedFile] = []
+        var files: [RecordedFile] = []
+        var cutShort: [RecordedFile] = []
+        for (file, mark) in found {
+            if mark.milliseconds != nil {
+                files.append(file)
+            } else if CutShortFile(path: file.path)?.makeWhole() == true,
+                let size = stat.of(file.path)?.st_size
+            {
+                Folder.sync(above: RealPath.of(file.path))
+                cutShort.append(
+                    RecordedFile(path: file.path, byteCount: Int64(size), duration: file.duration))
+                files += cutShort.suffix(1)
+            } else {
+                report(
+                    "\(file.path) was cut short in an earlier run and cannot be played, so it is not listed")
+                unplayable.append(file)
+            }
+        }
+        if files.isEmpty { return unplayable }
+        do throws(StageError) { try index.add(earlier: files) } catch {
+            // On a full disk, retention must still get to delete files.
+            report("\(files[0].path) is from an earlier run, and cannot be listed: \(error.message)")
+            return unplayable + files
+        }
+        for file in cutShort {
+            markListed(file)
+            report("\(file.path) was cut short in an earlier run, and is now listed in the index")
+        }
+        if files.count > cutShort.count {
+            let amount = RecordedFile.countText(files.count, byteCount: files.reduce(0) { $0 + $1.byteCount })
+            report("\(options.indexPath) was missing or empty, and has been made again from \(amount)")
+        }
+        return unplayable + files
+    }
+}
+
+extension EarlierFiles {
+    /// Those of the recording that `options` describe.
+    init(_ options: Recorder.Options) {
+        self.init(
+            folder: RecordingFolder(name: options.path, pattern: options.pattern),
+            indexPath: options.indexPath,
+            rule: options.fileRule)
+    }
+}
+
+extension RecordingRetention {
+    /// The retention that `options` ask for. It has the `listed` files, those of the `former` indexes that nobody writes,
+    /// and those that the channel has recorded without an index since the service started.
+    init(
+        _ options: Recorder.Options, in folder: RecordingFolder,
+        former: [(path: String, files: [RecordedFile])],
+        listed: [RecordedFile]
+    ) {
+        let renamed = former.filter { !WriterLock.isHeld(path: $0.path) }.flatMap(\.files)
+        self.init(
+            options.retention, segment: options.segment, folder: folder.path,
+            earlier: renamed + options.fileRule.unlistedFiles(of: options.path) + listed,
+            rule: options.fileRule)
+    }
+}

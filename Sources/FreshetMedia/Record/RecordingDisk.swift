@@ -1,0 +1,156 @@
+import FreshetCore
+import Glibc
+import Synchronization
+
+/// Does all that a recording does with its disk, on two threads, so that a disk which stalls holds up no packet.
+///
+/// One thread creates and writes the files. The other syncs them, which may take long, and keeps the ``RecordingCatalog``.
+/// One thread at a time makes files and writes to them; any thread may ask how far the disk is.
+final class RecordingDisk {
+    /// The files that were written to since the last sync.
+    private final class Unsynced: @unchecked Sendable {
+        // Safe to share: the lock guards the list, and a file may be synced while it is written.
+        private struct Entry: @unchecked Sendable { var file: FileOutput }
+        private let entries = Mutex<[Entry]>([])
+
+        func add(_ file: FileOutput) {
+            let entry = Entry(file: file)
+            entries.withLock { if !$0.contains(where: { $0.file === entry.file }) { $0.append(entry) } }
+        }
+
+        func remove(_ file: FileOutput) {
+            let entry = Entry(file: file)
+            entries.withLock { $0.removeAll { $0.file === entry.file } }
+        }
+
+        func take() -> [FileOutput] { entries.withLock { exchange(&$0, with: []) }.map(\.file) }
+    }
+
+    /// Blocks that have been written.
+    private final class Spares: Sendable {
+        let blocks = Mutex<[QueuedFile.Block]>([])
+    }
+
+    /// So much may wait for the disk: half a minute at 8 Mbit/s.
+    private static let byteLimit = 32 << 20
+    private static let spareLimit = 2
+    /// How long bytes may wait in memory, and in the system's cache.
+    private static let writeInterval = GatheredWriter.interval
+    private static let syncInterval = Nanoseconds.seconds(3)
+    /// So many complete files may wait to be synced. Each is still open.
+    private static let completeFileLimit = 32
+
+    /// The wall-clock time of the next file's first packet, where that file is made later.
+    var nextSeconds: Int?
+    private let files: RecordingFiles
+    private let catalog: RecordingCatalog
+    private let report: (String) -> Void
+    private let unsynced = Unsynced()
+    private let spares = Spares()
+    private let writes: DiskQueue
+    private let syncs: DiskQueue
+    private let blockCount = Atomic(0)
+    private let fileCount = Atomic(0)
+
+    /// Opens the reserved files, takes stock of earlier ones, and starts the threads.
+    init(_ files: RecordingFiles, _ catalog: RecordingCatalog, report: @escaping (String) -> Void)
+        throws(StageError)
+    {
+        try files.open(includingPipes: false)
+        try catalog.open(includingPipes: false)
+        files.continueNumbers(after: catalog.lastEarlierFile)
+        files.mark = catalog.mark
+        self.files = files
+        self.catalog = catalog
+        self.report = report
+        let writes = try DiskQueue(
+            jobLimit: RecordingDisk.byteLimit / QueuedFile.Block.capacity,
+            interval: RecordingDisk.writeInterval
+        ) {}
+        do {
+            syncs = try DiskQueue(
+                jobLimit: RecordingDisk.completeFileLimit, interval: RecordingDisk.syncInterval
+            ) {
+                [unsynced] () throws(StageError) in
+                for file in unsynced.take() { try file.sync() }
+                try catalog.maintain()
+            }
+        } catch {
+            writes.stop()
+            throw error
+        }
+        self.writes = writes
+        syncs.add { catalog.recover() }
+    }
+
+    deinit {
+        writes.stop()
+        syncs.stop()
+    }
+
+    /// True once a file has been made.
+    var hasBegun: Bool { fileCount.load(ordering: .relaxed) > 0 }
+    /// Rises while something is being recorded.
+    var progress: Int { blockCount.load(ordering: .relaxed) }
+
+    /// Throws what has failed, once something has. Nothing is written after that.
+    func check() throws(StageError) { if let failure = writes.failure ?? syncs.failure { throw failure } }
+
+    /// True when all is written and every complete file is listed, after waiting up to `timeout` for each of these.
+    func isDone(waiting timeout: Nanoseconds) -> Bool {
+        writes.isDone(waiting: timeout) && syncs.isDone(waiting: timeout)
+    }
+
+    /// The next file. `notice` makes a line for the user of its path.
+    func makeFile(notice: ((String) -> String)? = nil) -> QueuedFile {
+        let seconds = nextSeconds.take() ?? time(nil)
+        let isFirst = fileCount.add(1, ordering: .relaxed).oldValue == 0
+        let file = QueuedFile(on: self, canSeek: !isFirst || files.canSeekInFirst)
+        writes.add { [files, catalog, syncs, report, target = file.target] () throws(StageError) in
+            let opened = try files.next(at: seconds)
+            target.file = opened
+            if isFirst { syncs.add(catalog.begin) }
+            if let notice { report(notice(opened.path)) }
+        }
+        return file
+    }
+
+    /// Has `file` synced and listed. Nothing more may be written to it.
+    func complete(_ file: QueuedFile, startMicroseconds: Int64, durationMicroseconds: Int64) {
+        writes.add { [catalog, syncs, unsynced, target = file.target] in
+            guard let done = target.file.take() else { return }
+            unsynced.remove(done)
+            syncs.add { () throws(StageError) in
+                try catalog.add(
+                    done, startMicroseconds: startMicroseconds, durationMicroseconds: durationMicroseconds)
+            }
+        }
+    }
+
+    // MARK: For a file
+
+    /// An empty block.
+    func makeBlock() -> QueuedFile.Block { spares.blocks.withLock { $0.popLast() } ?? QueuedFile.Block() }
+
+    /// Has `block` written to `target` within the interval, or at once if it `isUrgent`.
+    func write(_ block: QueuedFile.Block, to target: QueuedFile.Target, at position: Int64, isUrgent: Bool) {
+        blockCount.add(1, ordering: .relaxed)
+        // The block before it is full. This one has only begun.
+        if isUrgent { writes.hurry() }
+        writes.add(isUrgent: false) { [unsynced, spares] () throws(StageError) in
+            guard let file = target.file else { return }
+            let bytes = block.take()
+            guard position == target.position || file.seek(to: position), file.write(bytes) >= 0 else {
+                throw file.failure ?? .cannotWrite(file.path)
+            }
+            target.position = position + Int64(bytes.count)
+            unsynced.add(file)
+            spares.blocks.withLock { if $0.count < RecordingDisk.spareLimit { $0.append(block) } }
+        }
+    }
+
+    /// The writer has let go of `target`. A file that is not complete stays as it is, unless it is empty.
+    func close(_ target: QueuedFile.Target) {
+        writes.add { target.file.take()?.removeIfUnused() }
+    }
+}
