@@ -15,6 +15,7 @@ class BrowserFeed:
         self.transcoding = transcoding
         self.runs = []
         self.next_number = 0
+        self.has_asked = False
         self.times = queue.Queue()
         self.is_playing = False
         self.needs_transcoding = False
@@ -52,11 +53,14 @@ class BrowserFeed:
             if body[0] == 2:
                 self.runs.append((bytearray(), bytearray()))
                 self.next_number = 0
-                # A page starts at the newest keyframe, of which this stream brings several at once.
-                self.send(type="play", transcode=self.transcoding, run=run, **{"from": 0})
+                self.has_asked = False
             elif number == self.next_number:
                 self.next_number += 1
             else:
+                # A page starts at the newest keyframe, of which this stream brings several at once.
+                if not self.has_asked:
+                    self.send(type="play", transcode=self.transcoding, run=run, **{"from": self.next_number})
+                self.has_asked = True
                 return
             end = 30 + struct.unpack_from(">I", body, 26)[0]
             video, audio = self.runs[-1]

@@ -110,7 +110,8 @@ def play(program, stream, processes, has_rendition=True):
     source.close()
     wait_until(lambda: b"ENDLIST" in (get("index.m3u8") or b"ENDLIST"), "the end of the HLS playlist")
     store_hls("", "hls", folder)
-    store_hls("32p/", "variant", folder)
+    if has_rendition:
+        store_hls("32p/", "variant", folder)
     (folder / "stream.mp4").write_bytes(movie.result(TIMEOUT))
     server.wait(TIMEOUT)
     wait_until_idle(service)

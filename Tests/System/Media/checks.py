@@ -10,7 +10,7 @@ import decoding
 import group
 import repacking
 import transport
-from comparison import Expectation, differences
+from comparison import Expectation, differences, remove_repetition
 from recipe import TRANSPORT_STREAMS, WINDOWS
 
 
@@ -30,6 +30,8 @@ class Checks:
         self.skips_renditions = False
         # What a stream that begins in its middle must have: pictures and sound from these times on.
         self.joined = {}
+        # The checksums of the pictures in the group's stream, which outputs that copy the video must keep.
+        self.checksums = self.source.checksums
 
     def faults(self):
         if bool(self.source.pictures) != bool(self.recipe.video) or len(self.source.tracks) != len(self.all_tracks):
@@ -76,6 +78,15 @@ class Checks:
         expected = Expectation(tracks, may_show_hidden=shows_hidden, open_gop_count=self.open_gop_count, **allowances)
         for sentence in differences(parts, self.source, expected):
             yield name, sentence
+        if name.endswith(("-mkv", "-mp4")) or name == "HLS":
+            yield from self.of_damage(name, parts, allowances.get("start", -math.inf))
+
+    def of_damage(self, name, parts, start):
+        """A frame that is cut short may still show its number, which is in its upper half."""
+        numbers = [number for number, time in self.source.pictures if time >= start and number in self.checksums]
+        for part in parts:
+            if damaged := [each for each in numbers if part.checksums.get(each) not in (None, self.checksums[each])]:
+                yield name, f"pictures are damaged: {len(damaged)}, from {damaged[0]} on"
 
     def read(self, name):
         return decoding.read(self.folder / name)
@@ -104,7 +115,9 @@ class Checks:
             if stream != self.given_stream():
                 yield "group", f"MPEG-TS has not passed bit for bit; the recorder says: {self.processes.log('group-ts')!r}"
             return
-        yield from self.compare("group", [self.read("group.ts")], self.all_tracks, has_languages=True)
+        reading = self.read("group.ts")
+        self.checksums = reading.checksums
+        yield from self.compare("group", [reading], self.all_tracks, has_languages=True)
         for sentence in buffer_model.faults(stream, self.buffer_limits()):
             yield "group", sentence
         health = json.loads((self.folder / "group.json").read_text().splitlines()[-1])["health"]
@@ -125,16 +138,24 @@ class Checks:
             paths = sorted(self.folder.glob(f"{stem}*.{ending}"), key=lambda path: path.stem)
             restarts = self.is_late and self.has_told(name, "track begins.*continues in")
             parts = [decoding.read(path) for path in paths]
+            if self.has_told(name, "the keyframe is shown from the start"):
+                self.restore_first_time(next(part.pictures for part in parts if part.pictures))
             yield from self.compare(name, parts, self.all_tracks, has_languages=True, may_restart=restarts, **self.joined)
-            if any(part.pictures and not decoding.begins_with_keyframe(path) for path, part in zip(paths, parts, strict=True)):
+            videos = [path for path, part in zip(paths, parts, strict=True) if part.pictures]
+            if not all(map(decoding.begins_with_keyframe, videos)):
                 yield name, "it begins with a picture that cannot be decoded"
+
+    def restore_first_time(self, pictures):
+        times = dict(self.source.pictures)
+        (first, _), (second, time) = pictures[:2]
+        pictures[0] = (first, time - times[second] + times[first])
 
     def of_channel(self, stem):
         runs = channel.play(self.program, (self.folder / f"{stem}.ts").read_bytes(), self.processes)
         main = self.all_tracks[self.recipe.main_sound :][:1]
         times = [time for _, time in self.source.pictures]
-        # A viewer begins with the first picture. The last one that is decoded, which B-frames may be shown after, is
-        # left out if it fills its last TS packet, since it cannot be told from a frame that is cut short.
+        # A viewer begins with the first picture. The last one that is decoded, which B-frames may be shown after, is left
+        # out of the page if it fills its last TS packet, since it cannot be told from a frame that is cut short.
         live = {"start": times[0], "end": times[-2 - self.recipe.b_frames]} if times else {}
         live |= self.joined
         # An audio encoder starts again at a change of the tracks. Smoothed video is ahead, so that may be within a beep.
@@ -169,6 +190,10 @@ class Checks:
         restarts = (self.is_late or self.recipe.video_pause > 5) and self.has_told(
             "serve", "the page: .*(begins|has stopped)"
         )
+        if self.recipe.habits and self.has_told("serve", "the page: .*starts again at the last keyframe"):
+            restarts = True
+            for part, following in zip(parts, parts[1:], strict=False):
+                remove_repetition(part, following, self.source)
         # The feed has no gaps: a picture begins where the one before was expected to end.
         # A run may end without the B-frames before its last picture.
         times = [time for _, time in self.source.pictures]
@@ -186,10 +211,16 @@ class Checks:
 
     def of_rendition(self, main, live):
         times = dict(self.source.pictures)
-        reading = self.read("rendition.ts")
+        path = self.folder / "rendition.ts"
+        path.write_bytes(repacking.without_absent_program(path.read_bytes()))
+        reading = decoding.read(path)
         start = times.get(reading.pictures[0][0], live["start"]) if reading.pictures else math.inf
         # It begins at the first keyframe after a second.
         latest = live["start"] + 1 + self.longest_gop + self.recipe.video_pause
+        if habits := self.recipe.habits:
+            # It is measured from the first keyframe after the tables, and after an absent program was awaited.
+            delay = habits.table_interval * bool(habits.start) + 1.5 * bool(habits.absent_program)
+            latest += (delay + self.longest_gop) * bool(delay)
         if latest < min(start, live["end"]) and not self.has_told("serve", "rendition .* is left out while"):
             yield "rendition", "it begins too late"
         if self.has_told("serve", "too slow to encode"):
@@ -205,6 +236,9 @@ class Checks:
         if any(one != other for one, other in zip(*map(reversed, labels), strict=False)):
             yield "HLS variant", "its segments have other numbers, dates or durations than the source's"
         # Its HLS begins with the first segment that begins with one of its keyframes.
+        if self.recipe.habits and self.recipe.habits.absent_program == "mapped":
+            # The rendition's reader waits a second for the absent program, and then for a keyframe.
+            start += 1 + self.longest_gop + self.recipe.video_pause
         start += 2.5
         if start + 1 < live["end"]:
             yield from self.compare(

@@ -45,6 +45,16 @@ def shift_of(part, source):
     return statistics.median_low(shifts or [0])
 
 
+def remove_repetition(part, following, source):
+    """Removes from `part` what the `following` part begins with again."""
+    times = dict(source.pictures)
+    if following.pictures and following.pictures[0][0] in times:
+        end = times[following.pictures[0][0]] + shift_of(part, source) - 0.01
+        part.pictures = [picture for picture in part.pictures if picture[1] < end]
+        for track in part.tracks:
+            track.beeps = [beep for beep in track.beeps if beep[0] < end]
+
+
 def differences(parts, source, expected):
     """Sentences on what is wrong with an output. Each of its `parts`, a file or a run, has a timeline of its own."""
     parts = [part for part in parts if part.pictures or part.tracks]

@@ -28,6 +28,8 @@ class Reading:
     pictures: list[tuple[int, float]] = dataclasses.field(default_factory=list)
     tracks: list[Track] = dataclasses.field(default_factory=list)
     video_count: int = 0
+    # Of each whole picture, by its number.
+    checksums: dict[int, str] = dataclasses.field(default_factory=dict)
 
 
 def read(path):
@@ -35,8 +37,8 @@ def read(path):
     index = path.with_name(path.name + ".frames")
     command = (
         f"ffmpeg -nostdin -hide_banner -y -copyts -threads 1 -analyzeduration 60M -probesize 50M -i {path.name}"
-        f" -map 0:v? -map 0:a? -filter_threads 1 -vf crop=iw:ih/2:0:0,scale={BAR_COUNT}:1:flags=area -pix_fmt gray"
-        " -vsync passthrough -enc_time_base:v 1/1000 -c:v rawvideo -ac 1 -c:a pcm_u8"
+        f" -map 0:v? -map 0:a? -filter_threads 1 -vf showinfo,crop=iw:ih/2:0:0,scale={BAR_COUNT}:1:flags=area"
+        " -pix_fmt gray -vsync passthrough -enc_time_base:v 1/1000 -c:v rawvideo -ac 1 -c:a pcm_u8"
         f" -f tee [f=framecrc:max_interleave_delta=0]{index.name}|[f=rawvideo:max_interleave_delta=0]pipe:1"
     )
     done = subprocess.run(command.split(), cwd=path.parent, capture_output=True, timeout=300)
@@ -55,9 +57,11 @@ def read(path):
     reading.video_count = len(re.findall(r"#media_type \d+: video", listing))
     for time, bars in frames[0] if reading.video_count else []:
         reading.pictures.append((sum((level > 127) << bit for bit, level in enumerate(bars)), time))
-    labels = re.findall(
-        r"Stream #.*?(?:\((\w+)\))?: Audio: (.*)", done.stderr.decode(errors="replace").partition("Output #0")[2]
-    )
+    log = done.stderr.decode(errors="replace")
+    if reading.video_count == 1:
+        checksums = re.findall(r" checksum:(\w+)", log)
+        reading.checksums = {number: checksum for (number, _), checksum in zip(reading.pictures, checksums, strict=True)}
+    labels = re.findall(r"Stream #.*?(?:\((\w+)\))?: Audio: (.*)", log.partition("Output #0")[2])
     for stream, (language, rest) in enumerate(labels, reading.video_count):
         beeps, pitch = find_beeps(frames[stream], units[stream])
         if beeps:

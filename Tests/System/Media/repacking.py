@@ -122,8 +122,9 @@ def regroup(units, grouping, chance):
         if is_next and grouping == "straddled" and len(last.payload) > 40:
             count = chance.randrange(1, 20)
             last.payload, unit.payload = last.payload[:-count], last.payload[-count:] + unit.payload
-        is_free = not (unit.is_video and unit.is_keyframe) and len(last.payload) < 8000
-        if is_next and grouping == "joined" and is_free and chance.random() < 0.5:
+        # A PES packet holds half a second at most, since it must be whole when its first frame is due.
+        is_free = not (unit.is_video and unit.is_keyframe) and transport.step(last.time, unit.time) + usual <= 45000
+        if is_next and grouping == "joined" and is_free and len(last.payload) < 8000 and chance.random() < 0.5:
             last.payload += unit.payload
             last.slots += unit.slots
         else:
@@ -209,7 +210,8 @@ class Repacker:
         if pid != 0 or not self.habits.absent_program:
             return [self.writers[pid].section(section)]
         number = ABSENT_PROGRAM.to_bytes(2, "big")
-        result = [self.writers[0].section(section[:8] + number + (0xE000 | ABSENT_MAP_PID).to_bytes(2, "big") + section[8:])]
+        entry = number + (0xE000 | ABSENT_MAP_PID).to_bytes(2, "big")
+        result = [self.writers[0].section(section[:8] + entry + section[8:])]
         if self.habits.absent_program == "mapped":
             # H.264 with the PCR on PID 0x1F01.
             absent = b"\2\0\0" + number + b"\xc1\0\0\xff\x01\xf0\0" + b"\x1b\xff\x01\xf0\0"
@@ -261,6 +263,11 @@ class Repacker:
             else:
                 result.append(packet)
         return b"".join(result), next((number for number, slot in self.keyframes if slot >= first), 0)
+
+
+def without_absent_program(stream):
+    """FFmpeg cannot decode all streams of a file in which one never comes."""
+    return b"".join(packet for packet in transport.packets(stream) if transport.pid(packet) != ABSENT_MAP_PID)
 
 
 def repack(stream, habits, seed):
