@@ -10,6 +10,7 @@ declare -A builds_of=(
     [allocations]=release-build [package]=release-build [releases]=release-build [bench]=release-build
     [sweep]=release-build [office]=release-build [media]=release-build [readme]=release-build
     [sweep-core]=release-build [office-core]=release-build [media-core]=release-build [readme-core]=release-build
+    [recording]=release-build [recording-core]=release-build
     [untimed]="system-build release-build" [network]="system-build release-build"
     [network-core]="system-build release-build" [suites]="system-build release-build"
 )
@@ -36,7 +37,7 @@ fault_seeds=(232 596 613 697 840 1127 1300 1427 1717 1875 1938 25 366 446 621)
 # never open, a dip that ends in an experiment, a slow root on a wide link, and large keyframes on a full uplink.
 office_seeds=(109 118 414 785 856 662 745 550 341 253 169 680)
 # These have rare timing: pauses within a fragment, lagging audio, and changes between two keyframes.
-media_seeds=(101 244 251 267 282 444 695 967)
+media_seeds=(101 239 244 251 267 282 444 695 967)
 
 release_program=$PWD/.build/release/freshet
 test_program=(.build/tests/debug/freshetPackageTests.xctest --testing-library swift-testing)
@@ -125,6 +126,10 @@ step-office() { Tests/System/Office/sweep 1..40 "${office_seeds[@]}"; }
 step-office-core() { Tests/System/Office/sweep 1..10 "${office_seeds[@]}"; }
 step-media() { scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" 1..60 "${media_seeds[@]}"; }
 step-media-core() { scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" 1..10 "${media_seeds[@]}"; }
+step-recording() {
+    Tests/System/Recording/power_cut.py "$release_program" 1 100 && Tests/System/Recording/players.py "$release_program"
+}
+step-recording-core() { Tests/System/Recording/power_cut.py "$release_program" 1 10; }
 step-readme() {
     scripts/ordinary-host scripts/demo && scripts/ordinary-host Tests/System/Scripts/readme.py "$release_program"
 }
