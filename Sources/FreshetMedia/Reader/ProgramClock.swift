@@ -9,6 +9,8 @@ final class ProgramClock {
     private(set) var run: ClosedRange<Int64>?
     /// The last timestamp of video or audio.
     private(set) var lastPlayed: Int64?
+    /// The latest such timestamp since the PCR has jumped.
+    private var furthestPlayed: Int64?
     private var unwrapper = CounterUnwrapper(bitCount: ClockReference.timestampBitCount)
 
     /// Takes the PCR of `packet`.
@@ -20,6 +22,7 @@ final class ProgramClock {
         {
             self.run = run.lowerBound...now
         } else {
+            if run != nil { furthestPlayed = nil }
             run = now...now
         }
     }
@@ -29,13 +32,15 @@ final class ProgramClock {
         guard isPlayed else { return unwrapper.peek(UInt64(timestamp)) }
         let time = unwrapper.unwrap(UInt64(timestamp))
         lastPlayed = time
+        furthestPlayed = max(furthestPlayed ?? time, time)
         return time
     }
 
-    /// True when the PCR has run through `time`, and on for over a second.
+    /// True when `time` is on this clock, and the PCR or another stream is over a second further.
     func confirmsLag(at time: Int64) -> Bool {
         guard let run else { return false }
-        return run.contains(time) && run.upperBound - time > ProgramClock.second
+        let isOnClock = (run.lowerBound...run.upperBound + 2 * ProgramClock.second).contains(time)
+        return isOnClock && max(run.upperBound, furthestPlayed ?? time) - time > ProgramClock.second
     }
 
     /// True when the PCR has run through a gap between the frames at `earlier` and `later`. It may be seconds behind them.

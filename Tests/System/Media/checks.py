@@ -164,16 +164,33 @@ class Checks:
         yield from self.compare("RTMP", [self.read("rtmp.flv")], main, cut_count=cut_count, **live)
         if self.is_late and self.has_told("serve", "audio begins.*from the next keyframe"):
             live["sound_start"] = self.source.tracks[0].beeps[0][0] + max(0, self.recipe.sound_lag) + self.longest_gop + 1
-        # Smoothing lets the video of MPEG-TS fall behind its audio. Where that video begins late, HLS starts again after
-        # the audio that it has, so the sound before its discontinuity is at other times than the pictures.
-        is_smoothed_stream = self.recipe.container in TRANSPORT_STREAMS and self.recipe.smoothing not in ("", "0")
-        if not (is_smoothed_stream and self.recipe.late_video and self.has_told("serve", "HLS: .*video begins")):
-            yield from self.compare("HLS", [self.read("hls.ts")], main, has_languages=True, **live)
+        yield from self.of_hls(main, live)
         is_ended = self.is_late and self.has_told("serve", "stream.mp4: .*track begins.*must connect again")
         yield from self.compare("stream.mp4", [self.read("stream.mp4")], main, may_lose_at_restart=is_ended, **live)
         yield from self.of_browser_feed(runs, main, live)
         if times:
             yield from self.of_rendition(main, live)
+
+    @property
+    def is_smoothed_stream(self):
+        """Smoothing lets the video of MPEG-TS fall behind its audio, by up to a second."""
+        return self.recipe.container in TRANSPORT_STREAMS and self.recipe.smoothing not in ("", "0")
+
+    def after_late_start(self, live):
+        """An output that starts again for a late video has already passed the sound that is ahead of it."""
+        return live | {"sound_start": live["start"] + max(0, -self.recipe.sound_lag) + 2}
+
+    def of_hls(self, main, live):
+        path = self.folder / "hls.ts"
+        if self.is_smoothed_stream and self.is_late and self.has_told("serve", "HLS: .*video begins"):
+            # HLS starts again after the audio that it has, so the sound before its discontinuity is at other times.
+            stream = path.read_bytes()
+            packets = transport.packets(stream)
+            first = next(index for index, packet in enumerate(packets) if packet[1] & 64 and b"\0\0\1\xe0" in packet)
+            start = max(index for index in range(first) if transport.pid(packets[index]) == 0)
+            path.write_bytes(stream[start * 188 :])
+            live = self.after_late_start(live)
+        yield from self.compare("HLS", [decoding.read(path)], main, has_languages=True, **live)
 
     @property
     def longest_gop(self):
@@ -190,6 +207,8 @@ class Checks:
         restarts = (self.is_late or self.recipe.video_pause > 5) and self.has_told(
             "serve", "the page: .*(begins|has stopped)"
         )
+        if self.is_smoothed_stream and self.is_late and self.has_told("serve", "the page: .*video begins"):
+            live = self.after_late_start(live)
         if self.recipe.habits and self.has_told("serve", "the page: .*starts again at the last keyframe"):
             restarts = True
             for part, following in zip(parts, parts[1:], strict=False):
@@ -228,7 +247,7 @@ class Checks:
             return
         if not reading.pictures:
             return
-        ahead = max(0, -self.recipe.sound_lag)
+        ahead = max(0, -self.recipe.sound_lag) + self.is_smoothed_stream
         yield from self.compare(
             "rendition", [reading], self.all_tracks, start=start, sound_start=start + ahead, has_languages=True
         )
