@@ -3,15 +3,25 @@ import FreshetCore
 
 /// Lets a recording that joins a video between two keyframes begin its pictures with the next one.
 ///
-/// Frames are held until the first keyframe. The pictures before it are left out, and the other tracks are kept. Where no
-/// keyframe comes, or the video begins late, all frames pass. So do those of a format with several videos.
+/// Frames are held until the first keyframe. The pictures before it are left out. Where no keyframe comes,
+/// or the video begins late, all frames pass. So do those of a format with several videos.
 final class KeyframeStart: FrameWriter {
+    /// What becomes of the other tracks before that keyframe.
+    enum EarlySound {
+        case kept
+        /// The keyframe is shown from their start. MP4 would otherwise need an empty edit, which VLC and Firefox ignore, so
+        /// that they play the whole file out of sync.
+        case keptUnderKeyframe
+        /// They would use up a limited duration.
+        case leftOut
+    }
+
     /// For so long the other tracks wait for the video's first picture, in microseconds.
     private static let pictureTimeout: Int64 = 1_000_000
     private static let keyframeTimeout = StreamCutter.keyframeTimeoutMicroseconds
 
     private let output: FrameWriter
-    private let movesKeyframe: Bool
+    private let earlySound: EarlySound
     private var format = MediaFormat([], .init())
     private var isFormatGiven = false
     /// The frames so far; `nil` once the recording has begun.
@@ -22,11 +32,9 @@ final class KeyframeStart: FrameWriter {
     /// The video whose first keyframe was awaited, and which of its next pictures can be decoded.
     private var joined: (video: Int, start: DecodableStart)?
 
-    /// One that `movesKeyframe` has the first keyframe shown from the start of the sound. MP4 would otherwise need an empty
-    /// edit, which VLC and Firefox ignore, so that they play the whole file out of sync.
-    init(into output: FrameWriter, movesKeyframe: Bool) {
+    init(into output: FrameWriter, earlySound: EarlySound) {
         self.output = output
-        self.movesKeyframe = movesKeyframe
+        self.earlySound = earlySound
     }
 
     override func take(_ event: FrameEvent) throws(StageError) -> Bool {
@@ -84,18 +92,20 @@ final class KeyframeStart: FrameWriter {
     private func begin(at keyframe: TrackFrame) throws(StageError) -> Bool {
         let missed = keyframe.time - (firstTimes[keyframe.stream] ?? keyframe.time)
         let tenths = max(1, (missed + 50_000) / 100_000)
+        let subject = earlySound == .leftOut ? "recording" : "video"
         var notice =
-            "the video begins at its first keyframe; the \(tenths / 10).\(tenths % 10) s before it cannot be decoded"
+            "the \(subject) begins at the first keyframe; the \(tenths / 10).\(tenths % 10) s before it cannot be decoded"
         var start = DecodableStart()
         _ = start.admits(keyframe)
-        let others = (held ?? []).filter { $0.stream != keyframe.stream }
+        var others = (held ?? []).filter { $0.stream != keyframe.stream }
+        if earlySound == .leftOut { others.removeAll { $0.time < keyframe.time } }
         let packet = keyframe.sample.packet
         let shown = keyframe.track.microseconds(packet.pointee.pts)
         // A time that is further off is on the clock of another program.
         let leads = others.filter(\.track.movesClock).map { shown - $0.time }
         let lead = leads.filter((0...2 * KeyframeStart.keyframeTimeout).contains).max() ?? 0
         held = others + [keyframe]
-        if movesKeyframe, lead > 0 {
+        if earlySound == .keptUnderKeyframe, lead > 0 {
             let decode = packet.pointee.dts
             keyframe.track.ffmpeg.move(packet, in: keyframe.track.timeBase, by: -lead, .microseconds)
             packet.pointee.duration += decode - packet.pointee.dts
@@ -103,7 +113,7 @@ final class KeyframeStart: FrameWriter {
             notice += ", and the keyframe is shown from the start"
         }
         var medium = format.medium
-        medium.startMicroseconds = shown - lead
+        medium.startMicroseconds = earlySound == .leftOut ? keyframe.time : shown - lead
         format = MediaFormat(format.entries.map { .init(track: $0.track, isStopped: $0.isStopped) }, medium)
         isFormatGiven = false
         guard try output.take(.notice(notice)), try release() else { return false }

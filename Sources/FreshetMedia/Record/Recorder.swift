@@ -294,6 +294,7 @@ public final class Recorder {
         let recording = FrameRecording(ffmpeg, frames, disk: disk, board: board)
         let transcoder = Transcoder(options.transcoding, for: container, into: recording)
         if container.isAudioOnly { return transcoder }
-        return KeyframeStart(into: transcoder, movesKeyframe: container.isMP4)
+        let sound: KeyframeStart.EarlySound = container.isMP4 ? .keptUnderKeyframe : .kept
+        return KeyframeStart(into: transcoder, earlySound: options.duration > .zero ? .leftOut : sound)
     }
 }

@@ -22,7 +22,7 @@ import Testing
         let out = clips.path("out.\(ending)")
         let bench = Bench()
         try bench.record(rest, .init(path: out))
-        #expect(bench.notices().first?.hasPrefix("the video begins at its first keyframe") == true)
+        #expect(bench.notices().first?.hasPrefix("the video begins at the first keyframe") == true)
         let pictures = try Probe.pictures([out])
         let times = try (0...1).map { try Contents.times(out, $0).map(\.presentation) }
         #expect(pictures.count == times[0].count && pictures.count >= (coding == "-g 150" ? 50 : 145))
@@ -41,6 +41,15 @@ import Testing
         let out = clips.path("out.\(ending)")
         try Bench().record(Array(source.dropFirst(source.count / 188 / 6 * 188)), .init(path: out))
         #expect(try Contents.times(out, 0)[0].presentation < 0.15)
+    }
+
+    @Test(arguments: ["mkv", "mp4"]) func `a duration counts from the keyframe`(ending: String) throws {
+        let source = try Clips.read(clips.show("a.ts", seconds: 6, "-g 75"))
+        var options = Recorder.Options(path: clips.path("out.\(ending)"))
+        options.duration = .seconds(1)
+        try Bench().record(Array(source.dropFirst(source.count / 188 / 6 * 188)), options)
+        #expect(try Probe.frameCount("v", [options.path]) == 25)
+        #expect(try (45...48).contains(Probe.frameCount("a", [options.path])))
     }
 
     @Test func `sound that precedes a late video is kept`() throws {
