@@ -5,15 +5,17 @@ import FreshetCore
 
 /// A recording's files and catalog without the disk's threads, so that each step is done when it returns.
 final class RecordingBench {
-    private(set) var notices: [String] = []
-    private(set) var files: RecordingFiles!
-    private(set) var catalog: RecordingCatalog!
+    private final class Log { var lines: [String] = [] }
+
+    let files: RecordingFiles
+    let catalog: RecordingCatalog
+    var notices: [String] { log.lines }
+    private let log = Log()
     private var count: Int64 = 0
 
     init(_ options: Recorder.Options) throws {
-        files = try RecordingFiles(options) { [unowned self] in notices.append($0) }
-        catalog = try RecordingCatalog(options, isExact: files.isExact) { [unowned self] in notices.append($0)
-        }
+        files = try RecordingFiles(options) { [log] in log.lines.append($0) }
+        catalog = try RecordingCatalog(options, isExact: files.isExact) { [log] in log.lines.append($0) }
         try files.open(includingPipes: false)
         try catalog.open(includingPipes: false)
         files.continueNumbers(after: catalog.lastEarlierFile)
