@@ -1,0 +1,56 @@
+"""The smallest clients that learn whether a service admits them."""
+
+import ctypes
+import socket
+import struct
+
+DEADLINE_SECONDS = 20
+
+
+def amf(value):
+    if value is None:
+        return b"\x05"
+    if isinstance(value, str):
+        return b"\x02" + struct.pack(">H", len(value)) + value.encode()
+    if isinstance(value, dict):
+        return b"\x03" + b"".join(amf(name)[1:] + amf(item) for name, item in value.items()) + b"\0\0\x09"
+    return b"\0" + struct.pack(">d", value)
+
+
+def command(stream, *values):
+    body = b"".join(map(amf, values))
+    return b"\x03\0\0\0" + len(body).to_bytes(3, "big") + b"\x14" + struct.pack("<I", stream) + body
+
+
+def publishes(port, name, key):
+    """True when the RTMP server takes `key` for the stream key of `name`."""
+    with socket.create_connection(("127.0.0.1", port), DEADLINE_SECONDS) as peer:
+        peer.sendall(b"\x03" + bytes(2 * 1536) + command(0, "connect", 1, {"app": name}) + command(0, "createStream", 2, None)
+                     + command(1, "publish", 3, None, key, "live"))
+        answer = b""
+        while b"Publish.Start" not in answer and (more := peer.recv(8192)):
+            answer += more
+    if b"Publish.Start" in answer or b"another publisher" in answer:
+        return True
+    assert b"key is wrong" in answer, answer[-200:]
+    return False
+
+
+class SRT:
+    """libsrt, as a caller."""
+
+    PASSPHRASE, STREAM_ID = 26, 46
+
+    def __init__(self):
+        self.library = ctypes.CDLL("libsrt-gnutls.so.1.5")
+        self.library.srt_startup()
+        self.library.srt_setloglevel(0)
+
+    def connects(self, port, stream_id, passphrase):
+        caller = self.library.srt_create_socket()
+        for option, text in [(self.STREAM_ID, stream_id), (self.PASSPHRASE, passphrase or "")]:
+            self.library.srt_setsockflag(caller, option, text.encode(), len(text))
+        address = struct.pack("=H", socket.AF_INET) + struct.pack(">H", port) + socket.inet_aton("127.0.0.1") + bytes(8)
+        status = self.library.srt_connect(caller, address, len(address))
+        self.library.srt_close(caller)
+        return status >= 0

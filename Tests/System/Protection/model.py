@@ -1,0 +1,61 @@
+"""Says who may watch and publish, from what the service file has and what the API was told."""
+
+SECRETS = ["publish-key", "srt-passphrase", "token"]
+OUTPUTS = ["to", "tree"]
+CLOSING = {"access": "token", "http": False}
+
+
+def protects(setting, value):
+    if setting in SECRETS:
+        return value is not None
+    return not value if setting in OUTPUTS else value == CLOSING[setting]
+
+
+class Channel:
+    """One name. `file` has its settings in the service file, and is None while it is not there."""
+
+    def __init__(self):
+        self.file = None
+        self.is_removed = False
+        # It has other changes of the API, which may be invalid, and then take a loosening with them.
+        self.is_changed = False
+        # For each setting, the API's value and the file's value that it has replaced.
+        self.said = {}
+
+    def request(self, setting, value):
+        own = (self.file or {}).get(setting)
+        if setting in OUTPUTS and not own:
+            return
+        if value == "open" != own:
+            value = None
+        _, replaced = self.said.pop(setting, (None, None))
+        if value != own:
+            self.said[setting] = (value, replaced if own is None else own)
+
+    def load(self, file):
+        """Only an edit that gives a setting another value ends its protection. A loosening ends with any edit of it."""
+        has_moved = (file is None) != (self.file is None)
+        self.file = file
+        if has_moved:
+            self.is_removed = False
+            self.forget_changes()
+        for setting, (value, replaced) in list(self.said.items()):
+            own = replaced if file is None else file.get(setting)
+            if own == replaced or own is None and setting in SECRETS and value:
+                continue
+            del self.said[setting]
+            if own is None and setting in CLOSING and protects(setting, value):
+                self.said[setting] = (value, None)
+
+    def forget_changes(self):
+        self.is_changed = False
+        self.said = {setting: entry for setting, entry in self.said.items() if protects(setting, entry[0])}
+
+    def value(self, setting):
+        return self.said.get(setting, [(self.file or {}).get(setting)])[0]
+
+    def values(self, setting):
+        """The values that the setting may have."""
+        value = self.value(setting)
+        may_fall_back = self.is_changed and self.file and not protects(setting, value)
+        return {value, self.file.get(setting)} if may_fall_back else {value}
