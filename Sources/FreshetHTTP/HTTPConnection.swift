@@ -7,8 +7,10 @@ package import FreshetCore
 package final class HTTPConnection {
     /// What the connections of one server or client have in common.
     package struct Settings: Sendable {
-        /// How long a whole request or handshake may take, and how long a connection may be idle before a request.
+        /// How long a whole request or handshake may take, and how long a connection may always be idle before a request.
         package var requestTimeout = Nanoseconds.seconds(5)
+        /// Whether the server has room for a connection that is idle for longer.
+        package var hasIdleRoom: @Sendable () -> Bool = { false }
         /// How long a server waits for each step of TLS, and then for the first byte of a request, whose own time begins
         /// after that. Without it, ``requestTimeout`` counts from the connection's start.
         package var handshakeTimeout: Nanoseconds?
@@ -53,6 +55,9 @@ package final class HTTPConnection {
 
     /// How long a peer may take no byte while there are some for it.
     private static let stallTimeout = Nanoseconds.seconds(30)
+    /// The longest time between requests. A proxy that reuses a connection as the server closes it fails a request, and
+    /// proxies keep theirs for one to ten minutes.
+    private static let idleTimeout = Nanoseconds.seconds(620)
     private static let lingerTimeout = Nanoseconds.seconds(2)
     /// How long a silent stream is kept for a client of HTTP/1.0 that may be gone.
     private static let silenceTimeout = Nanoseconds.seconds(2)
@@ -78,6 +83,7 @@ package final class HTTPConnection {
     private var hasServed = false
     private var deadline: Instant?
     private var stallDeadline: Instant?
+    private var idleDeadline = Instant.zero
 
     /// A server's connection, accepted at `now`.
     package init(_ settings: Settings, at now: Instant) {
@@ -213,6 +219,10 @@ package final class HTTPConnection {
             exchange = Exchange(reader.message)
             refuse(HTTPRefusal(408, "the request did not arrive within \(seconds) s"))
         case .request(nil) where hasServed:
+            if stallDeadline == nil, now < idleDeadline, settings.hasIdleRoom() {
+                deadline = now + settings.requestTimeout
+                return false
+            }
             // Only between requests is this an orderly end.
             exchange.isPersistent = false
             enter(.body)
@@ -295,6 +305,7 @@ package final class HTTPConnection {
     private func endResponse(at now: Instant) -> Step {
         guard exchange.isPersistent else { return linger(at: now) }
         enter(.request(nil), until: now + settings.requestTimeout)
+        idleDeadline = now + Self.idleTimeout
         return readRequest(by: nil, at: now)
     }
 

@@ -119,6 +119,18 @@ import Testing
         #expect(client.connection.problem?.contains(words) == true && !client.steps.contains(.opened))
     }
 
+    @Test func `an idle connection outlasts ten minutes while there is room`() {
+        var settings = Peer.settings
+        settings.hasIdleRoom = { true }
+        peer.connection = HTTPConnection(settings, at: .zero)
+        peer.feed(head("GET /").utf8)
+        peer.respond(.bytes([]))
+        for _ in 0..<610 { peer.wait(1) }
+        #expect(!peer.steps.contains(.shutDown))
+        for _ in 0..<15 { peer.wait(1) }
+        #expect(peer.steps.contains(.shutDown))
+    }
+
     @Test func `an idle connection is shut down in order`() {
         peer.feed(head("GET /").utf8)
         peer.respond(.bytes([]))
