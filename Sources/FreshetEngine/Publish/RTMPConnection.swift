@@ -81,7 +81,7 @@ final class RTMPConnection {
             }
         case .unpublish:
             forward()
-            end(nil)
+            publisher.take()?.finish()
             deadline = now + RTMPConnection.setupTimeout
         case .notice(let text): publisher?.warn(text)
         }

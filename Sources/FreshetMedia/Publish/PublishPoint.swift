@@ -18,6 +18,8 @@ package final class PublishPoint: Sendable {
     package struct Status: Sendable {
         /// The connected publisher, and when it was admitted, in seconds since 1970.
         package var publisher: (peer: Publisher.Peer, startTime: Int)?
+        /// Whether the last publisher has ended its stream on purpose; `nil` until it has ended.
+        package var hasEndedInOrder: Bool?
         /// How many publishers were admitted.
         package var admittedCount = 0
         /// How many were refused.
@@ -72,6 +74,7 @@ package final class PublishPoint: Sendable {
     package var status: Status {
         var (status, latest) = state.withLock { ($0.status, $0.latest) }
         if let latest, !latest.isEnded { status.publisher = (latest.peer, latest.startTime) }
+        if let latest, latest.isEnded { status.hasEndedInOrder = latest.hasEndedInOrder }
         status.droppedByteCount = log.droppedByteCount.load(ordering: .relaxed)
         status.lostPacketCount = log.lostPacketCount.load(ordering: .relaxed)
         return status

@@ -33,6 +33,7 @@ package final class Publisher: Sendable {
         var bytes: [UInt8] = []
         var lastWrite = SilenceTimeout.now()
         var isEnded = false
+        var hasEndedInOrder = false
         var isDropping = false
         /// When a part of a frame last came.
         var lastPart: Int64?
@@ -110,6 +111,15 @@ package final class Publisher: Sendable {
 
     /// Logs a warning that begins with the publisher's name and goes on with `text`.
     package func warn(_ text: String) { log.report(.warning, "\(peer.name) \(text)") }
+
+    /// True when its encoder has ended the stream on purpose.
+    var hasEndedInOrder: Bool { state.withLock { $0.hasEndedInOrder } }
+
+    /// Ends it because its encoder has said that the stream is over.
+    package func finish() {
+        state.withLock { if !$0.isEnded { $0.hasEndedInOrder = true } }
+        end()
+    }
 
     /// Ends it, from any thread. `problem` completes "… was disconnected: "; `nil` when the peer has left by itself.
     package func end(_ problem: String? = nil) {

@@ -71,8 +71,10 @@ final class SRTPublisher {
             log.add(.warning, text, channel: admission.id.channel)
             (unloggedLossCount, lossLogDeadline) = (0, now + SRTPublisher.lossLogInterval)
         }
-        if isDrained {
-            publisher.end(now - lastWrite > SRTPublisher.silenceLimit ? "it has stopped sending" : nil)
+        if isDrained, now - lastWrite > SRTPublisher.silenceLimit {
+            publisher.end("it has stopped sending")
+        } else if isDrained {
+            publisher.finish()
         }
         return !publisher.isEnded
     }
