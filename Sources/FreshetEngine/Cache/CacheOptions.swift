@@ -17,6 +17,8 @@ struct CacheOptions {
     /// Where a channel learns how the cache is doing.
     private(set) var health: StageHealth?
     var limits = PacketStore.Limits()
+    /// In a channel, whether its viewers need a token.
+    private(set) var isClosed: Bool?
     /// Where the feed listens.
     var address: SocketAddress?
     /// No host was given, so the feed listens for IPv4 and IPv6.
@@ -52,6 +54,11 @@ struct CacheOptions {
         fileRule = arguments.fileRule
         let stage = arguments.descriptor
         folder = arguments.text("cache")
+        if let host = arguments.host, ["cache", "tree-send"].contains(stage.name) {
+            let tokens = ["token", "token-file"].filter { stage.parameter($0) != nil }.map(arguments.text)
+            let requiresToken = stage.parameter("require-token") != nil && arguments.flag("require-token")
+            isClosed = host.closedChannel != nil || requiresToken || tokens.contains { !$0.isEmpty }
+        }
         health =
             stage.name == "cache"
             ? arguments.health : folder.isEmpty ? nil : arguments.host?.treeCacheHealth

@@ -47,6 +47,7 @@ final class CacheThread: @unchecked Sendable {
     private let folder: CacheFolder
     private let limits: PacketStore.Limits?
     private let stream: String
+    private let isClosed: Bool?
     private let feed: FeedServer?
     private var poller: Poller
     private var packets: [UInt8] = []
@@ -56,7 +57,7 @@ final class CacheThread: @unchecked Sendable {
     /// A thread's work for the stream called `stream`. Without `limits` it only reads.
     init(
         _ mailbox: CacheMailbox, folder: CacheFolder, limits: PacketStore.Limits?, stream: String,
-        feed: (server: FeedServer, descriptor: Int32)?
+        isClosed: Bool?, feed: (server: FeedServer, descriptor: Int32)?
     ) throws(SystemCallError) {
         let poller = try Poller()
         try poller.add(mailbox.wakeup.number, tag: 0, onEdge: true)
@@ -66,12 +67,14 @@ final class CacheThread: @unchecked Sendable {
         self.folder = folder
         self.limits = limits
         self.stream = stream
+        self.isClosed = isClosed
         self.feed = feed?.server
     }
 
     /// Runs until the stage stops it; what waits to be written is written first.
     func run() {
         let store = PacketStore(folder, limits: limits)
+        if let isClosed { store.protect(isClosed: isClosed) }
         while true {
             var input = mailbox.input.withLock { input in
                 swap(&input.packets, &packets)

@@ -52,7 +52,7 @@ final class PacketCache: LocalCache {
             mailbox = try CacheMailbox()
             work = try CacheThread(
                 mailbox, folder: folder, limits: isReadOnly ? nil : options.limits, stream: stream,
-                feed: serving)
+                isClosed: options.isClosed, feed: serving)
         } catch { throw .failure(error.message) }
         guard let thread = LoopThread(name: "freshet-cache", { work.run() }) else {
             throw .failure("the system gives no more threads")

@@ -38,6 +38,8 @@ final class PacketStore: PacketArchive {
     private let folder: CacheFolder
     private let limits: Limits?
     private var files: [ChunkFile] = []
+    /// What it stores now is only for viewers with a token.
+    private var isClosed = false
     private var told: Set<String> = []
     private let buffer = UnsafeMutableRawBufferPointer.allocate(
         byteCount: ChunkFile.slotByteCount, alignment: 8)
@@ -135,6 +137,23 @@ final class PacketStore: PacketArchive {
 
     // MARK: Writing
 
+    /// Says whether a channel's viewers need a token. If they do not, they get nothing that was stored while they did.
+    func protect(isClosed: Bool) {
+        self.isClosed = isClosed
+        for position in epochs.indices {
+            let former = epochs[position].info
+            epochs[position].protect(isClosed: isClosed)
+            if epochs[position].info != former { saveInfo(at: position) }
+        }
+    }
+
+    private func saveInfo(at position: Int) {
+        let info = openInfo(epochs[position].epoch, O_WRONLY | O_CREAT | O_NOFOLLOW)
+        guard info >= 0 else { return }
+        _ = CacheFolder.replace(info, with: epochs[position].info)
+        close(info)
+    }
+
     /// Stores an RTP packet of the stream called `stream`.
     func write(_ packet: UnsafeRawBufferPointer, epoch: UInt32, number: Int64, stream: String) -> Outcome {
         guard limits != nil, (RTPHeader.fixedByteCount...ChunkFile.slotByteCount).contains(packet.count),
@@ -178,15 +197,12 @@ final class PacketStore: PacketArchive {
         if found == nil {
             var stored = StoredEpoch(epoch: epoch)
             stored.began = max(WallTime.now.nanoseconds / 1_000_000, (epochs.last?.began ?? 0) + 1)
+            stored.protect(isClosed: isClosed)
             epochs.append(stored)
         }
         let position = found ?? epochs.count - 1
         epochs[position].stream = stream
-        let info = openInfo(epoch, O_WRONLY | O_CREAT | O_NOFOLLOW)
-        if info >= 0 {
-            _ = CacheFolder.replace(info, with: epochs[position].info)
-            close(info)
-        }
+        saveInfo(at: position)
         return position
     }
 
@@ -249,7 +265,7 @@ final class PacketStore: PacketArchive {
             let target = file(epoch, chunk.index)?.entries().valid.last {
                 age - StoredEpoch.milliseconds(from: chunk.oldest.timestamp, to: $0.timestamp) >= back
             }
-            return keyframe(before: target?.number ?? chunk.oldest.number, in: holding)
+            return keyframe(before: max(holding.first, target?.number ?? chunk.oldest.number), in: holding)
         }
         return holding.first
     }

@@ -16,10 +16,13 @@ struct StoredEpoch {
     var began: Int64 = 0
     /// The packets that are in the files.
     var held = RangeSet<Int64>()
-    /// Packets below this number have been evicted, and are not stored again.
+    /// Packets below this number have been evicted or are withheld, and are not stored again.
     private(set) var floor: Int64 = 0
     /// The oldest first.
     private(set) var chunks: [Chunk] = []
+    /// It is stored for viewers with a token. When it no longer is, the packets below `openFrom` stay theirs.
+    private var isClosed = false
+    private var openFrom: Int64 = 0
     private var newest: ChunkFile.Entry?
     /// All packets that were ever noted, and their bytes.
     private var noted = (count: 0, byteCount: 0)
@@ -49,9 +52,18 @@ struct StoredEpoch {
         noted = (noted.count + 1, noted.byteCount + entry.byteCount)
     }
 
+    /// Says whether its viewers need a token. If they do not, it no longer holds the packets from the time when they did.
+    mutating func protect(isClosed: Bool) {
+        if self.isClosed, !isClosed, let newest { openFrom = newest.number + 1 }
+        self.isClosed = isClosed
+        if isClosed { return }
+        floor = max(floor, openFrom)
+        held.remove(contentsOf: 0..<floor)
+    }
+
     /// Forgets the oldest file.
     mutating func removeOldestChunk() {
-        floor = (chunks.removeFirst().index + 1) * ChunkFile.slotCount
+        floor = max(floor, (chunks.removeFirst().index + 1) * ChunkFile.slotCount)
         held.remove(contentsOf: 0..<floor)
     }
 
@@ -90,6 +102,8 @@ struct StoredEpoch {
             writer.object {
                 $0.member("stream", stream)
                 $0.member("began", began)
+                if isClosed { $0.member("closed", true) }
+                if openFrom > 0 { $0.member("openFrom", openFrom) }
             }
             return writer.bytes
         }
@@ -99,6 +113,8 @@ struct StoredEpoch {
             else { return }
             stream = (try? fields.string("stream")) ?? ""
             began = (try? fields.integer("began", in: 0...FeedRecord.numberLimit - 1)) ?? 0
+            isClosed = (try? fields.boolean("closed", default: false)) ?? false
+            openFrom = (try? fields.integer("openFrom", in: 0...FeedRecord.numberLimit)) ?? 0
         }
     }
 }

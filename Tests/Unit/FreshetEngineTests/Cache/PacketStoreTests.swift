@@ -36,6 +36,22 @@ struct PacketStoreTests {
     private let fixtureNumbers = [65536, 65537, 65538, 65541, 65542, 65543]
     private let chunk = "00000002/00000040.chunk"
 
+    @Test func `what was stored for a closed channel is not served when that is open`() throws {
+        let scratch = try Scratch()
+        func open(isClosed: Bool) throws -> PacketStore {
+            let store = try PacketStore(at: scratch.path)
+            store.protect(isClosed: isClosed)
+            return store
+        }
+        try open(isClosed: true).add(0..<5)
+        #expect(try open(isClosed: false).add(3..<7) == [.unneeded, .unneeded, .stored, .stored])
+        #expect(
+            try open(isClosed: false).readable() == [5, 6]
+                && open(isClosed: false).seek(epoch: 2, back: 0) ?? 0 >= 5)
+        #expect(try PacketStore(at: scratch.path, limits: nil).readable() == Array(0..<7))
+        #expect(try open(isClosed: true).readable() == Array(0..<7))
+    }
+
     @Test("A cache of format 1 opens whole, and this version writes the same bytes")
     func format() throws {
         let kept = try PacketStore(at: fixture, limits: nil)
