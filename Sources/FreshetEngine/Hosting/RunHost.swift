@@ -1,6 +1,7 @@
+package import FreshetCore
 package import FreshetGateway
 package import FreshetMedia
-internal import FreshetNet
+package import FreshetNet
 internal import Synchronization
 
 /// What the stages of a ``HostedRun`` share with the service that runs them. A stage finds it in its arguments.
@@ -24,12 +25,25 @@ package final class RunHost: Sendable {
         get { closed.withLock { $0 } }
         set { closed.withLock { $0 = newValue } }
     }
+    /// The trees that start from now on get no media that has left the source's buffers before this time.
+    package var treeCutoff: Instant? {
+        get { cutoff.withLock { $0 } }
+        set { cutoff.withLock { $0 = newValue } }
+    }
     /// The service's named sites, for its trees.
     let sites: CurrentSites?
+    /// True while the source is scrambled, where a backup keeps that from the later stages.
+    package var isSourceScrambled: Bool {
+        get { scrambled.load(ordering: .relaxed) }
+        set { scrambled.store(newValue, ordering: .relaxed) }
+    }
     /// That of a cache which a stage of a tree keeps.
     let treeCacheHealth = StageHealth(.running)
     private let files = Mutex<[RecordedFile]>([])
     private let closed: Mutex<String?>
+    private let cutoff = Mutex<Instant?>(nil)
+    private let scrambled = Atomic(false)
+    private let groups = Mutex<Set<SocketAddress>>([])
     private let rule: Mutex<FileRule>
     private let opened = Mutex<Tree?>(nil)
 
@@ -43,6 +57,14 @@ package final class RunHost: Sendable {
         self.publishPoint = publishPoint
         self.board = board
         rule = Mutex(fileRule)
+    }
+
+    /// The multicast groups, with their ports, from which its stages have received.
+    package var joinedGroups: Set<SocketAddress> { groups.withLock { $0 } }
+
+    /// A stage receives from `address`, which may be a group.
+    func noteReception(from address: SocketAddress) {
+        if address.isMulticast { groups.withLock { _ = $0.insert(address) } }
     }
 
     /// A recording has completed `file`.

@@ -24,6 +24,8 @@ final class NodeDriver: NodeRunner {
         var congestion = CongestionMonitor.Mode.on
         /// How often media is read; zero: whenever it comes.
         var batch = Nanoseconds.zero
+        /// The channel that is told of the node's groups.
+        var host: RunHost?
     }
 
     /// The most system calls of one turn that receive from one socket: a flood must not hold up the loop.
@@ -88,6 +90,7 @@ final class NodeDriver: NodeRunner {
         batch = plan.batch
         reserve = plan.tree == nil ? 0 : 1
         pool = context.pool
+        sockets.host = plan.host
         interfaceChangeCount = plan.tree == nil ? context.interfaceChangeCount : nil
         if interfaceChangeCount == nil { monitor = InterfaceMonitor(hasRoutes: plan.tree != nil) }
         do throws(SystemCallError) {

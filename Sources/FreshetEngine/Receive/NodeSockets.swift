@@ -19,6 +19,8 @@ final class NodeSockets: NodeOutput {
     @exclusivity(unchecked) private(set) var channel: MemberChannel?
     /// Those of the groups beside the tree, which are not among ``all``.
     let multicast = MulticastSockets()
+    /// The channel that is told of the groups that media comes from.
+    var host: RunHost?
     /// What waits for the children, by stripe.
     @exclusivity(unchecked) private var queues: [SendQueue] = []
     /// The direct paths that are members of a group, and the interface that each has named.
@@ -38,6 +40,7 @@ final class NodeSockets: NodeOutput {
     func open(
         _ url: StreamURL, path: Int, _ options: ReceiveOptions, context: inout StageContext
     ) throws(SystemCallError) -> DirectPath.Configuration {
+        host?.noteReception(from: url.address)
         let media = try listen(.media(path), at: url.address, of: url, options)
         silence.add(url, path: path, options) { [weak media] in media?.listening.membership }
         context.reportStatus(silence.place(of: path).map { ["waiting for \($0)"] } ?? [])
@@ -223,6 +226,7 @@ final class NodeSockets: NodeOutput {
     }
 
     func open(_ port: MulticastPort, group: PeerAddress, source: PeerAddress?) -> String? {
+        host?.noteReception(from: SocketAddress(group))
         do { try multicast.open(port, group: group, source: source) } catch { return error.message }
         return nil
     }

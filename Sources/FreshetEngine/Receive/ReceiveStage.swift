@@ -32,6 +32,7 @@ struct ReceiveStage<Place: ReceivePlace>: Stage, ~Copyable {
     private let sources: [ReceiveSource]
     private var configuration: ReceiverConfiguration
     private let cacheOptions: CacheOptions?
+    private let host: RunHost?
     private var receiver: Receiver?
     private var sockets: ReceiverSockets?
 
@@ -63,11 +64,12 @@ struct ReceiveStage<Place: ReceivePlace>: Stage, ~Copyable {
         sources = [source, fallback].compactMap { $0 }
         self.configuration = configuration
         self.cacheOptions = cacheOptions
+        host = arguments.host
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
         for source in sources { configuration.streams.append(try source.stream()) }
-        let sockets = try ReceiverSockets(sources, cacheOptions: cacheOptions)
+        let sockets = try ReceiverSockets(sources, cacheOptions: cacheOptions, host: host)
         self.sockets = sockets
         receiver = Receiver(configuration, host: sockets, now: context.now)
         try receiver?.start(context: &context)

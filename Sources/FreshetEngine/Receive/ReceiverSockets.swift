@@ -10,6 +10,7 @@ internal import FreshetWire
 final class ReceiverSockets: ReceiverHost {
     private let sources: [ReceiveSource]
     private let cacheOptions: CacheOptions?
+    private let host: RunHost?
     /// `nil` for one direct source, whose node is never replaced.
     private var poller: Poller?
     /// The driver of the moment.
@@ -25,13 +26,14 @@ final class ReceiverSockets: ReceiverHost {
     private var feedLink: FeedConnection?
     private var cache: PacketCache?
 
-    /// The host of a receiver of `sources`, which stores as `cacheOptions` say.
-    init(_ sources: [ReceiveSource], cacheOptions: CacheOptions?) throws(StageError) {
+    /// The host of a receiver of `sources`, which stores as `cacheOptions` say. A channel has a `host`.
+    init(_ sources: [ReceiveSource], cacheOptions: CacheOptions?, host: RunHost?) throws(StageError) {
         let isDirect = if case .direct = sources[0] { true } else { false }
         if sources.count > 1 || !isDirect {
             do { poller = try Poller() } catch { throw .failure(error.message) }
         }
         self.sources = sources
+        self.host = host
         self.cacheOptions = cacheOptions
     }
 
@@ -66,6 +68,7 @@ final class ReceiverSockets: ReceiverHost {
             plan = try treePlan(place.url, arguments, coordinator: place.address, context: &context)
         }
         plan.request = request
+        plan.host = host
         let driver = try NodeDriver(plan, context: &context)
         do throws(SystemCallError) {
             try poller?.add(driver.controlDescriptor, tag: 0)

@@ -59,6 +59,9 @@ enum MembershipTable {
         }
     }
 
+    /// True when the socket `number` has joined a group.
+    static func has(_ number: Int32) -> Bool { state.withLock { $0.keys[number] != nil } }
+
     /// Makes the sockets in the group of `silent` leave together and join again. A socket that receives media stays.
     static func renew(_ silent: MulticastMembership, now: Instant) {
         func isRecent(_ instant: Instant?) -> Bool { instant.map { now - $0 < interval } ?? false }
