@@ -9,6 +9,15 @@ package struct StreamHealth: Sendable {
     package init(counts: HealthCounts = HealthCounts(), programs: [ProgramSummary] = []) {
         (self.counts, self.programs) = (counts, programs)
     }
+
+    /// True when frames arrive, and the first video of each program, or without one its first audio, is scrambled.
+    package var isScrambled: Bool {
+        let findings = programs.compactMap { program in
+            let begun = program.tracks.filter { $0.isScrambled != nil }
+            return (begun.first(where: \.isVideo) ?? begun.first)?.isScrambled
+        }
+        return !findings.isEmpty && !findings.contains(false)
+    }
 }
 
 /// A program of a transport stream, as its PAT and PMT describe it.
@@ -20,6 +29,12 @@ package struct ProgramSummary: Equatable, Sendable {
         package let codec: String?
         /// The size of its pictures, once a keyframe has given it.
         package var size: PictureSize?
+        /// Whether its last PES packet was scrambled; `nil` before the first.
+        package var isScrambled: Bool?
+
+        fileprivate var isVideo: Bool {
+            ["mpeg1video", "mpeg2video", "mpeg4", "h264", "hevc", "vvc"].contains(codec)
+        }
 
         /// A track whose pictures have not been seen.
         package init(pid: UInt16, codec: String?) { (self.pid, self.codec) = (pid, codec) }

@@ -64,6 +64,7 @@ struct FailoverStage: Stage, ~Copyable {
     private var wakeup: Wakeup?
     private var past = FailoverSwitch.Past()
     private var failover: FailoverSwitch?
+    private var scrambling: ScramblingWatch?
     private var thread: BackupThread?
     private var finishLimit: Instant?
     private(set) var nextDeadline: Instant?
@@ -128,6 +129,7 @@ struct FailoverStage: Stage, ~Copyable {
         if context.isStopping, !input.isEmpty, !input[0].info.flags.delivery.isFromNetwork {
             input.removeAll()
         }
+        watchScrambling(of: &input, context: &context)
         failover.take(&input, context: &context)
         if !failover.give(into: &output, context: &context) { context.isReadable = false }
         try updateBackup(context: &context)
@@ -135,6 +137,18 @@ struct FailoverStage: Stage, ~Copyable {
         if !input.isEmpty, !output.isFull, !failover.holdsFrame {
             nextDeadline = context.now + FailoverStage.retryInterval
         }
+    }
+
+    /// A scrambled source counts as away.
+    private mutating func watchScrambling(of input: inout PacketBatch, context: inout StageContext) {
+        if scrambling == nil { scrambling = ScramblingWatch() }
+        let wasScrambled = scrambling?.isScrambled == true
+        scrambling?.take(input, at: context.now)
+        let isScrambled = scrambling?.isScrambled == true
+        if isScrambled { input.removeAll() }
+        guard isScrambled != wasScrambled else { return }
+        host?.isSourceScrambled = isScrambled
+        if isScrambled { context.report(.notice("cannot play the source: it is scrambled")) }
     }
 
     mutating func finish(into output: inout PacketBatch, context: inout StageContext) throws(StageError)

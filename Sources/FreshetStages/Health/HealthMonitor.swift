@@ -41,7 +41,9 @@ package struct HealthMonitor: ~Copyable {
             var program = program
             for (index, track) in program.tracks.enumerated() {
                 let slot = Int(slots[Int(track.pid)])
-                if slot < monitors.count { program.tracks[index].size = monitors[slot].pictureSize }
+                guard slot < monitors.count else { continue }
+                program.tracks[index].size = monitors[slot].pictureSize
+                program.tracks[index].isScrambled = monitors[slot].isScrambled
             }
             return program
         }
@@ -115,8 +117,9 @@ package struct HealthMonitor: ~Copyable {
         let sample = PCRChecker.Sample(value: packet.clockReference, position: position, arrival: arrival)
         let payload = bytes.extracting(packet.payloadOffset..<TSPacket.byteCount)
         let (jumpCount, size) = (counts[.pcrDiscontinuity], monitors[slot].pictureSize)
+        let wasScrambled = monitors[slot].isScrambled
         monitors[slot].take(packet, payload: payload, at: sample, isPadded: isPadded, counts: &counts)
-        if monitors[slot].pictureSize != size { revision += 1 }
+        if monitors[slot].pictureSize != size || monitors[slot].isScrambled != wasScrambled { revision += 1 }
         if packet.flags.contains(.hasClockReference), monitors[slot].carriesClock,
             let step = clock.note(packet)
         {

@@ -37,6 +37,8 @@ struct PIDMonitor {
     var tail: UInt64?
     /// As the last sequence header said.
     private(set) var pictureSize: PictureSize?
+    /// Whether its last PES packet was scrambled; `nil` before the first.
+    private(set) var isScrambled: Bool?
     private var sections = SectionChecker()
     private var clock = PCRChecker()
     /// For its tables or its packets; its PTS; and its PCR.
@@ -103,6 +105,8 @@ struct PIDMonitor {
         lacksTimestamp = false
         guard packet.flags.contains(.startsUnit) else { return nil }
         let header = packet.scrambling == 0 ? PESHeader(parsing: payload) : nil
+        // Some descramblers leave the flags set.
+        isScrambled = packet.scrambling != 0 && PESHeader(parsing: payload) == nil
         // A scrambled header cannot be read.
         if header?.presentationTime != nil || packet.scrambling != 0 { timestamps.reset() }
         if case .frames(let sequence?) = content, let start = header?.headerByteCount,

@@ -69,6 +69,24 @@ import Testing
         #expect(clean.with { $0[index]?[12] ^= 1 }.errors() == [.crc: 1])
     }
 
+    @Test(arguments: [
+        (PlantedStream.video, 0x5A, true), (PlantedStream.video, 0, false),
+        (PlantedStream.audio, 0x5A, false),
+    ])
+    func `a stream is scrambled when its video is, and not by its flags alone`(
+        pid: UInt16, key: UInt8, isScrambled: Bool
+    ) {
+        var monitor = HealthMonitor()
+        for case var packet? in clean.packets {
+            if UInt16(packet[1] & 0x1F) << 8 | UInt16(packet[2]) == pid {
+                packet[3] |= 0x80
+                for index in (packet[3] & 0x20 == 0 ? 4 : 5 + Int(packet[4]))..<188 { packet[index] ^= key }
+            }
+            monitor.take(packet.span.bytes, arrival: .zero)
+        }
+        #expect(monitor.health.isScrambled == isScrambled)
+    }
+
     @Test func `another table on the PAT's PID`() {
         let other = PlantedStream.section(0x42, [0, 0, 0, 0])
         #expect(
