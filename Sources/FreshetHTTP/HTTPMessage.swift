@@ -2,8 +2,9 @@
 package struct HTTPMessage: Equatable, Sendable {
     /// The headers that are kept. All others only count towards the limit.
     package enum Header: String, Sendable {
-        case host, authorization, expect, upgrade
+        case host, authorization, cookie, origin, expect, upgrade
         case forwardedFor = "x-forwarded-for"
+        case forwardedHost = "x-forwarded-host"
         case forwardedProto = "x-forwarded-proto"
         case transferEncoding = "transfer-encoding"
         case ifNoneMatch = "if-none-match"

@@ -56,6 +56,7 @@ struct TreeSendStage: Stage, ~Copyable {
 
     private let arguments: StageArguments
     private let passes: Bool
+    private var filter: EarlierMediaFilter?
     private let host: TreeHost
     private let groups: AnnouncedGroups
     private var driver: NodeDriver?
@@ -100,6 +101,10 @@ struct TreeSendStage: Stage, ~Copyable {
 
     mutating func start(context: inout StageContext) throws(StageError) {
         do { poller = try Poller() } catch { throw .failure(error.message) }
+        if host.isOwn, let cutoff = arguments.host?.treeCutoff {
+            filter = EarlierMediaFilter(
+                cutoff: cutoff, isForRendition: !arguments.text("rendition").isEmpty, at: MonotonicClock.now)
+        }
         let store = cacheOptions.isStoring ? try PacketCache(cacheOptions, stream: host.url.name) : nil
         try host.open(context: &context)
         do { thread = try ControlThread() } catch { throw .failure(error.message) }
@@ -122,6 +127,10 @@ struct TreeSendStage: Stage, ~Copyable {
         // What nobody has waited for goes nowhere.
         if context.isStopping, !isAdmitted { return input.removeAll() }
         try destination.check(input, context: &context)
+        if !input.isEmpty, filter?.admits(at: context.now) == false {
+            while !output.isFull, let packet = input.popFirst() { if passes { output.append(packet) } }
+            return
+        }
         // Until then the stream has no SSRC, and there is nothing to join for.
         guard driver != nil || !input.isEmpty else { return }
         if isWaiting, !hasEnough(context.now) { return }

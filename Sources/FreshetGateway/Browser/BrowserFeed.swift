@@ -67,6 +67,14 @@ final class BrowserFeed: Sendable {
         }
     }
 
+    /// Takes back all chunks. A new key makes the pages drop those that they keep for their children.
+    func withdraw() {
+        state.withLock { state in
+            for job in exchange(&state.jobs, with: [:]).values { job.withdraw() }
+            audience.signer.renew()
+        }
+    }
+
     /// Frees the jobs that have ended and that nobody asks for.
     func releaseIdle() {
         state.withLock { state in

@@ -30,11 +30,12 @@ enum BrowserMessage {
     }
 
     /// What the programme is doing.
-    static func status(_ status: BrowserStatus) -> WebSocketMessage {
+    static func status(_ status: BrowserStatus, ticket: String? = nil) -> WebSocketMessage {
         text("status") { writer in
             writer.member("title", status.title)
             writer.member("state", status.state.rawValue)
             writer.member("reason", status.reason)
+            if let ticket { writer.member("ticket", ticket) }
             if status.isRefusal { writer.member("refused", true) }
             if status.offers.isEmpty { return }
             writer.member("rendition", status.rendition.description)

@@ -15,6 +15,7 @@ final class ChunkJob: RemuxJob, @unchecked Sendable {
     private let signer: ChunkSigner
     private let permit: Mutex<TranscodeLimit.Permit?>
     private let notices: StreamNotices
+    private let isWithdrawn = Atomic(false)
 
     /// A job for the stream of `board`, which is in `source`. It holds `permit` until it ends.
     init(
@@ -42,7 +43,13 @@ final class ChunkJob: RemuxJob, @unchecked Sendable {
 
     /// The next message for `cursor`; `nil` when there is none now.
     func next(_ cursor: inout ChunkRing.Cursor, now: Instant) -> WebSocketMessage? {
-        chunks.withLock { $0.next(&cursor, now: now) }
+        isWithdrawn.load(ordering: .relaxed) ? nil : chunks.withLock { $0.next(&cursor, now: now) }
+    }
+
+    /// Stops it, and gives its readers none of the chunks that they lack.
+    func withdraw() {
+        isWithdrawn.store(true, ordering: .relaxed)
+        stop()
     }
 
     /// Lets `body` look at the chunks.

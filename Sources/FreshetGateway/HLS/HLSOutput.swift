@@ -21,6 +21,7 @@ final class HLSOutput: Sendable {
         let board: StreamBoard
         /// The last segmenter. It stays after its end, until players are gone.
         var segmenter: LiveHLS?
+        var shared = LiveHLS.Shared()
         var players = RecentHosts(interval: .milliseconds(Int64(HLSPlaylist.shortestMilliseconds)))
         /// The hosts whose first playlist ended before the segment with this number.
         var newcomers: [Rendition: (nextNumber: Int, hosts: Set<SocketAddress>)] = [:]
@@ -36,7 +37,6 @@ final class HLSOutput: Sendable {
         let start = MonotonicClock.now
     }
 
-    private let shared = LiveHLS.Shared()
     private let state: Mutex<State>
 
     /// The output of the stream of `board`, and of its renditions.
@@ -69,6 +69,7 @@ final class HLSOutput: Sendable {
     private func segment(_ name: String, of rendition: Rendition) -> HTTPAnswer {
         advance()
         let number = HLSPlaylist.number(ofSegment: name)
+        let shared = state.withLock { $0.shared }
         guard let bytes = shared.playlists.withLock({ number.flatMap($0[rendition].segment) })?.bytes else {
             return .sentence(404, "this segment is not kept; load index.m3u8 again")
         }
@@ -79,12 +80,21 @@ final class HLSOutput: Sendable {
         return .content(type: "video/mp2t", body: bytes)
     }
 
+    /// Forgets all playlists and segments, and what the segmenter still makes.
+    func withdraw() {
+        state.withLock { state in
+            state.segmenter?.stop()
+            state = State(board: state.board)
+        }
+    }
+
     /// Follows a restart of the stream, and frees what no player needs any more.
     func advance() { state.withLock { update(&$0, retries: false) } }
 
     /// Brings the segmenter and the playlist up to date. A segmenter that has failed is replaced only if it `retries`.
     private func update(_ state: inout State, retries: Bool) {
         let now = MonotonicClock.now
+        let shared = state.shared
         shared.playlists.withLock { $0.updateEach { $0.expire(now: now) } }
         guard let segmenter = state.segmenter, segmenter.hasEnded else { return }
         let isOpen = state.board.isOpen.load(ordering: .acquiring)
@@ -116,10 +126,10 @@ final class HLSOutput: Sendable {
                 return waited < request.startTimeout
                     ? nil : .sentence(503, "the stream has not started yet; try again")
             }
-            state.segmenter = LiveHLS(of: source.ring, on: board, into: shared)
+            state.segmenter = LiveHLS(of: source.ring, on: board, into: state.shared)
         }
         state.segmenter?.noteUse()
-        let playlists = shared.playlists.withLock { $0 }
+        let playlists = state.shared.playlists.withLock { $0 }
         let playlist = playlists[request.rendition]
         let deadline =
             MonotonicClock.now

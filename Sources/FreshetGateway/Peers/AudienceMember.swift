@@ -31,6 +31,7 @@ final class AudienceMember {
     private var settings: PeerSettings?
     private var site = SiteTable.Site(name: "")
     private var terms: Terms?
+    private var keyRenewalCount = 0
     private var share: PeerRequest.Share?
     private var paddingByteCount = 0
     private var outbox: ArraySlice<WebSocketMessage> = []
@@ -80,7 +81,10 @@ final class AudienceMember {
     func update(_ next: PeerSettings, _ selection: PageSelection, offers: [RenditionOffer], at now: Instant)
         -> Rendition
     {
-        if next != settings { adopt(next, at: now) }
+        let renewalCount = audience.signer.renewalCount
+        if exchange(&keyRenewalCount, with: renewalCount) != renewalCount || next != settings {
+            adopt(next, at: now)
+        }
         if place == nil { joinSite(of: next.registry, at: now) }
         let byteCount = exchange(&sentByteCount, with: 0)
         guard let id, let place else {

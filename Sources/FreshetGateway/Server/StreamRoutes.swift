@@ -18,6 +18,7 @@ package final class StreamRoutes: Sendable {
     private let startTimeout: Nanoseconds
     private let remuxers = Mutex(Remuxers())
     private let hls: HLSOutput
+    private let tickets = FeedTickets()
     private let scaled = Mutex<[Rendition: StreamRoutes]>([:])
 
     /// Routes for the stream of `board`. A request waits `startTimeout` for its first packet.
@@ -46,6 +47,17 @@ package final class StreamRoutes: Sendable {
     deinit {
         remuxers.withLock {
             $0.movie?.stop()
+        }
+    }
+
+    /// Keeps the media that arrives before `time` from new clients. Pages and HLS players go on at a later keyframe.
+    package func withholdMedia(before time: Instant) {
+        board.withholdMedia(before: time)
+        feed.withdraw()
+        hls.withdraw()
+        // A remuxer of MP4 goes on for the clients that it has.
+        for routes in [self] + scaled.withLock({ Array($0.values) }) {
+            routes.remuxers.withLock { $0.movie = nil }
         }
     }
 
@@ -126,18 +138,29 @@ package final class StreamRoutes: Sendable {
     }
 
     /// The response to a request for `live`. The client is disconnected when `programme` gives `nil`.
-    package func live(_ request: HTTPRequest, programme: @escaping () -> Programme?) -> HTTPAnswer {
+    ///
+    /// A page of another origin that may have sent its viewer's login needs a ticket, unless it `isTrusted`.
+    package func live(_ request: HTTPRequest, isTrusted: Bool = false, programme: @escaping () -> Programme?)
+        -> HTTPAnswer
+    {
         guard servesMP4 else {
             return .sentence(404, "MP4 is disabled (mp4=off); open stream.ts in a player")
         }
         // A page cannot see why its WebSocket was refused, so it asks again without the upgrade.
         if let refusal = refuseIfFull(request.client) { return refusal }
         if !request.isWebSocket, request.query["status"] != nil, let programme = programme() {
-            return .json(BrowserMessage.status(BrowserStatus(programme, board, at: MonotonicClock.now)).bytes)
+            let now = MonotonicClock.now
+            let status = BrowserStatus(programme, board, at: now)
+            return .json(BrowserMessage.status(status, ticket: tickets.current(at: now)).bytes)
         }
         guard request.isWebSocket else {
             return .sentence(426, "live is a WebSocket; open the page, or stream.ts in a player")
                 .with(header: "upgrade", "websocket")
+        }
+        if request.mayHaveLogin, request.isCrossOrigin, !isTrusted,
+            !tickets.accepts(request.query["ticket"], at: MonotonicClock.now)
+        {
+            return .sentence(403, "a page of another origin needs the ticket from live?status=1")
         }
         return .webSocket(
             BrowserSession(

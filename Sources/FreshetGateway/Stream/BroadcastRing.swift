@@ -81,6 +81,9 @@ package final class BroadcastRing: @unchecked Sendable {
     private var marks = FixedRing<Mark>(capacity: 1024)
     private var head: [UInt8] = []
     private var isClosed = false
+    /// No reader enters while it is sealed. Afterwards one enters only at a start, until `keyframeDeadline`.
+    private var isSealed = false
+    private var keyframeDeadline = Instant.zero
     private var waiterCount = 0
 
     /// An empty ring for the newest `capacity` bytes. Without a `policy` it keeps them all, and never more.
@@ -200,6 +203,18 @@ package final class BroadcastRing: @unchecked Sendable {
         }
     }
 
+    /// Admits no new reader until ``unseal(waitingForKeyframeUntil:)``. Those that have begun read on.
+    func seal() { condition.withLock { isSealed = true } }
+
+    /// Admits new readers to what is appended from now on.
+    func unseal(waitingForKeyframeUntil deadline: Instant) {
+        condition.withLock {
+            while !marks.isEmpty { _ = marks.popFirst() }
+            isSealed = false
+            keyframeDeadline = deadline
+        }
+    }
+
     /// Nothing more comes: readers get the rest and the end.
     package func close() {
         condition.lock()
@@ -286,13 +301,16 @@ package final class BroadcastRing: @unchecked Sendable {
 
     /// Puts a new reader at the newest start or, where the stream can be entered anywhere, at its end.
     private func enter(_ cursor: inout Cursor) -> Bool {
+        if isSealed { return false }
         let past = cursor.wantsHistory ? historyStart { _ in true } : oldestStart(since: cursor.earliestStart)
         if let mark = past ?? newestStart() {
             cursor.position = mark.position
             cursor.headOffset = mark.needsHead ? 0 : nil
             return true
         }
-        guard case .every = joints, end > 0, !cursor.needsStart || marks.isEmpty else { return false }
+        guard case .every = joints, end > 0, !cursor.needsStart || marks.isEmpty,
+            MonotonicClock.now >= keyframeDeadline
+        else { return false }
         cursor.position = end
         cursor.headOffset = 0
         return true

@@ -11,6 +11,11 @@ package final class StreamBoard: Sendable {
     /// Without packets for so long, the source is away.
     private static let silenceLimit = Nanoseconds.milliseconds(2500)
 
+    /// How long new clients wait for a keyframe after media was withheld. Some streams have none that can be found.
+    private static let keyframeTimeout = Nanoseconds.seconds(12)
+    /// The longest that a packet takes from the source's buffers through the smoother and the scaler.
+    private static let scalerDelay = Nanoseconds.milliseconds(2500)
+
     /// The size of the stream's ring, and what it keeps. Without a policy it keeps all that fits.
     private let buffer: Mutex<(byteCount: Int, policy: BufferPolicy?)>
     /// The server of its clients.
@@ -48,6 +53,10 @@ package final class StreamBoard: Sendable {
     package let gopMilliseconds = Atomic(0)
     let notices = StreamNotices()
     private let reader = Mutex(Reader())
+    /// New clients get no media that has arrived before this time; `nil` once later media has come.
+    private let cutoff = Mutex<Instant?>(nil)
+    /// The same is not `nil`. The writer reads this without a lock.
+    let isWithholding = Atomic(false)
     /// Why clients cannot have the stream.
     package let refusal = Mutex<String?>(nil)
 
@@ -173,11 +182,37 @@ package final class StreamBoard: Sendable {
         let feed = StreamFeed(
             first: first, capacity: ringByteCount, policy: policy, continuing: source.withLock { $0 })
         let next = (ring: feed.ring, kind: feed.kind)
-        source.withLock { source in
-            if source?.ring !== next.ring { source?.ring.close() }
-            source = next
+        cutoff.withLock { cutoff in
+            if cutoff != nil { next.ring.seal() }
+            source.withLock { source in
+                if source?.ring !== next.ring { source?.ring.close() }
+                source = next
+            }
         }
         return feed
+    }
+
+    /// Keeps the media that arrives before `time` from the clients and remuxers that begin from now on.
+    package func withholdMedia(before time: Instant) {
+        cutoff.withLock { cutoff in
+            cutoff = time
+            isWithholding.store(true, ordering: .relaxed)
+            source.withLock { $0?.ring }?.seal()
+        }
+        reader.withLock { $0.thread = nil }
+        let scaledTime = time == .distantFuture ? time : time + StreamBoard.scalerDelay
+        for board in scaledBoards { board.withholdMedia(before: scaledTime) }
+    }
+
+    /// The next packet has arrived at `arrival`. If that is late enough, new clients get the stream from there on.
+    func endWithholding(ifBefore arrival: Instant, now: Instant) {
+        cutoff.withLock { cutoff in
+            guard let time = cutoff, time <= arrival else { return }
+            cutoff = nil
+            isWithholding.store(false, ordering: .relaxed)
+            guard let (ring, kind) = source.withLock({ $0 }) else { return }
+            ring.unseal(waitingForKeyframeUntil: kind == .bytes ? now : now + StreamBoard.keyframeTimeout)
+        }
     }
 
     /// Packets have been added to the ring at `now`.

@@ -22,6 +22,12 @@ package struct StreamWriter: ~Copyable {
     package mutating func write(_ input: inout PacketBatch, context: inout StageContext) {
         while let packet = input.popFirst() {
             if feed == nil { feed = board.feed(first: packet) }
+            if board.isWithholding.load(ordering: .relaxed) {
+                // A file is read far ahead, and counts as arriving when it is played.
+                let isLive = packet.info.flags.delivery == .realTime && packet.info.arrival != .zero
+                let arrival = isLive ? packet.info.arrival : context.now
+                board.endWithholding(ifBefore: arrival, now: context.now)
+            }
             feed?.take(packet)
             context.counters.add(.packetsIn)
             context.counters.add(.bytesIn, packet.byteCount)

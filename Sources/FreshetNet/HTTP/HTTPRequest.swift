@@ -30,6 +30,12 @@ package struct HTTPRequest: Hashable, Sendable {
     package var host = ""
     /// The `Authorization` header; empty without one.
     package var authorization = ""
+    /// The `Origin` header of a WebSocket; empty without one.
+    package var origin = ""
+    /// True when a browser may have added its user's login. A proxy that has checked one may have removed it.
+    package var mayHaveLogin = false
+    /// The `X-Forwarded-Host` header of a WebSocket, which no page can set.
+    private var forwardedHost = ""
     /// The `If-None-Match` header; empty without one.
     package var ifNoneMatch = ""
     /// The `Accept-Encoding` header; empty without one.
@@ -60,6 +66,13 @@ package struct HTTPRequest: Hashable, Sendable {
         ifNoneMatch = message[.ifNoneMatch]
         acceptEncoding = message[.acceptEncoding]
         body = message.body
+        guard isWebSocket else { return }
+        origin = message[.origin]
+        forwardedHost = message[.forwardedHost]
+        let signs: [HTTPMessage.Header] = [
+            .cookie, .authorization, .forwardedFor, .forwardedHost, .forwardedProto,
+        ]
+        mayHaveLogin = proxies.contains(peer) || signs.contains { !message[$0].isEmpty }
     }
 
     /// The same request without its client's address.
@@ -67,6 +80,20 @@ package struct HTTPRequest: Hashable, Sendable {
         var request = self
         request.client = .any(.ipv4, port: 0)
         return request
+    }
+
+    /// True when a page has made it whose origin is not, as far as the headers tell, that of this server.
+    package var isCrossOrigin: Bool {
+        // A proxy may have ended TLS without saying so.
+        let schemes = isSecure ? ["https://"] : ["https://", "http://"]
+        let hosts = [host, forwardedHost].filter { !$0.isEmpty }
+        return !origin.isEmpty && !hosts.contains { host in schemes.contains { isFromOrigin(of: $0 + host) } }
+    }
+
+    /// True when a page with the origin of `url` has made it (RFC 6454).
+    package func isFromOrigin(of url: String) -> Bool {
+        let start = url.lowercased().split(separator: "/").prefix(2).joined(separator: "//")
+        return start == origin || start == origin + (origin.hasPrefix("https:") ? ":443" : ":80")
     }
 
     /// True for GET and HEAD.

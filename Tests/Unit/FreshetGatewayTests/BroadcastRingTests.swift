@@ -34,6 +34,24 @@ import Testing
         #expect(Self.read(ring, &cursor)?.first == first)
     }
 
+    @Test func `after a seal, new readers get only what follows, from a start on`() {
+        let ring = BroadcastRing(capacity: 100, joints: .every(1))
+        var (earlier, later) = (BroadcastRing.Cursor(), BroadcastRing.Cursor.atHistory)
+        ring.mark(isStart: true, needsHead: false)
+        Self.append(ring, [1, 2])
+        #expect(Self.read(ring, &earlier, 1) == [1])
+        ring.seal()
+        ring.mark(isStart: true, needsHead: false)
+        Self.append(ring, [3])
+        #expect(Self.read(ring, &later) == nil)
+        ring.unseal(waitingForKeyframeUntil: .distantFuture)
+        #expect(Self.read(ring, &later) == nil)
+        Self.append(ring, [4])
+        ring.mark(isStart: true, needsHead: false)
+        Self.append(ring, [5])
+        #expect(Self.read(ring, &later) == [5] && Self.read(ring, &earlier) == [2, 3, 4, 5])
+    }
+
     @Test func `with a policy it keeps the newest start, and what a reader has not read`() {
         let ring = BroadcastRing(capacity: 1 << 20, policy: BufferPolicy(), joints: .every(1))
         func addGroup(_ number: UInt8) {

@@ -44,6 +44,46 @@ import Testing
         #expect(poll()?.status == 200)
     }
 
+    @Test(arguments: [
+        ("https://tv.test", "tv.test", true, 101), ("https://tv.test", "TV.test:443", true, 101),
+        ("", "tv.test", true, 101),
+        ("https://other.test", "tv.test", false, 101), ("https://other.test", "tv.test", true, 403),
+        ("https://tv.test:8443", "tv.test", true, 403), ("http://tv.test", "tv.test", true, 403),
+        ("null", "tv.test", true, 403),
+    ])
+    func `a page of another origin needs a ticket to use a login`(
+        origin: String, host: String, hasLogin: Bool, status: Int
+    ) throws {
+        let routes = StreamRoutes(board, limits: [])
+        var request = HTTPRequest(method: .get, path: "/live", client: .loopback(.ipv4, port: 9))
+        request.query["status"] = "1"
+        guard
+            case .bytes(let bytes) = routes.live(
+                request, programme: { Programme(title: "", hasEnded: false) }
+            ).body
+        else {
+            Issue.record("there is no status")
+            return
+        }
+        let ticket = try #require(String(decoding: bytes, as: UTF8.self).firstMatch(of: /"ticket":"(\w+)"/)).1
+        (request.isWebSocket, request.isSecure, request.mayHaveLogin) = (true, true, hasLogin)
+        (request.origin, request.host) = (origin, host)
+        for (given, expected) in [(nil, status), ("0", status), (String(ticket), 101)] {
+            request.query["ticket"] = given
+            #expect(routes.live(request) { nil }.status == expected)
+        }
+    }
+
+    @Test func `a ticket expires`() {
+        let tickets = FeedTickets()
+        let first = tickets.current(at: .zero)
+        #expect(
+            tickets.current(at: .zero + .seconds(301)) != first
+                && tickets.accepts(first, at: .zero + .seconds(599)))
+        #expect(
+            !tickets.accepts(first, at: .zero + .seconds(601)) && !FeedTickets().accepts(first, at: .zero))
+    }
+
     private struct NoMemory: RemuxerAdmission {
         func admitRemuxer(byteCount: Int, at now: Instant) throws(StageError) -> any Sendable {
             throw .failure("no room")
