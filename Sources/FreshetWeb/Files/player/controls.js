@@ -35,7 +35,9 @@ export class Controls {
   video = html("video", { playsinline: "" });
   #title = html("h2", { class: "title" });
   #sentence = html("p", { id: "word", role: "status" });
-  #unmute = html("button", { class: "unmute", type: "button" }, icon("muted"), "Turn sound on");
+  #unmute = html("button", { class: "large unmute", type: "button" }, icon("muted"), "Turn sound on");
+  #start = html("button", { class: "large start", type: "button" }, icon("play"), "Play");
+  #login = html("button", { class: "large login", type: "button" }, "Log in again");
   #pause = html("button", { type: "button", "aria-keyshortcuts": "k" });
   #mute = html("button", { type: "button", "aria-keyshortcuts": "m" });
   #volume = html("input", { type: "range", min: "0", max: "1", step: "0.05", "aria-label": "Volume" });
@@ -44,7 +46,9 @@ export class Controls {
   #fullScreen = html("button", { class: "last", type: "button", "aria-keyshortcuts": "f" });
   #element;
   #onTitle;
-  #state = { hasAudio: false, hasVideo: true, isPaused: false, isWaiting: false, sentence: "" };
+  #state = {
+    hasAudio: false, hasVideo: true, isPaused: false, isBlocked: false, isWaiting: false, needsLogin: false, sentence: "",
+  };
   /** @type {boolean | undefined} */
   #isSharing;
   /** The viewer has used the switch for sharing. */
@@ -68,16 +72,19 @@ export class Controls {
     element.tabIndex = 0;
     const right = html("span", { class: "right" }, this.#share, this.#quality, this.#fullScreen);
     const bar = html("div", { class: "bar" }, this.#pause, this.#mute, this.#volume, right);
-    element.append(this.video, this.#title, this.#sentence, this.#unmute, bar);
+    element.append(this.video, this.#title, this.#sentence, this.#unmute, this.#start, this.#login, bar);
     this.#pause.onclick = () => this.#togglePause();
     this.#share.onclick = () => this.onShare();
     this.#quality.onchange = () => this.onQuality(this.#quality.value);
     this.#quality.hidden = true;
     this.#mute.onclick = () => this.#setMuted(!this.video.muted);
     this.#unmute.onclick = () => this.#setMuted(false);
+    this.#start.onclick = () => this.#playWithSound();
+    // A login page may refuse to be shown in a frame. The feed goes on by itself once the login is valid again.
+    this.#login.onclick = () => self === top ? location.reload() : open(location.href, "_blank", "noopener");
     this.#volume.oninput = () => this.#setVolume(this.#volume.valueAsNumber);
     this.#fullScreen.onclick = this.video.ondblclick = () => this.#toggleFullScreen();
-    this.video.onclick = () => this.#unmute.hidden || this.#setMuted(false);
+    this.video.onclick = () => this.#start.hidden ? this.#unmute.hidden || this.#setMuted(false) : this.#playWithSound();
     this.video.onvolumechange = element.onfullscreenchange = () => this.#draw();
     element.onpointermove = element.onpointerdown = () => this.#wake();
     element.onkeydown = (event) => this.#press(event);
@@ -89,17 +96,19 @@ export class Controls {
    * Without `isSharing`, there is no switch for it.
    * @param {{
    *   title?: string, hasAudio?: boolean, hasVideo?: boolean, isPaused?: boolean, isSharing?: boolean, sentence?: string,
-   *   isWaiting?: boolean, quality?: Qualities,
+   *   isBlocked?: boolean, isWaiting?: boolean, needsLogin?: boolean, quality?: Qualities,
    * }} state
    */
-  show({ title, hasAudio = false, hasVideo = true, isPaused = false, isWaiting = false, isSharing, sentence = "", quality }) {
+  show(state) {
+    const { title, hasAudio = false, hasVideo = true, isSharing, sentence = "", quality } = state;
+    const { isPaused = false, isBlocked = false, isWaiting = false, needsLogin = false } = state;
     this.#showQuality(quality ?? { offers: [], current: "", choice: "" });
     if (title !== undefined && this.#onTitle) {
       setText(this.#title, title);
       this.#onTitle(title);
     }
     if ((this.#state.sentence && !sentence) || (isSharing && !this.#isSharing)) this.#wake();
-    this.#state = { hasAudio, hasVideo, isPaused, isWaiting, sentence };
+    this.#state = { hasAudio, hasVideo, isPaused, isBlocked, isWaiting, needsLogin, sentence };
     this.#isSharing = isSharing;
     this.#draw();
   }
@@ -118,7 +127,8 @@ export class Controls {
   }
 
   #draw() {
-    const { hasAudio, hasVideo, isPaused, isWaiting, sentence } = this.#state, { muted, volume } = this.video;
+    const { hasAudio, hasVideo, isPaused, isBlocked, isWaiting, needsLogin, sentence } = this.#state;
+    const { muted, volume } = this.video;
     const isSharing = this.#isSharing;
     const isFull = document.fullscreenElement === this.#element;
     setText(this.#sentence, sentence);
@@ -126,7 +136,10 @@ export class Controls {
     this.#element.classList.toggle("radio", !hasVideo && !sentence);
     // A waiting page has not yet learned whether the browser allows sound without a click.
     const lacksClick = navigator.userActivation?.hasBeenActive === false && this.video.played.length === 0;
-    this.#unmute.hidden = this.#hasChosenSound || !(sentence ? isWaiting && (muted || lacksClick) : hasAudio && muted);
+    this.#login.hidden = !(needsLogin && sentence);
+    this.#start.hidden = !isBlocked || !this.#login.hidden;
+    const lacksSound = sentence ? isWaiting && (muted || lacksClick) : hasAudio && muted;
+    this.#unmute.hidden = this.#hasChosenSound || !lacksSound || !this.#start.hidden || !this.#login.hidden;
     // The button stays without audio, since a silent slate may come before the programme.
     this.#volume.hidden = !hasAudio;
     this.#share.hidden = isSharing === undefined;
@@ -164,6 +177,12 @@ export class Controls {
     // A new source ends the request to play, and makes its own.
     if (this.video.paused) this.video.play().catch(() => {});
     else this.video.pause();
+  }
+
+  #playWithSound() {
+    if (!this.#hasChosenSound) this.#setMuted(false);
+    if (document.activeElement === this.#start) this.#element.focus();
+    this.#togglePause();
   }
 
   /** @param {boolean} isMuted */

@@ -12,6 +12,7 @@ import { ClockOffset } from "./clock.js";
 /**
  * @typedef {object} Disconnection
  * @property {string} [refusal] The gateway's sentence, if it has refused the connection.
+ * @property {boolean} [needsLogin] A proxy in front of the gateway wants the viewer to log in.
  * @property {Status} [status] The gateway's status, if plain HTTP reaches it and WebSockets do not.
  */
 
@@ -29,6 +30,17 @@ const FIRST_RETRY_MILLISECONDS = 250, LONGEST_RETRY_MILLISECONDS = 4000;
 /** WebSockets count as blocked after so many have failed while plain HTTP worked, and none has ever opened. */
 const BLOCKED_LIMIT = 2;
 
+/**
+ * True for a proxy's refusal, redirection or login page. The gateway's own refusals are sentences that ask for a token.
+ * @param {Response} response
+ */
+export function isLoginRequest({ ok, type, status, headers }) {
+  const content = headers.get("content-type") ?? "";
+  if (type === "opaqueredirect" || (ok && content.startsWith("text/html"))) return true;
+  const isOwn = content.startsWith("text/plain") && headers.get("www-authenticate") === "Bearer";
+  return [401, 403].includes(status) && !isOwn;
+}
+
 export class Feed {
   clock = new ClockOffset();
   acknowledgements = new Acknowledgements((request) => this.send(request));
@@ -41,6 +53,8 @@ export class Feed {
   #isClosed = false;
   #silentCount = 0;
   #blockedCount = 0;
+  /** Proves to the gateway that this page may read the stream, where its origin does not. */
+  #ticket = "";
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #retry;
   #retryMilliseconds = FIRST_RETRY_MILLISECONDS;
@@ -81,12 +95,18 @@ export class Feed {
     this.#drop();
   }
 
-  #connect() {
+  /** @param {string} parameter */
+  #urlWith(parameter) {
+    return `${this.#url}${this.#url.includes("?") ? "&" : "?"}${parameter}`;
+  }
+
+  /** @param {boolean} isSecondTry It follows a failure at once, with a new ticket. */
+  #connect(isSecondTry = false) {
     clearTimeout(this.#retry);
     this.#retry = undefined;
     if (this.#isClosed) return;
     try {
-      this.#socket = new WebSocket(this.#url.replace(/^http/, "ws"));
+      this.#socket = new WebSocket((this.#ticket ? this.#urlWith(`ticket=${this.#ticket}`) : this.#url).replace(/^http/, "ws"));
     } catch {
       // The browser forbids it, as it does plain HTTP from a secure page.
       return;
@@ -102,7 +122,7 @@ export class Feed {
       this.#probe();
     };
     socket.onmessage = ({ data }) => this.#receive(data);
-    socket.onclose = () => this.#reconnect(wasOpen);
+    socket.onclose = () => this.#reconnect(wasOpen, isSecondTry);
   }
 
   #drop() {
@@ -113,11 +133,16 @@ export class Feed {
     this.acknowledgements.reset();
   }
 
-  /** @param {boolean} wasOpen */
-  async #reconnect(wasOpen) {
+  /**
+   * @param {boolean} wasOpen
+   * @param {boolean} [wasSecondTry]
+   */
+  async #reconnect(wasOpen, wasSecondTry) {
     this.#drop();
+    const ticket = this.#ticket;
     const disconnection = wasOpen ? {} : await this.#diagnose();
     if (this.#isClosed) return;
+    if (this.#ticket !== ticket && !wasSecondTry && !disconnection.status) return this.#connect(true);
     this.#listener.disconnected(disconnection);
     // At random, so that a whole audience does not return at once.
     this.#retry = setTimeout(() => this.#connect(), this.#retryMilliseconds * (0.5 + Math.random()));
@@ -130,11 +155,16 @@ export class Feed {
    */
   async #diagnose() {
     try {
-      const url = `${this.#url}${this.#url.includes("?") ? "&" : "?"}status=1`;
-      const response = await fetch(url, { cache: "no-store", signal: AbortSignal.timeout(5000) });
-      if (response.ok) return !this.hasOpened && ++this.#blockedCount >= BLOCKED_LIMIT ? { status: await response.json() } : {};
-      const isSentence = response.headers.get("content-type")?.startsWith("text/plain");
-      return isSentence ? { refusal: (await response.text()).trim().slice(0, 300) } : {};
+      const signal = AbortSignal.timeout(5000);
+      const response = await fetch(this.#urlWith("status=1"), { cache: "no-store", redirect: "manual", signal });
+      if (isLoginRequest(response)) return { needsLogin: true };
+      if (!response.ok) {
+        const isSentence = response.headers.get("content-type")?.startsWith("text/plain");
+        return isSentence ? { refusal: (await response.text()).trim().slice(0, 300) } : {};
+      }
+      const { ticket = "", ...status } = await response.json();
+      this.#ticket = ticket;
+      return !this.hasOpened && ++this.#blockedCount >= BLOCKED_LIMIT ? { status } : {};
     } catch {
       return {};
     }

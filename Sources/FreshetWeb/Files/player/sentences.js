@@ -10,6 +10,7 @@
  * @typedef {object} Facts
  * @property {Status | undefined} status The gateway's last word.
  * @property {string} refusal Why the gateway refuses the connection.
+ * @property {boolean} needsLogin A proxy in front of the gateway wants the viewer to log in.
  * @property {boolean} isConnected
  * @property {Track[]} undecodable The source's tracks that this browser cannot decode.
  * @property {boolean} isHopeless It cannot decode the transcoded tracks either.
@@ -31,6 +32,7 @@ const capitalized = (text) => text.replace(/^./, (letter) => letter.toUpperCase(
 export function sentence(facts) {
   const { status, refusal, isConnected, undecodable, isHopeless, isPlayingOn, hasMedia, hasPlayed, isFrozen } = facts;
   if (isPlayingOn && !isFrozen) return "";
+  if (facts.needsLogin) return "Your login has expired.";
   if (refusal) return capitalized(refusal);
   if (status?.state === "ended") return "The programme has ended.";
   if (!status) return "Connecting…";

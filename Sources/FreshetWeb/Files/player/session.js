@@ -58,6 +58,9 @@ export class Session {
   /** @type {PlainPlayback | undefined} */
   #plain;
   #refusal = "";
+  #needsLogin = false;
+  /** The browser has refused to play even without sound, until the viewer asks for it. */
+  #isBlocked = false;
   #isConnected = false;
   #isPaused = false;
   /** The browser has paused the silent video of a hidden tab. The page goes on forwarding. */
@@ -94,7 +97,7 @@ export class Session {
     const feedURL = (/** @type {string | undefined} */ gateway) => gateway && !isViewer ? undefined : url("live", gateway);
     this.#delivery = new Delivery(feedURL, isViewer ? this.#consents : undefined, {
       connected: () => {
-        [this.#isConnected, this.#refusal] = [true, ""];
+        [this.#isConnected, this.#refusal, this.#needsLogin] = [true, "", false];
         this.#usePlain(!Source);
         if (this.#quality.wanted !== "source") this.#delivery.requestQuality(this.#quality.request);
         this.#request();
@@ -145,9 +148,10 @@ export class Session {
   }
 
   /** @param {Disconnection} disconnection */
-  #noteDisconnection({ refusal = "", status }) {
+  #noteDisconnection({ refusal = "", needsLogin = false, status }) {
     this.#isConnected = Boolean(status);
     this.#refusal = refusal;
+    this.#needsLogin = needsLogin;
     if (!status) return this.#show();
     this.#usePlain(true);
     this.#noteStatus(status);
@@ -183,6 +187,7 @@ export class Session {
   #setPaused(isPaused) {
     if (isPaused === this.#isPaused) return;
     this.#isPaused = isPaused;
+    this.#isBlocked &&= isPaused;
     // It goes on at the live edge.
     if (this.#run) this.#run.order = new ChunkOrder(this.#run.run);
     this.#request();
@@ -318,7 +323,8 @@ export class Session {
   #play() {
     this.#video.play().catch((error) => {
       if (error.name !== "NotAllowedError" || this.#closing.signal.aborted) return;
-      if (this.#video.muted) return this.#setPaused(true);
+      this.#isBlocked = this.#video.muted;
+      if (this.#isBlocked) return this.#setPaused(true);
       this.#video.muted = true;
       this.#play();
     });
@@ -332,11 +338,14 @@ export class Session {
       isWaiting: this.#status?.state === "waiting" || this.#status?.state === "away",
       hasVideo: tracks?.some(({ kind }) => kind === "video") ?? true,
       isPaused: this.#isPaused,
+      isBlocked: this.#isBlocked,
+      needsLogin: this.#needsLogin,
       isSharing: this.#delivery.offersSharing ? this.#consents : undefined,
       quality: this.#plain ? undefined : this.#quality,
       sentence: sentence({
         status: this.#status,
         refusal: this.#refusal,
+        needsLogin: this.#needsLogin,
         isConnected: this.#isConnected,
         undecodable: this.#codecs.undecodable(this.#run?.source ?? []),
         isHopeless: this.#isHopeless,
