@@ -1,5 +1,6 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { describeChannel } from "../../../Sources/FreshetWeb/Files/dashboard/channels.js";
+import { forViewers } from "../../../Sources/FreshetWeb/Files/dashboard/links.js";
 
 const CHANNEL = { name: "news", trouble: "", error: "", http: true, clients: 0, bytesOut: 0, statistics: {} };
 const describe = (more) => describeChannel({ ...CHANNEL, ...more }, "https://example.com/tv/?token=secret#news");
@@ -20,4 +21,11 @@ Deno.test("tracks are listed with what is known of them", () => {
 Deno.test("an error is shown once", () => {
   equal(describe({ trouble: "cannot open a.ts", error: "cannot open a.ts" }).trouble, "cannot open a.ts");
   equal(describe({ trouble: "no packets", error: "refused" }).trouble, "no packets\nrefused");
+});
+
+Deno.test("every link gets the address and the token of the viewers' link", () => {
+  const page = new URL("https://tv.test/live/news/?token=v1.a");
+  const urls = describe({ join: "freshet://a/b?pin=p&token=***" }).links.map((link) => forViewers(link, page).url);
+  const served = ["", "stream.ts", "stream.mp4", "index.m3u8"].map((file) => `https://tv.test/live/news/${file}?token=v1.a`);
+  deepEqual(urls, [...served, "freshet://a/b?pin=p&token=v1.a"]);
 });

@@ -79,13 +79,12 @@ function facts(channel) {
  * @returns {Link[]}
  */
 function links({ name, http, join, renditions, mp4Error, hlsError }, base) {
-  const url = (/** @type {string} */ file) => new URL(`./${name}/${file}`, base).href;
   const served = [
-    { label: "Page", url: url("") },
-    { label: "MPEG-TS", url: url("stream.ts") },
-    { label: "MP4", url: url("stream.mp4"), error: mp4Error },
-    { label: "HLS", url: url(renditions ? "master.m3u8" : "index.m3u8"), error: hlsError },
-  ];
+    { label: "Page", file: "" },
+    { label: "MPEG-TS", file: "stream.ts" },
+    { label: "MP4", file: "stream.mp4", error: mp4Error },
+    { label: "HLS", file: renditions ? "master.m3u8" : "index.m3u8", error: hlsError },
+  ].map((link) => ({ ...link, url: new URL(`./${name}/${link.file}`, base).href }));
   return [...(http ? served : []), ...(join ? [{ label: "Join URL", url: join }] : [])];
 }
 
@@ -125,7 +124,7 @@ export function describeChannel(channel, base) {
     paths: {
       log: `${path}/log`,
       tree: channel.tree ? `${path}/tree` : undefined,
-      link: http ? `${path}/link` : undefined,
+      link: http || channel.tree ? `${path}/link` : undefined,
       sites: http ? `${path}/sites` : undefined,
       viewers: http ? `${path}/viewers` : undefined,
     },

@@ -4,7 +4,7 @@ import { byId, setChildren, setNote } from "./elements.js";
 import { localTime } from "./format.js";
 import { html, setText } from "../player/page.js";
 
-/** @typedef {{ label: string, url: string, error?: string }} Link */
+/** @typedef {{ label: string, url: string, file?: string, error?: string }} Link `file` is its path below the page. */
 /** @typedef {{ url: string, expires?: string }} ViewersLink The link to send out, as the service has made it. */
 
 const NOTICE_MILLISECONDS = 2000;
@@ -46,16 +46,29 @@ export function isOutdated(link, isClosed) {
 }
 
 /**
+ * `link` at the address of the viewers' `page`, and with that page's token.
+ * @param {Link} link
+ * @param {URL} page
+ * @returns {Link}
+ */
+export function forViewers(link, page) {
+  if (link.file !== undefined) return { ...link, url: new URL(link.file + page.search, page).href };
+  // A tree's URL may have its fixed token, which is masked.
+  const [place, query = ""] = link.url.split("?");
+  const others = query.split("&").filter((parameter) => parameter && !parameter.startsWith("token="));
+  return page.search ? { ...link, url: `${place}?${[...others, page.search.slice(1)].join("&")}` } : link;
+}
+
+/**
  * @param {Link[]} links
  * @param {boolean} isClosed
- * @param {ViewersLink} [viewers] It takes the place of the page's link.
+ * @param {ViewersLink} [viewers] It gives all links their address and token.
  */
 export function showLinks(links, isClosed, viewers) {
   byId("links").hidden = links.length === 0;
   byId("closed").hidden = !isClosed || Boolean(viewers?.expires);
-  setNote(byId("expiry"), viewers?.expires ? `The page's link has a viewer's token until ${localTime(viewers.expires)}.` : "");
-  const shown = links.map((link) =>
-    viewers && link.label === "Page" ? { ...link, url: new URL(viewers.url, location.href).href } : link);
+  setNote(byId("expiry"), viewers?.expires ? `These links have a viewer's token until ${localTime(viewers.expires)}.` : "");
+  const shown = viewers ? links.map((link) => forViewers(link, new URL(viewers.url, location.href))) : links;
   setChildren(byId("link-rows"), shown, ({ label }) => label, newRow, (row, { url, error }) => {
     setText(row.cells[1].children[0], error || url);
     row.cells[1].classList.toggle("warning", Boolean(error));

@@ -97,7 +97,8 @@ export class Table {
 function drawRow(element, { name, title, group, number, closed, state, trouble, viewers, bitRate, loss, restarts }) {
   const [heading, badge, ...numbers] = element.cells, [link, labels] = heading.children[0].children;
   setText(link, title || name);
-  const notes = [title && title.toLowerCase() !== name.toLowerCase() && name, group, number && `no. ${number}`, closed && "closed"];
+  const ownName = title && title.toLowerCase() !== name.toLowerCase() && name;
+  const notes = [ownName, group, number && `no. ${number}`, closed && "needs a token"];
   setText(labels, notes.filter(Boolean).join(" · "));
   setNote(/** @type {HTMLElement} */ (heading.children[1]), trouble);
   setAttribute(heading, "title", `${title || name}\n${trouble}`.trim());
