@@ -65,12 +65,13 @@ package final class Service {
         try resources.publishing.start(
             configuration.fixed.publish, channels: directory, gateway: resources.server)
         updateSTUN(port: server.port)
+        let announcement = RunningService.announce(configuration)
         resources.log.write(.info, "serving at \(configuration.fixed.listen.summary(port: server.port))")
         do { try turnUntilStopped(server) } catch { throw PipelineError(.failure, error.description) }
         resources.publishing.stop()
         // The clients get the end of their streams.
         usleep(useconds_t(Service.writeInterval.count / 1000 * 3))
-        withExtendedLifetime(server) { resources.log.write(.info, "stopped") }
+        withExtendedLifetime((server, announcement)) { resources.log.write(.info, "stopped") }
     }
 
     private func policy(of configuration: ServiceConfiguration) -> HTTPServer.Policy {

@@ -22,13 +22,18 @@ struct AccessRules: Sendable {
     /// The groups that closed channels receive or send.
     private var closedGroups = GroupSet()
 
-    /// The rules for `configuration` and its present `channels`. Without a `key`, no expiring token is valid.
-    init(_ configuration: ServiceConfiguration, channels: [ChannelDefinition], key: ScopedTokenKey?) {
+    /// The rules for `configuration` and its present `channels`, of which closed ones have `joinedGroups` beyond those that
+    /// they name. Without a `key`, no expiring token is valid.
+    init(
+        _ configuration: ServiceConfiguration, channels: [ChannelDefinition], key: ScopedTokenKey?,
+        joinedGroups: [SocketAddress] = []
+    ) {
         isServiceClosed = configuration.access == .token
         apiToken = Array(configuration.token.utf8)
         imports = configuration.imports
         self.key = key
         tokenSigner = configuration.tokenSigner
+        closedGroups.formUnion(joinedGroups)
         for channel in channels where channel.origin != .udpxy {
             closedByName[channel.name] = isClosed(by: channel.access)
             if channel.access == .token { closedGroups.formUnion(channel.plan.groups) }
@@ -45,7 +50,7 @@ struct AccessRules: Sendable {
     func isClosed(channel name: String) -> Bool { closedByName[name] ?? isClosed(by: imports[name]?.access) }
 
     private func isClosed(group: SocketAddress) -> Bool {
-        closedGroups.covers(group) || imports.closedGroups.covers(group)
+        closedGroups.covers(group) || imports.isClosed(group: group)
     }
 
     /// True when one of `tokens` is the API's. The time taken does not depend on how much of one is right.

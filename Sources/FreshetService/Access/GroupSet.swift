@@ -1,3 +1,4 @@
+import FreshetMedia
 import FreshetNet
 
 /// The multicast groups of streams, each with its media port.
@@ -17,6 +18,26 @@ struct GroupSet: Sendable {
             return nil
         }
         return address.isMulticast ? address : nil
+    }
+
+    /// The groups of the SDP file at `path`, with the port of each of its media (RFC 8866 §5.7, §5.14).
+    static func groups(inSDPFile path: String) -> [SocketAddress] {
+        let text = String(decoding: FileTail.read(path, byteCount: 64 << 10).bytes, as: UTF8.self)
+        var groups: [SocketAddress] = []
+        var sessionHost: Substring?
+        var media: [(port: UInt16, host: Substring?)] = []
+        for line in text.split(whereSeparator: \.isNewline) {
+            let fields = line.split(separator: " ").map { $0.prefix { $0 != "/" } }
+            if line.hasPrefix("m="), fields.count > 1 { media.append((UInt16(fields[1]) ?? 0, sessionHost)) }
+            guard line.hasPrefix("c="), fields.count > 2 else { continue }
+            if media.isEmpty { sessionHost = fields[2] } else { media[media.count - 1].host = fields[2] }
+        }
+        for (port, host) in media {
+            if let group = SocketAddress(String(host ?? ""), port: port), group.isMulticast {
+                groups.append(group)
+            }
+        }
+        return groups
     }
 
     /// Adds `others`.

@@ -33,27 +33,42 @@ extension ServiceConfiguration {
         return warnings
     }
 
-    /// The `settings` that a `request` to the API gives a channel, with the `access` that it must keep.
-    ///
-    /// The `earlier` channel of that name stays closed unless the request names `access`. Throws for a request that would
-    /// open a channel of a closed service.
-    func keepingAccess(of earlier: JSON5Value?, in settings: JSON5Value, request: JSON5Value)
-        throws(PipelineError) -> JSON5Value
-    {
-        if let requested = request["access"] {
-            guard access == .open || requested.scalarText != Access.open.rawValue || !requested.isFromRequest
-            else {
-                throw .usage(
-                    "the service is closed, so only its file can give a channel access: \"open\"",
-                    at: requested.location)
-            }
-            return settings
+    /// Throws for a `request` to the API that would open a channel of a closed service.
+    func checkAccess(in request: JSON5Value) throws(PipelineError) {
+        guard access == .token, let requested = request["access"], requested.isFromRequest,
+            requested.scalarText == Access.open.rawValue
+        else { return }
+        throw .usage(
+            "the service is closed, so only its file can give a channel access: \"open\"",
+            at: requested.location)
+    }
+
+    /// Whether `edit` closes the imported channel `name`. Throws unless it does that or opens it, and nothing else.
+    func isClosing(_ edit: ChannelEditor.Edit, imported name: String) throws(ChannelEditor.Outcome) -> Bool {
+        guard case .patch(let body) = edit, body.members?.count == 1, let value = body["access"] else {
+            throw .init(
+                status: 409,
+                message:
+                    "channel \(name) is imported, so the API can only PATCH its access; change its list and reload"
+            )
         }
-        let expanded = ChannelDefinition.expanded(settings)
-        guard let kept = earlier?["access"], kept.scalarText == Access.token.rawValue, expanded.members != nil
-        else {
-            return settings
+        guard let wanted = value.isNull ? .open : value.scalarText.flatMap(Access.init) else {
+            throw .init(status: 400, message: "access must be open or token")
         }
-        return expanded.merging(JSON5Value(object: [("access", kept)], at: settings.location))
+        guard wanted == .token || value.isNull || imports.listAccess(of: name) ?? access == .open else {
+            throw .init(
+                status: 409,
+                message: "the service file closes the list of channel \(name), so only it can open that")
+        }
+        return wanted == .token
+    }
+
+    /// The imported channels, of which those called `names` need a token.
+    func imports(closing names: [String]) -> ImportedChannels {
+        var result = imports
+        if names.isEmpty || result.channels.isEmpty { return result }
+        if !result.keepsNames { result.keepNames(ofStateFile: defaultStatePath) }
+        for name in names { result.setClosed(true, name) }
+        return result
     }
 }

@@ -25,6 +25,7 @@ package struct ServiceLinks {
     private let baseURL: String
     private let listen: ListenAddress
     private var channels: [JSON5Member]
+    private var closedByAPI: Set<String> = []
     /// Where the state file is by default; `nil` until the saved changes have been read.
     private var defaultStatePath: String?
 
@@ -53,13 +54,18 @@ package struct ServiceLinks {
         // The unit's working directory is its state folder.
         let places = given == "true" ? [usual] : [given, folder + "/" + given]
         guard let place = places.first(where: MediaInput.isFile) else { return }
-        for change in try StateFile(path: place).read(isOwner: false).all {
-            let original = root["channels"]?[change.name]
-            guard let rest = change.rebased(on: original) else { continue }
+        var saved = try StateFile(path: place).read(isOwner: false)
+        _ = saved.follow(Dictionary(channels.map { ($0.name, $0.value) }) { first, _ in first })
+        for change in saved.all {
             channels.removeAll { $0.name == change.name }
-            guard let settings = rest.settings(over: original) else { continue }
+            guard let settings = change.settings(over: root["channels"]?[change.name]) else { continue }
             channels.append(JSON5Member(name: change.name, location: settings.location, value: settings))
         }
+        for (index, channel) in channels.enumerated() {
+            channels[index].value = saved.protection(of: channel.name)
+                .applied(to: ChannelDefinition.expanded(channel.value))
+        }
+        closedByAPI = Set(saved.records.filter(\.requiresToken).map(\.name))
     }
 
     /// True when the file closes the service, a channel or a list. The service then has a key.
@@ -81,7 +87,8 @@ package struct ServiceLinks {
         var lists = root["import"].flatMap { try? ImportedChannels($0, ofServiceFile: path, taken: []) }
         if let defaultStatePath { lists?.keepNames(ofStateFile: defaultStatePath) }
         if let entry = lists?[name] {
-            return Stream(name: name, isClosed: entry.access.map { $0 == .token } ?? isClosed)
+            let isClosedByList = entry.access.map { $0 == .token } ?? isClosed
+            return Stream(name: name, isClosed: isClosedByList || closedByAPI.contains(name))
         }
         // A pipeline may open a tree of any name.
         let mayBeTree = channels.contains { $0.value["pipeline"] != nil && !isClosed($0.value) }

@@ -1,14 +1,11 @@
 import FreshetCore
 import FreshetEngine
 
-/// What the API has made of one channel, relative to the service file.
+/// What the API has made of one channel, relative to the service file, beside its ``Protection``.
 ///
 /// It holds only what requests have set. The rest is read from the service file each time, so that file's secrets are not
 /// copied, and a saved value never has the rights of that file.
 struct ChannelChange {
-    /// The settings that say who may watch and publish. They name no file and no program.
-    static let protection: Set = ["access", "publish-key", "srt-passphrase", "clients"]
-
     let name: String
     /// The digest of the service file's settings for the channel at the time; `nil` if it had none.
     let base: String?
@@ -45,10 +42,10 @@ struct ChannelChange {
         let original = original.map(ChannelDefinition.expanded)
         var replaced: [String: String] = [:]
         for member in patch?.members ?? [] {
-            replaced[member.name] = original?[member.name].map(ChannelChange.digest)
+            replaced[member.name] = original?[member.name]?.digest
         }
         self.init(
-            name: name, base: original.map(ChannelChange.digest), patch: patch,
+            name: name, base: original?.digest, patch: patch,
             replaced: original == nil ? nil : replaced)
     }
 
@@ -69,7 +66,7 @@ struct ChannelChange {
 
     /// True when the service file, which now has `original` for the channel, has not changed it since.
     func applies(to original: JSON5Value?) -> Bool {
-        base == original.map { ChannelChange.digest(of: ChannelDefinition.expanded($0)) }
+        base == original.map(ChannelDefinition.expanded)?.digest
     }
 
     /// The settings that it sets or removes.
@@ -77,40 +74,43 @@ struct ChannelChange {
 
     /// What remains of it now that the service file has `original`; `nil` for nothing.
     ///
-    /// The file wins for each setting that it has changed. Of a channel that it has taken over from the API, only the
-    /// protection remains. A change of format version 1 cannot tell which settings have changed, and gives way whole.
+    /// The file wins for each setting that it has changed, and for a channel that it has dropped or taken over. A change of
+    /// format version 1 cannot tell which settings have changed, and gives way whole.
     func rebased(on original: JSON5Value?) -> ChannelChange? {
         if applies(to: original) {
             return replaced == nil ? ChannelChange(name: name, patch: patch, over: original) : self
         }
-        guard let original = original.map(ChannelDefinition.expanded), replaced != nil || base == nil else {
-            return nil
-        }
+        guard let original = original.map(ChannelDefinition.expanded), let replaced else { return nil }
         if patch == nil { return ChannelChange(name: name, patch: nil, over: original) }
-        return keeping(over: original) { setting in
-            original[setting].map(ChannelChange.digest) == replaced?[setting]
-                && (base != nil || ChannelChange.protection.contains(setting))
-        }
+        return keeping(over: original) { original[$0]?.digest == replaced[$0] }
     }
 
-    /// This change with only some of its settings; `nil` if there are none.
+    /// This change with only some of its settings; `nil` if it then leaves the file's `original` as it is.
     func keeping(over original: JSON5Value?, _ isKept: (String) -> Bool) -> ChannelChange? {
-        guard let patch, let members = patch.members?.filter({ isKept($0.name) }), !members.isEmpty else {
-            return nil
-        }
+        guard let patch, let members = patch.members?.filter({ isKept($0.name) }) else { return self }
+        if members.isEmpty, original != nil { return nil }
         return ChannelChange(
             name: name, patch: JSON5Value(content: .object(members), location: patch.location), over: original
         )
     }
 
+    /// Gives `protection` the restrictions that formats 1 and 2 have among the changes. Returns the settings that it takes.
+    func migrate(into protection: inout Protection, over original: JSON5Value?) -> [String] {
+        let settings = original.map(ChannelDefinition.expanded)
+        return (patch?.members ?? []).compactMap { member in
+            let own = settings?[member.name]
+            var digest = replaced?[member.name]
+            if replaced == nil, base != nil {
+                digest = applies(to: original) ? own?.digest : Protection.unknownDigest
+            }
+            return protection.migrate(member.name, member.value, replaced: digest, over: own)
+                ? member.name : nil
+        }
+    }
+
     /// The channel's settings, given the service file's `original`; `nil` for a channel that was removed.
     func settings(over original: JSON5Value?) -> JSON5Value? {
         patch.map { patch in original.map { ChannelDefinition.expanded($0).merging(patch) } ?? patch }
-    }
-
-    /// Comments, spaces, quotation marks and the order of members do not count.
-    private static func digest(of settings: JSON5Value) -> String {
-        StateFile.digest(of: settings.jsonText(sortsMembers: true))
     }
 
     private static func patch(from original: JSON5Value?, to settings: JSON5Value) -> JSON5Value {

@@ -8,88 +8,87 @@ struct ChannelLineup {
     /// The file's channels in their order, and then those that the API has added.
     private(set) var channels: [ChannelDefinition] = []
     private(set) var addedCount = 0
+    /// The imported channels, of which the API may have closed some.
+    let imports: ImportedChannels
     /// The changes that stay, also those that cannot be used now.
-    private(set) var kept = SavedChanges()
+    let kept: SavedChanges
     /// They differ from those that were read.
-    private(set) var isRebased = false
+    let isRebased: Bool
     /// A sentence for each change that the service file has replaced.
-    private(set) var discarded: [String] = []
-    /// A sentence for each saved channel that fails the API's checks, and so does not run.
+    let discarded: [String]
+    /// A sentence for each change that cannot be used now.
     private(set) var refused: [String] = []
-    /// The file's channels that the API has changed or removed.
-    private(set) var overridden: [ChannelChange] = []
+    private var definitions: [String: ChannelDefinition] = [:]
+    private var writers: [String: String] = [:]
 
     init(_ configuration: ServiceConfiguration, _ changes: SavedChanges) {
         let originals = Dictionary(uniqueKeysWithValues: configuration.channels.map { ($0.name, $0.value) })
-        for change in changes.all {
-            let rest = configuration.rebase(change, on: originals[change.name])
-            if let rest { kept.all.append(rest) }
-            if rest?.text != change.text { isRebased = true }
-            let lost = change.settingNames.filter { rest?.settingNames.contains($0) != true }
-            guard rest == nil || !lost.isEmpty else { continue }
-            let cause = originals[change.name] == nil ? "no longer has it" : "has new settings for it"
-            let what = change.patch == nil ? "removal" : "change (\(lost.joined(separator: ", ")))"
-            discarded.append(
-                "channel \(change.name): the service file \(cause), so the API's \(what) no longer applies")
-        }
-        overridden = kept.all.filter { $0.base != nil }
-        let changed = Set(kept.all.map(\.name))
-        var definitions: [String: ChannelDefinition] = [:]
-        var writers: [String: String] = [:]
-        for channel in configuration.channels where !changed.contains(channel.name) {
+        var kept = changes
+        discarded = kept.follow(originals)
+        self.kept = kept
+        isRebased = kept.text != changes.text
+        let byName = Dictionary(uniqueKeysWithValues: kept.all.map { ($0.name, $0) })
+        let closed = kept.records.filter { $0.requiresToken && originals[$0.name] == nil }.map(\.name)
+        imports = configuration.imports(closing: closed)
+        let isChanged = { (name: String) in byName[name] != nil || kept.protection[name] != nil }
+        for channel in configuration.channels where !isChanged(channel.name) {
             definitions[channel.name] = channel
             try? channel.claimFiles(in: &writers)
         }
-        for change in kept.all {
-            guard let settings = change.settings(over: originals[change.name]) else { continue }
+        for channel in configuration.channels where isChanged(channel.name) {
+            let merge = ChannelMerge(
+                kept.protection(of: channel.name), over: channel.value, in: configuration)
+            addOwn(channel, byName[channel.name], by: merge)
+        }
+        let added = kept.all.filter { $0.base == nil }
+        for change in added {
             do throws(PipelineError) {
                 guard definitions.count < ServiceConfiguration.channelLimit else {
                     throw .usage(ServiceConfiguration.channelLimitText)
                 }
-                let definition = try configuration.channelOfAPI(
-                    change.name, settings, original: originals[change.name])
-                try definition.claimFiles(in: &writers)
-                definitions[change.name] = definition
+                try add(
+                    change, by: ChannelMerge(kept.protection(of: change.name), over: nil, in: configuration))
+                addedCount += 1
             } catch {
                 refused.append("channel \(change.name) does not run, and stays saved: \(error.message)")
             }
         }
-        let added = kept.all.filter { $0.base == nil }.compactMap { definitions[$0.name] }
-        channels = configuration.channels.compactMap { definitions[$0.name] } + added
-        addedCount = added.count
+        channels = (configuration.channels.map(\.name) + added.map(\.name)).compactMap { definitions[$0] }
+    }
+
+    /// The file's channels that the API has changed or removed.
+    var overridden: [ChannelChange] { kept.all.filter { $0.base != nil } }
+
+    private mutating func add(_ change: ChannelChange, by merge: ChannelMerge) throws(PipelineError) {
+        let definition = try merge.definition(with: change)
+        try definition.claimFiles(in: &writers)
+        definitions[change.name] = definition
+    }
+
+    /// Adds a `channel` of the service file. If its `change` cannot be used, it runs without that.
+    private mutating func addOwn(
+        _ channel: ChannelDefinition, _ change: ChannelChange?, by merge: ChannelMerge
+    ) {
+        if let change {
+            if change.patch == nil { return }
+            do { return try add(change, by: merge) } catch {
+                refused.append(
+                    "channel \(channel.name) runs without the API's change "
+                        + "(\(change.settingNames.joined(separator: ", "))), which stays saved: \(error.message)"
+                )
+            }
+        }
+        do {
+            let definition = merge.protection.isEmpty ? channel : try merge.definition(with: nil)
+            try? definition.claimFiles(in: &writers)
+            definitions[channel.name] = definition
+        } catch {
+            refused.append("channel \(channel.name) cannot run with the API's protection: \(error.message)")
+        }
     }
 }
 
 extension ServiceConfiguration {
-    /// What remains of `change` over this file's `original`. If the file has changed so that the two make no valid channel,
-    /// that is as much of the protection as fits.
-    fileprivate func rebase(_ change: ChannelChange, on original: JSON5Value?) -> ChannelChange? {
-        guard let rest = change.rebased(on: original) else { return nil }
-        if rest.base == change.base || rest.patch == nil { return rest }
-        let choices = [
-            rest, rest.keeping(over: original, ChannelChange.protection.contains),
-            rest.keeping(over: original) { $0 == "access" },
-        ]
-        return choices.compactMap { $0 }.first { choice in
-            choice.settings(over: original).flatMap { try? channelOfAPI(change.name, $0, original: original) }
-                != nil
-        }
-    }
-
-    /// The channel `name` with `settings`, if the API may have it while this file has `original` for it.
-    func channelOfAPI(_ name: String, _ settings: JSON5Value, original: JSON5Value?) throws(PipelineError)
-        -> ChannelDefinition
-    {
-        let changed = ChannelChange(name: name, settings: settings, original: original).settingNames
-        let isOwn =
-            original != nil && settings.members != nil
-            && changed.allSatisfy(ChannelChange.protection.contains)
-        let definition = try ChannelDefinition(
-            name, at: settings.location, settings, from: isOwn ? .protectedFile(read) : .api(folders))
-        try fixed.publish.check(definition)
-        return definition
-    }
-
     /// What `freshet check` says about the channels with the API's changes. Throws for a state file that cannot be used.
     package func checkSavedChanges() throws(PipelineError) -> (lines: [String], warnings: [String]) {
         guard let statePath else { return ([], ShowWarnings.of(channels, in: self)) }
@@ -99,9 +98,15 @@ extension ServiceConfiguration {
         let warnings =
             ShowWarnings.of(lineup.channels, in: self) + lineup.discarded + lineup.refused
             + (problem.map { [$0] } ?? [])
-        if lineup.kept.all.isEmpty { return ([], warnings) }
+        if lineup.kept.isEmpty { return ([], warnings) }
         let changed = lineup.channels.filter { $0.origin == .api }.map { "\($0.name): \($0.stagesText)" }
         let removed = lineup.overridden.filter { $0.patch == nil }.map { "\($0.name): removed" }
-        return (["changes of the API, in \(statePath)"] + changed + removed, warnings)
+        let present = Set(lineup.channels.map(\.name))
+        let records = lineup.kept.records.map { record in
+            let isPresent = present.contains(record.name) || lineup.imports[record.name] != nil
+            return "\(record.name): protected by \(record.summary)"
+                + (isPresent ? "" : " (no channel has this name now)")
+        }
+        return (["changes of the API, in \(statePath)"] + changed + removed + records, warnings)
     }
 }

@@ -1,14 +1,16 @@
 import FreshetCore
 import FreshetEngine
 
-/// All changes of the API, one for each channel, and their format in the state file.
+/// All changes of the API and its records of protection, each for one channel, and their format in the state file.
 struct SavedChanges {
-    private static let version = 2
+    private static let version = 3
 
     /// In the order in which the channels were first changed.
     var all: [ChannelChange] = []
+    /// By name. None is empty.
+    private(set) var protection: [String: Protection] = [:]
 
-    init(_ all: [ChannelChange] = []) { self.all = all }
+    init() {}
 
     /// Reads `bytes`, the content of the state file at `path`.
     init(parsing bytes: [UInt8], path: String) throws(PipelineError) {
@@ -32,8 +34,19 @@ struct SavedChanges {
                 "the API's state file \(path) has format version \(version), and this Freshet reads up to "
                     + "\(SavedChanges.version); upgrade, or move the file away to do without its changes")
         }
-        guard case .array(let entries)? = root["channels"]?.content, root.members?.count == 2 else {
-            throw unusable("must have a version and a list of channels, and nothing else")
+        let hasRecords = version >= 3
+        guard case .array(let entries)? = root["channels"]?.content,
+            case .array(let records)? = hasRecords ? root["protection"]?.content : .array([]),
+            root.members?.count == (hasRecords ? 3 : 2)
+        else {
+            let lists = hasRecords ? "lists of channels and of protection" : "a list of channels"
+            throw unusable("must have a version and \(lists), and nothing else")
+        }
+        for entry in records {
+            guard let record = Protection(entry: entry), protection[record.name] == nil else {
+                throw unusable("is damaged in line \(entry.location.line)")
+            }
+            keep(record)
         }
         var names: Set<String> = []
         for entry in entries {
@@ -44,12 +57,54 @@ struct SavedChanges {
         }
     }
 
-    /// The content of the state file: JSON, with a line for each channel.
+    var isEmpty: Bool { all.isEmpty && protection.isEmpty }
+
+    /// The records of protection, in the order of their names.
+    var records: [Protection] { protection.values.sorted { $0.name < $1.name } }
+
+    /// The content of the state file: JSON, with a line for each change and each record.
     var text: String {
-        // Earlier releases can read a file that needs nothing of version 2.
-        let version = all.contains { $0.replaced != nil } ? SavedChanges.version : 1
-        return "{\"version\":\(version),\"channels\":[\n" + all.map(\.text).joined(separator: ",\n")
-            + "\n]}\n"
+        // Earlier releases can read a file that needs nothing of a later version.
+        let version = !protection.isEmpty ? 3 : all.contains { $0.replaced != nil } ? 2 : 1
+        func list(_ name: String, _ lines: [String]) -> String {
+            ",\"\(name)\":[\n" + lines.joined(separator: ",\n") + "\n]"
+        }
+        return "{\"version\":\(version)" + list("channels", all.map(\.text))
+            + (protection.isEmpty ? "" : list("protection", records.map(\.text))) + "}\n"
+    }
+
+    /// The record of the channel `name`, which may be empty.
+    func protection(of name: String) -> Protection { protection[name] ?? Protection(name: name) }
+
+    /// Replaces the record of a channel.
+    mutating func keep(_ record: Protection) { protection[record.name] = record.isEmpty ? nil : record }
+
+    /// Follows a service file with the `originals` of its channels. Returns a sentence for each change that it replaces.
+    mutating func follow(_ originals: [String: JSON5Value]) -> [String] {
+        var sentences: [String] = []
+        func note(_ what: String, of name: String) {
+            let cause = originals[name] == nil ? "no longer has it" : "has new settings for it"
+            sentences.append(
+                "channel \(name): the service file \(cause), so the API's \(what) no longer applies")
+        }
+        for change in exchange(&all, with: []) {
+            let original = originals[change.name]
+            var record = protection(of: change.name)
+            let moved = change.migrate(into: &record, over: original)
+            keep(record)
+            let rest = change.rebased(on: original)?.keeping(over: original) { !moved.contains($0) }
+            if let rest { all.append(rest) }
+            let lost = change.settingNames.filter { !moved.contains($0) && rest?.patch?[$0] == nil }
+            if change.patch == nil, rest == nil { note("removal", of: change.name) }
+            if !lost.isEmpty { note("change (\(lost.joined(separator: ", ")))", of: change.name) }
+        }
+        for var record in records {
+            guard let original = originals[record.name] else { continue }
+            let lost = record.follow(ChannelDefinition.expanded(original))
+            if !lost.isEmpty { note("protection (\(lost.joined(separator: ", ")))", of: record.name) }
+            keep(record)
+        }
+        return sentences
     }
 
     /// The change of the channel `name`.

@@ -7,7 +7,7 @@ import Glibc
 
 /// The file that keeps the API's changes. It is replaced atomically, and by one service only.
 ///
-/// Nothing is created until the first change. The lock is on a second file, `PATH.lock`, which is never replaced.
+/// The file is made at the first change. The lock is on a second file, `PATH.lock`, which is never replaced.
 final class StateFile {
     /// The largest file.
     static let byteLimit = 16 << 20
@@ -101,6 +101,15 @@ final class StateFile {
         return changes
     }
 
+    /// False when there was no file at the last read.
+    var wasFound: Bool { lastRead != nil }
+
+    /// True when another program has replaced the file that is in force.
+    var isChangedElsewhere: Bool {
+        var status = stat()
+        return stat(path, &status) == 0 && StateFile.identity(status) != known
+    }
+
     /// What was last read is in force now, so a write may replace it.
     func adopt() { known = lastRead }
 
@@ -113,13 +122,14 @@ final class StateFile {
         }
         if let error = DurableFile.create(folder: folder) ?? takeLock() { return try outcome(of: error) }
         var status = stat()
-        if stat(path, &status) == 0, StateFile.identity(status) != known {
+        if isChangedElsewhere {
             throw PipelineError(
                 .failure,
                 "the API's state file \(path) was changed by another program; reload the service first")
         }
         if let error = DurableFile.replace(path, by: text, status: &status) { return try outcome(of: error) }
         known = StateFile.identity(status)
+        lastRead = known
         return true
     }
 

@@ -22,6 +22,7 @@ final class Channel {
     let handle: ChannelHandle
     /// It is to end for good.
     var isRemoved = false
+    var joinedGroups = JoinedGroups()
     private let resources: ChannelResources
     private var status: ChannelStatus
     private var run: Run?
@@ -49,6 +50,8 @@ final class Channel {
     var definition: ChannelDefinition { status.definition }
     /// True when it is removed, and its last run and its outputs have ended.
     var isGone: Bool { isRemoved && run == nil && unfinished.isEmpty }
+    /// That of its run, unless that is ending.
+    var activeHost: RunHost? { run?.isStopping == false ? run?.hosted.host : nil }
     private var board: StreamBoard { policy.routes.board }
 
     /// True when it runs on demand and nobody wants it.
@@ -70,8 +73,12 @@ final class Channel {
         if isChanged {
             schedule.loggedFailure = nil
             status.error = ""
-            if ChannelPart.needsRestart(from: former.value, to: next.value) { stop(isRestarting: true) }
-            changeRun()
+            if ChannelPart.needsRestart(from: former.value, to: next.value) {
+                stop(isRestarting: true)
+                joinedGroups = JoinedGroups()
+            }
+            // The stream of a hidden HTTP output has been ended.
+            changeRun { former.plan.hidesHTTP && $0.name == "channel-serve" }
             run?.keys.follow(next.plan)
             if run == nil { resetOutputs() } else if run?.isStopping == true { run?.isOutdated = true }
         }
@@ -107,13 +114,36 @@ final class Channel {
         if run != nil { stop(isRestarting: true) } else if status.state != .idle { set(.starting) }
     }
 
-    /// Says whether its viewers need a token. A change restarts its tree, whose members then join again.
-    func setClosed(_ next: Bool) {
-        if policy.isClosed == !next {
-            run?.hosted.host.closedChannel = next ? definition.name : nil
-            if definition.plan.hostsTree { changeRun(isOutdated: \.hostsTree) }
+    /// Says whether its viewers need a token, and withholds earlier media from those whom new terms admit.
+    ///
+    /// A change of `isClosed` restarts its tree, whose members then join again, and its cache.
+    func protect(isClosed: Bool, servicePassphrase: String?) {
+        let terms = ViewerTerms(definition, isClosed: isClosed, servicePassphrase: servicePassphrase)
+        let former = policy.terms
+        reporter.log(policy.adopt(terms, plan: definition.plan))
+        guard let former, former != terms else { return }
+        let isOpened = former.isClosed && !isClosed
+        // A muxer holds the last frames of a source that has stopped, and a restart costs nothing then.
+        if isOpened, isSilent { stop(isRestarting: true) }
+        // What has arrived until now may be in the reorder or jitter buffer for so long.
+        let cutoff = MonotonicClock.now + definition.plan.inputDelay
+        run?.hosted.host.closedChannel = isClosed ? definition.name : nil
+        if isOpened || former.treeTokens != terms.treeTokens { run?.hosted.host.treeCutoff = cutoff }
+        // A scaler holds frames until the next ones come.
+        let outdated = { (stage: PlannedStage) in
+            stage.hostsTree || stage.name == "cache" || isOpened && stage.name == "scale"
         }
-        reporter.log(policy.setClosed(next, plan: definition.plan))
+        if former.isClosed != isClosed, definition.plan.allStages.contains(where: outdated) {
+            changeRun(isOutdated: outdated)
+        }
+        // A run that is ending may still have packets of its former source.
+        policy.withholdMedia(since: former, before: run?.isStopping == true ? nil : cutoff)
+    }
+
+    /// True when neither its source nor its backup sends.
+    private var isSilent: Bool {
+        let lacksPublisher = status.publishPoint.map { $0.status.publisher == nil } ?? false
+        return status.state == .waiting || lacksPublisher && !definition.plan.has(stage: "failover")
     }
 
     /// Restarts the stages whose key or token files have changed, if all can be used; returns whether it does.
@@ -182,7 +212,7 @@ final class Channel {
         let host = RunHost(
             board: board, fileRule: definition.fileRule(of: resources.files),
             publishPoint: status.publishPoint,
-            closedChannel: policy.isClosed == false ? nil : definition.name,
+            closedChannel: policy.terms?.isClosed == false ? nil : definition.name,
             sites: resources.sites)
         do {
             let keys = KeyFileWatch(definition.plan)
@@ -231,6 +261,7 @@ final class Channel {
 
     private func end(at now: Instant) {
         guard let ended = run.take() else { return }
+        policy.noteEndOfRun(at: now)
         let totals = ended.hosted.sample().totals
         status.totals = statistics.endRun(totals)
         status.host = nil
@@ -320,16 +351,18 @@ final class Channel {
         status.backupError = sample.backupProblem
         if definition.plan.hasPeers, let warning = policy.gopWarning() { reporter.log(.warning, warning) }
         let failure = outputs.failure
+        if let isOrderly = status.publishPoint?.status.hasEndedInOrder { status.hasPublisherLeft = isOrderly }
         switch run?.source.update(
             sample.totals, hasProblem: sample.sourceProblem != nil, hasFailedOutput: failure != nil, at: now)
         {
         case .source:
+            if status.publishPoint?.status.publisher != nil { status.hasPublisherLeft = false }
             status.error = SafeText.line(failure ?? "")
             reporter.noteSource(isPresent: true)
             set(failure == nil ? .running : .degraded)
         case .backup:
-            status.error = SafeText.line(
-                failure ?? "\(sample.sourceProblem ?? "the source is away"); the backup plays")
+            let absence = "\(sample.sourceProblem ?? "the source is away"); the backup plays"
+            status.error = SafeText.line(failure ?? (status.hasPublisherLeft ? "" : absence))
             reporter.noteSource(isPresent: false)
             set(.degraded)
         case .silence:

@@ -10,8 +10,10 @@ struct ChannelPolicy {
 
     /// They last as long as the channel.
     let routes: StreamRoutes
-    /// Whether its viewers need a token; `nil` until the service has said.
-    private(set) var isClosed: Bool?
+    /// `nil` until the service has said whether its viewers need a token.
+    private(set) var terms: ViewerTerms?
+    /// All media of the present run is withheld from new clients.
+    private var awaitsEndOfRun = false
     private let clientLimit: ClientLimit
     /// The outputs that its tokens do not guard are in the log.
     private var hasCheckedOutputs = false
@@ -34,15 +36,39 @@ struct ChannelPolicy {
     }
 
     /// Returns what the log is to be told.
-    mutating func setClosed(_ next: Bool, plan: ChannelPlan) -> [ChannelOutputs.Line] {
+    mutating func adopt(_ next: ViewerTerms, plan: ChannelPlan) -> [ChannelOutputs.Line] {
         var lines: [ChannelOutputs.Line] = []
-        if isClosed == !next {
-            lines.append(next ? (.info, "viewers need a token now") : (.warning, "viewers need no token now"))
+        if terms?.isClosed == !next.isClosed {
+            lines.append(
+                next.isClosed ? (.info, "viewers need a token now") : (.warning, "viewers need no token now"))
             hasCheckedOutputs = false
         }
-        isClosed = next
-        guard next, !exchange(&hasCheckedOutputs, with: true) else { return lines }
+        terms = next
+        guard next.isClosed, !exchange(&hasCheckedOutputs, with: true) else { return lines }
         return lines + UnguardedOutputs.warnings(of: plan).map { (.warning, $0) }
+    }
+
+    /// Keeps the media that has arrived under the `former` terms from new clients. That is all before `cutoff`, or without
+    /// one all of the present run.
+    mutating func withholdMedia(since former: ViewerTerms, before cutoff: Instant?) {
+        guard let terms else { return }
+        guard !terms.hidesHTTP else {
+            awaitsEndOfRun = false
+            return routes.withholdMedia(before: .distantFuture)
+        }
+        if former.isClosed && !terms.isClosed || former.hidesHTTP || former.publishKey != terms.publishKey {
+            routes.withholdMedia(before: cutoff ?? .distantFuture)
+        } else if former.srtPassphrase != terms.srtPassphrase {
+            routes.board.withholdMedia(before: cutoff ?? .distantFuture)
+        } else {
+            return
+        }
+        awaitsEndOfRun = cutoff == nil
+    }
+
+    /// The channel's run has ended.
+    mutating func noteEndOfRun(at now: Instant) {
+        if exchange(&awaitsEndOfRun, with: false) { routes.board.withholdMedia(before: now) }
     }
 
     /// A warning for a channel with `peers`, once, when the keyframes of its source are far apart.

@@ -23,12 +23,13 @@ final class ChannelSet {
     private var groups: [String: GroupProxy.Group] = [:]
     /// The imported channels that are removed when nobody wants them.
     private var opened: Set<String> = []
-    /// The key of viewers' tokens, once a channel has needed it.
-    private var key: ScopedTokenKey?
+    private var viewerKey: ViewerKey
+    private var hasStarted = false
 
     init(_ resources: ChannelResources, _ directory: ChannelDirectory) {
         self.resources = resources
         self.directory = directory
+        viewerKey = ViewerKey(log: resources.log)
         editor = ChannelEditor(directory.configuration, log: resources.log)
         resources.log.channelObserver = { [weak self] name, level, message in
             guard let channel = self?.byName[name] else { return }
@@ -53,21 +54,23 @@ final class ChannelSet {
             guard let problem = channel(definition.name)?.keyProblem(of: definition) else { continue }
             throw .usage("channel \(definition.name): \(problem)", at: definition.value.location)
         }
-        if key != nil || configuration.usesTokens || lineup.channels.contains(where: { $0.access == .token })
-        {
-            try loadKey()
+        let needsKey =
+            configuration.usesTokens || lineup.imports.closedCount > 0
+            || lineup.channels.contains { $0.access == .token }
+        // A reload that closes a channel is not refused for want of a key.
+        if viewerKey.key != nil || needsKey && !hasStarted && !ViewerKey.lacksSpace {
+            try viewerKey.load(using: editor.reserve)
+        } else if needsKey {
+            viewerKey.loadIfMissing(using: editor.reserve)
         }
         return lineup
     }
 
-    private func loadKey() throws(PipelineError) {
-        do { key = try ScopedTokenKey(stateDirectory: ControlCertificate.stateDirectory) } catch {
-            throw PipelineError(error, at: nil)
-        }
-    }
-
     /// Makes the channels those of `configuration` and its `lineup`. Returns what changed.
-    func apply(_ configuration: ServiceConfiguration, _ lineup: ChannelLineup) -> String {
+    func apply(_ read: ServiceConfiguration, _ lineup: ChannelLineup) -> String {
+        var configuration = read
+        configuration.imports = lineup.imports
+        hasStarted = true
         let order = Dictionary(uniqueKeysWithValues: lineup.channels.enumerated().map { ($1.name, $0) })
         var (added, changed, removed) = (0, 0, 0)
         resources.channelCount = lineup.channels.count
@@ -83,7 +86,8 @@ final class ChannelSet {
             if isNew { added += 1 } else if restarts { changed += 1 }
         }
         editor.adopt(lineup, of: configuration)
-        if let key, configuration.sites.table.sites.contains(where: { $0.gateway != nil }) {
+        directory.hasUnsavedChanges.store(editor.hasUnsavedChanges, ordering: .relaxed)
+        if let key = viewerKey.key, configuration.sites.table.sites.contains(where: { $0.gateway != nil }) {
             resources.log.write(.info, "the gateways of sites need \"token-signer\": \"\(key.signer.text)\"")
         }
         if let problem = configuration.imports.saveNames() { resources.log.write(.warning, problem) }
@@ -154,8 +158,15 @@ final class ChannelSet {
         resources.publishing.setChannels(definitions)
         resources.files.setChannels(definitions.map(\.name))
         resources.sites.replace(by: configuration.sites.table)
-        let access = AccessRules(configuration, channels: definitions, key: key)
-        for channel in present { channel.setClosed(access.isClosed(channel: channel.definition.name)) }
+        if configuration.udpxy != nil { _ = JoinedGroups.update(present) }
+        let access = AccessRules(
+            configuration, channels: definitions, key: viewerKey.key,
+            joinedGroups: present.filter { $0.definition.access == .token }.flatMap(\.joinedGroups.all))
+        for channel in present {
+            channel.protect(
+                isClosed: access.isClosed(channel: channel.definition.name),
+                servicePassphrase: configuration.fixed.publish.srtOptions.passphrase)
+        }
         let named = Dictionary(uniqueKeysWithValues: present.map { ($0.definition.name, $0.handle) })
         directory.publish(configuration, channels: present.map(\.handle), named: named, access: access)
     }
@@ -205,25 +216,46 @@ final class ChannelSet {
     }
 
     private func make(_ edit: ChannelEditor.Edit, of name: String) throws(Outcome) -> Outcome {
-        if isImported(name) {
-            throw Outcome(status: 409, message: "channel \(name) is imported; change its list and reload")
-        }
+        if isImported(name) { return try make(edit, ofImported: name) }
         let earlier = channel(name)
         let result = try editor.make(edit, of: name, earlier: earlier?.definition) { next throws(Outcome) in
             try admit(next)
         }
         guard let result else {
             earlier?.isRemoved = true
-            resources.log.write(.info, "removed through the API", channel: name)
+            let text =
+                if case .revert = edit { "its protection is forgotten" } else { "removed through the API" }
+            resources.log.write(.info, text, channel: name)
             return Outcome(status: 204)
         }
         _ = put(result)
+        if result.access == .token { viewerKey.loadIfMissing(using: editor.reserve) }
         if case .revert = edit {
             resources.log.write(.info, "the service file's settings apply again", channel: name)
+            editor.logProtection(of: name)
             return Outcome(status: 204)
         }
         resources.log.write(.info, "\(earlier == nil ? "added" : "changed") through the API", channel: name)
         return Outcome(status: earlier == nil ? 201 : 200)
+    }
+
+    /// The API can only close an imported channel, and open it again.
+    private func make(_ edit: ChannelEditor.Edit, ofImported name: String) throws(Outcome) -> Outcome {
+        var configuration = directory.configuration
+        let isClosed = try configuration.isClosing(edit, imported: name)
+        try editor.setClosed(isClosed, imported: name)
+        if isClosed { viewerKey.loadIfMissing(using: editor.reserve) }
+        if isClosed, !configuration.imports.keepsNames {
+            configuration.imports.keepNames(ofStateFile: configuration.defaultStatePath, areInUse: true)
+            if let problem = configuration.imports.saveNames() { resources.log.write(.warning, problem) }
+        }
+        configuration.imports.setClosed(isClosed, name)
+        if let definition = try? configuration.imports[name]?.definition() {
+            channel(name)?.replace(by: definition)
+        }
+        resources.log.write(.info, "changed through the API", channel: name)
+        publish(configuration)
+        return Outcome(status: 200)
     }
 
     /// Throws unless `definition` can run beside the other channels.
@@ -242,7 +274,6 @@ final class ChannelSet {
                 }
             }
             try definition.claimFiles(in: &writers)
-            if definition.access == .token, key == nil { try loadKey() }
         } catch { throw Outcome(status: 400, message: error.message) }
     }
 
@@ -304,5 +335,11 @@ final class ChannelSet {
     func sample(at now: Instant) {
         for channel in channels { channel.sample(at: now) }
         editor.saveAgain()
+        directory.hasUnsavedChanges.store(editor.hasUnsavedChanges, ordering: .relaxed)
+        let lackedKey = viewerKey.isMissed
+        if lackedKey { viewerKey.loadIfMissing(using: editor.reserve) }
+        let hasNewGroups =
+            directory.contents.withLock { $0.configuration.udpxy != nil } && JoinedGroups.update(present)
+        if hasNewGroups || lackedKey != viewerKey.isMissed { publish() }
     }
 }

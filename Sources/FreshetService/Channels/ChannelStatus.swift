@@ -42,6 +42,8 @@ struct ChannelStatus: Sendable {
     var bitRate = 0
     /// Packets came, and now none do.
     var hasLostSource = false
+    /// Its last publisher has ended the stream on purpose, and no other has sent any since.
+    var hasPublisherLeft = false
     /// What went wrong in the last ten seconds.
     var recent = RecentErrors.Counts()
 

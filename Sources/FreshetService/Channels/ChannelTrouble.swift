@@ -14,6 +14,8 @@ enum ChannelTrouble: Comparable {
     case fullUplink(count: Int, first: String)
     /// An output has failed, or the backup plays.
     case degraded
+    /// No program of its source is in the clear.
+    case scrambled
     case sourceLost
     case failed
 
@@ -27,9 +29,11 @@ enum ChannelTrouble: Comparable {
         switch status.state {
         case .idle, .ended, .stopping: return nil
         case .failed: self = .failed
-        case .degraded: self = .degraded
+        case .running, .degraded:
+            guard let trouble = ChannelTrouble(ofPlaying: status) else { return nil }
+            self = trouble
         case .starting, .waiting:
-            if status.hasLostSource {
+            if status.hasLostSource, !status.hasPublisherLeft {
                 self = .sourceLost
             } else if status.outputs.contains(where: { $0.state == .failed }) {
                 self = .degraded
@@ -41,24 +45,36 @@ enum ChannelTrouble: Comparable {
             } else {
                 return nil
             }
-        case .running:
-            let sites = status.routes.audience.fullSites
-            if let first = sites.first {
-                self = .fullUplink(count: sites.count, first: first)
-                return
-            }
-            if status.recent.lostCount >= ChannelTrouble.leastLostCount {
-                self = .loss(status.recent.lossShare)
-                return
-            }
-            // A stray loss breaks the continuity of each PID that the datagram had. A rare PID shows that much later.
-            let health = status.recent.health
-            let hasLost = status.recent.lostCount > 0 || status.totals.counters[.lost] > 0
-            let isStray = hasLost && health[.continuity] <= RecentErrors.Counts.datagram.packetCount
-            let count = health.damageCount - (isStray ? health[.continuity] : 0)
-            guard count > 0 || status.backupError != nil else { return nil }
-            self = count > 0 ? .damage(count) : .unusableBackup
         }
+    }
+
+    private init?(ofPlaying status: ChannelStatus) {
+        if status.totals.health?.isScrambled == true || status.host?.isSourceScrambled == true {
+            self = .scrambled
+            return
+        }
+        if status.state == .degraded,
+            !status.hasPublisherLeft || status.outputs.contains(where: { $0.state == .failed })
+        {
+            self = .degraded
+            return
+        }
+        let sites = status.routes.audience.fullSites
+        if let first = sites.first {
+            self = .fullUplink(count: sites.count, first: first)
+            return
+        }
+        if status.recent.lostCount >= ChannelTrouble.leastLostCount {
+            self = .loss(status.recent.lossShare)
+            return
+        }
+        // A stray loss breaks the continuity of each PID that the datagram had. A rare PID shows that much later.
+        let health = status.recent.health
+        let hasLost = status.recent.lostCount > 0 || status.totals.counters[.lost] > 0
+        let isStray = hasLost && health[.continuity] <= RecentErrors.Counts.datagram.packetCount
+        let count = health.damageCount - (isStray ? health[.continuity] : 0)
+        guard count > 0 || status.backupError != nil else { return nil }
+        self = count > 0 ? .damage(count) : .unusableBackup
     }
 
     /// One short sentence about the channel with `status`. `shown` gives what the reader may see of an error.
@@ -71,6 +87,9 @@ enum ChannelTrouble: Comparable {
             return "the source is lost"
                 + (status.sourceError.map { ": " + shown($0).cut(toByteCount: ChannelTrouble.byteLimit) }
                     ?? "")
+        case .scrambled:
+            return "the source is scrambled"
+                + (status.totals.counters[.onBackup] == 0 ? "" : "; the backup plays")
         case .unusableBackup:
             return "the backup cannot be played: "
                 + shown(status.backupError ?? "").cut(toByteCount: ChannelTrouble.byteLimit)

@@ -71,15 +71,18 @@ struct ChannelDefinition: Sendable {
     /// What readers without the API's token may see of it.
     let redaction: Redaction
 
-    /// Reads the channel `name`, which stands at `location`.
-    init(_ name: String, at location: SourceLocation, _ value: JSON5Value, from author: Author)
-        throws(PipelineError)
-    {
+    /// Reads the channel `name`, which stands at `location`. If it `hidesHTTP`, its stages are those without the setting
+    /// `http`, and no client reaches them.
+    init(
+        _ name: String, at location: SourceLocation, _ value: JSON5Value, from author: Author,
+        hidesHTTP: Bool = false
+    ) throws(PipelineError) {
         try ChannelDefinition.check(name: name, at: location)
         self.name = name
         self.value = value
         var settings = try Settings(
             ChannelDefinition.expanded(value), of: "channel \(name)", declared: .channel)
+        if hidesHTTP { _ = settings.take("http") }
         title = try settings.text("title")?.text ?? name
         settings.replaceTrue("announce", by: title)
         linger = try settings.value("on-demand", mayBeFlag: true, ChannelDefinition.linger) ?? nil
@@ -113,22 +116,16 @@ struct ChannelDefinition: Sendable {
                 "\(program.name) can start programs, so only the service file may set it",
                 at: program.location)
         }
+        var plan: ChannelPlan
         if let pipeline, let read = reader {
             plan = try ChannelPlan(name, pipeline: pipeline, &settings, read: read)
         } else {
             plan = try ChannelPlan(name, at: location, &settings, rule: rule)
         }
         publishKey = try PublishSettings.key(key, of: name, at: location, plan: plan)
-        if linger != nil, plan.isPublished {
-            throw .usage("on-demand cannot be used with source \"publish\", which always waits", at: location)
-        }
-        if linger != nil, !plan.servesHTTP {
-            throw .usage(
-                "on-demand needs an HTTP output, since HTTP clients start the channel", at: location)
-        }
-        if plan.hasPeers, !plan.servesHTTP {
-            throw .usage("peers needs an HTTP output, since it is for the viewers' pages", at: location)
-        }
+        try ChannelDefinition.check(plan, isOnDemand: linger != nil, at: location)
+        plan.hidesHTTP = hidesHTTP
+        self.plan = plan
         self.restart = restart ?? (plan.readsFiles && linger == nil ? .onFailure : .always)
         recordedPaths = plan.allStages.filter { $0.kind.descriptor.name == "record" }
             .flatMap { ["output", "index"].map($0.arguments.text) }.filter { !$0.isEmpty }
@@ -155,6 +152,21 @@ struct ChannelDefinition: Sendable {
         }
     }
 
+    private static func check(_ plan: ChannelPlan, isOnDemand: Bool, at location: SourceLocation)
+        throws(PipelineError)
+    {
+        if isOnDemand, plan.isPublished {
+            throw .usage("on-demand cannot be used with source \"publish\", which always waits", at: location)
+        }
+        if isOnDemand, !plan.servesHTTP {
+            throw .usage(
+                "on-demand needs an HTTP output, since HTTP clients start the channel", at: location)
+        }
+        if plan.hasPeers, !plan.servesHTTP {
+            throw .usage("peers needs an HTTP output, since it is for the viewers' pages", at: location)
+        }
+    }
+
     private static func linger(_ text: String) throws(StageError) -> Nanoseconds? {
         if text == "true" || text == "false" { return text == "true" ? defaultLinger : nil }
         let parameter = StageParameter("on-demand", .seconds, default: "", "")
@@ -174,12 +186,13 @@ struct ChannelDefinition: Sendable {
 
     /// Enters its recordings into `writers`, which has the channel that writes each path. Throws for one that is taken.
     func claimFiles(in writers: inout [String: String]) throws(PipelineError) {
-        for path in recordedPaths {
-            if let other = writers.updateValue(name, forKey: path) {
+        for (index, path) in recordedPaths.enumerated() {
+            if let other = writers[path] ?? (recordedPaths[..<index].contains(path) ? name : nil) {
                 throw .usage(
                     "channels \(other) and \(name) both write \(path); give each its own", at: value.location)
             }
         }
+        for path in recordedPaths { writers[path] = name }
     }
 
     /// `message` for the log and for hooks. Nobody knows which parts of a provider's URL are credentials.
@@ -203,6 +216,6 @@ struct ChannelDefinition: Sendable {
 
     /// True when a run of `other` is also a run of this.
     func runsLike(_ other: ChannelDefinition) -> Bool {
-        stagesText == other.stagesText
+        stagesText == other.stagesText && plan.hidesHTTP == other.plan.hidesHTTP
     }
 }

@@ -23,7 +23,7 @@ enum ChannelPart: CaseIterable {
             ]
         ),
         ([.policy, .announcement], ["title"]),
-        (trees.union([.policy]), ["access"]),
+        (trees.union([.policy, .renditions, .cache]), ["access"]),
         (
             [.source],
             [
@@ -58,6 +58,12 @@ enum ChannelPart: CaseIterable {
     /// The parts of each setting.
     static let bySetting = Dictionary(
         uniqueKeysWithValues: declarations.flatMap { parts, settings in settings.map { ($0, parts) } })
+
+    /// True for a setting that an output other than HTTP uses, and that is no output itself.
+    static func isOptionOfOutput(_ setting: String) -> Bool {
+        !["to", "tree", "name", "record", "access", "title"].contains(setting)
+            && bySetting[setting]?.isDisjoint(with: senders.union([.recording])) == false
+    }
 
     /// True when a setting differs that belongs to the source alone. The parameters of a pipeline file count as such.
     static func needsRestart(from former: JSON5Value, to next: JSON5Value) -> Bool {

@@ -18,12 +18,15 @@ struct ChannelPlan: Sendable {
     /// Its pages forward to each other.
     private(set) var hasPeers = false
     private var allowsPlain = false
-    /// True when HTTP clients can watch it.
-    private(set) var servesHTTP = false
+    /// Its HTTP output, if it has one, is for nobody.
+    var hidesHTTP = false
+    private var hasHTTPOutput = false
     /// How late its timers may be.
     private(set) var slack = Nanoseconds.zero
-    /// The multicast groups that it receives or sends.
+    /// The multicast groups that its settings and its SDP files name.
     private(set) var groups: [SocketAddress] = []
+    /// The parameters by which each of its trees admits members.
+    private(set) var treeTokens: [[String]] = []
 
     /// The plan of a channel with `source`, `to`, `record` and the options of the commands, which `rule` restricts.
     init(_ name: String, at location: SourceLocation, _ settings: inout Settings, rule: FolderRule?)
@@ -43,8 +46,7 @@ struct ChannelPlan: Sendable {
         } catch { throw options.locate(error) }
         (sources, destinations) = (options.sources.map(\.text), options.destinations.map(\.text))
         requiresHTTP = options.requiresHTTP
-        groups = findGroups()
-        servesHTTP = has(stage: "channel-serve")
+        readStages()
     }
 
     /// The plan of a channel that is a pipeline: stages as text, or a file whose parameters are the other settings.
@@ -75,12 +77,20 @@ struct ChannelPlan: Sendable {
             }
             try HostedRun.check(pipeline)
         } catch { throw PipelineError(error.kind, error.message, at: error.location ?? text.location) }
-        groups = findGroups()
-        servesHTTP = has(stage: "channel-serve")
+        readStages()
     }
 
-    private func findGroups() -> [SocketAddress] {
+    private mutating func readStages() {
         let stages = allStages
+        groups = ChannelPlan.groups(of: stages)
+        hasHTTPOutput = has(stage: "channel-serve")
+        treeTokens = stages.filter { $0.hostsTree && $0.text(ifAny: "rendition").isEmpty }.map { stage in
+            stage.argumentTexts.filter { ["token", "token-file", "require-token"].contains($0.name) }.map(
+                \.text)
+        }
+    }
+
+    private static func groups(of stages: [PlannedStage]) -> [SocketAddress] {
         // Most parameters are words or numbers, and parsing them as URLs is slow.
         let addresses = stages.flatMap(\.argumentTexts).filter {
             $0.text.utf8.contains(where: ".:".utf8.contains)
@@ -89,7 +99,20 @@ struct ChannelPlan: Sendable {
         let derived = stages.filter { !$0.text(ifAny: "rendition").isEmpty }.flatMap {
             OutputKind(of: $0)?.groups(of: $0) ?? []
         }
-        return (named + derived).compactMap(GroupSet.group)
+        let described = named.filter { $0.lowercased().hasSuffix(".sdp") }.flatMap(
+            GroupSet.groups(inSDPFile:))
+        return (named + derived).compactMap(GroupSet.group) + described
+    }
+
+    /// True when HTTP clients can watch it.
+    var servesHTTP: Bool { hasHTTPOutput && !hidesHTTP }
+
+    /// How long its reorder or jitter buffer may hold a packet.
+    var inputDelay: Nanoseconds {
+        let latencies = allStages.filter { ["reorder", "jitter"].contains($0.name) }.map { stage in
+            stage.argumentTexts.first { $0.name == "latency" }.flatMap { ParameterReader.duration($0.text) }
+        }
+        return latencies.map { $0 ?? .seconds(1) }.max() ?? .zero
     }
 
     /// The stages of all branches.
@@ -115,9 +138,6 @@ struct ChannelPlan: Sendable {
             try? RenditionPlan($0.text(ifAny: "rendition")).rendition
         }
     }
-
-    /// True when it opens a tree with a coordinator of its own.
-    var hostsTree: Bool { allStages.contains(where: \.hostsTree) }
 
     /// What its `demux` stage opens; `nil` when it has another source.
     var inputs: [String]? {

@@ -29,9 +29,6 @@ struct PublishSettings: Equatable {
 
     private var hasPort: Bool { rtmp != nil || srt != nil }
 
-    /// True when `other` listens at the same addresses.
-    func hasPorts(of other: PublishSettings) -> Bool { rtmp == other.rtmp && srt == other.srt }
-
     /// Throws for a channel that waits for publishers who have no port, or whose passphrase protects nothing.
     func check(_ channel: ChannelDefinition) throws(PipelineError) {
         if channel.srtPassphrase != nil, srt == nil || channel.publishKey == nil && !channel.plan.servesHTTP {

@@ -49,11 +49,13 @@ package struct ServiceConfiguration: Sendable {
     private(set) var token = ""
     /// The file that keeps the API's changes; `nil` when they are not saved.
     private(set) var statePath: String?
+    /// Where that file is by default. The path stands for this service file.
+    let defaultStatePath: String
     /// What the API may read and write.
     private(set) var folders = FolderRule(folders: [])
     private(set) var udpxy: GroupProxy?
     private(set) var channels: [ChannelDefinition] = []
-    private(set) var imports = ImportedChannels()
+    var imports = ImportedChannels()
 
     /// True when `text` is a service file rather than a pipeline file.
     package static func isServiceFile(_ text: String) -> Bool {
@@ -100,15 +102,15 @@ package struct ServiceConfiguration: Sendable {
         let (api, proxy, list) = (settings.take("api"), settings.take("udpxy"), settings.take("channels"))
         let lists = settings.take("import")
         try settings.finish()
-        statePath = StateFile.defaultPath(ofServiceFile: path, listen: fixed.listen)
+        defaultStatePath = StateFile.defaultPath(ofServiceFile: path, listen: fixed.listen)
+        statePath = defaultStatePath
         try readAPI(api)
         if let proxy { udpxy = try GroupProxy(proxy) }
         if let list { try readChannels(list) }
         if let lists {
             imports = try ImportedChannels(lists, ofServiceFile: path, taken: Set(channels.map(\.name)))
             if access == .token || imports.closedCount > 0 {
-                imports.keepNames(
-                    ofStateFile: StateFile.defaultPath(ofServiceFile: path, listen: fixed.listen))
+                imports.keepNames(ofStateFile: defaultStatePath)
             }
         }
         folders.limits.addSecrets(ofServiceFile: path, channels: channels + imports.samples)
@@ -159,26 +161,26 @@ package struct ServiceConfiguration: Sendable {
         }
     }
 
+    /// The settings that a reload cannot change, each with a text of its value.
+    var fixedSettings: [(name: String, text: String)] {
+        let ports = [fixed.publish.rtmp, fixed.publish.srt].map { $0?.description ?? "" }
+        return [
+            ("tls", "\(fixed.listen.isSecure)"),
+            ("api.state-file", statePath == defaultStatePath ? "true" : statePath ?? "false"),
+            ("listen", fixed.listen.url(port: fixed.listen.port)), ("threads", "\(fixed.threadCount ?? 0)"),
+            ("publish", ports.joined(separator: " ")),
+        ]
+    }
+
     /// Throws when this file differs from the `running` one in what a reload cannot change.
     func checkReload(of running: ServiceConfiguration) throws(PipelineError) {
-        if fixed.listen.isSecure != running.fixed.listen.isSecure {
-            throw .usage(
-                "tls cannot be added or removed in a reload; restart the service",
-                at: locations["tls"] ?? locations[""])
-        }
-        let changes = [
-            ("listen", fixed.listen != running.fixed.listen),
-            ("threads", fixed.threadCount != running.fixed.threadCount),
-            ("publish", !fixed.publish.hasPorts(of: running.fixed.publish)),
-        ]
-        if statePath != running.statePath {
-            throw .usage(
-                "api.state-file cannot change in a reload; restart the service",
-                at: locations["api"] ?? locations[""])
-        }
-        guard let name = changes.first(where: \.1)?.0 else { return }
+        guard
+            let name = zip(fixedSettings, running.fixedSettings).first(where: { $0.text != $1.text })?.0.name
+        else { return }
+        let change = name == "tls" ? "be added or removed" : "change"
         throw .usage(
-            "\(name) cannot change in a reload; restart the service", at: locations[name] ?? locations[""])
+            "\(name) cannot \(change) in a reload; restart the service",
+            at: locations[String(name.prefix { $0 != "." })] ?? locations[""])
     }
 
     /// What cannot run as it is, for `freshet check`. It looks at files and looks up names.
@@ -198,7 +200,8 @@ package struct ServiceConfiguration: Sendable {
                 "the service: HTTP is for this host only, but any host can read its channels by SRT; set srt-passphrase"
             ]
             : []
-        return warnings.lines + exposure + accessWarnings + peerWarnings
+        return RunningService.warnings(about: self) + warnings.lines + exposure + accessWarnings
+            + peerWarnings
             + ShowWarnings.ofCertificate(of: self) + imports.notices
     }
 

@@ -31,7 +31,7 @@ struct Settings {
         guard let members = value.members else {
             throw .usage("\(owner) must be an object { … }, not \(value.kindName)", at: value.location)
         }
-        self.members = members.filter { if case .null = $0.value.content { false } else { true } }
+        self.members = members.filter { !$0.value.isNull }
         self.owner = owner
         self.declared = declared
         MisplacedKeys.learn(in: value)

@@ -140,6 +140,9 @@ struct ChannelAPI {
         withStatus(of: name) { _ in
             let expiry = WallTime.now.unixSeconds + ChannelAPI.linkLifetimeSeconds
             let token = directory.access.viewerToken(for: name, expiry: expiry)
+            if token == nil, directory.access.isClosed(channel: name) {
+                return ChannelAPI.error(503, "the service has no key for viewers' tokens; its log says why")
+            }
             let page = (directory.configuration.publicURL ?? "") + PercentText.encode(name) + "/"
             return ChannelAPI.object { writer in
                 writer.member("url", page + (token.map { "?token=\($0)" } ?? ""))

@@ -98,7 +98,13 @@ struct ChannelRoutes {
         let name = handle.read(\.definition.name)
         let siteToken = directory.access.siteToken(
             for: request.tokens, of: name, at: WallTime.now.unixSeconds)
-        return routes.live(request) { [directory] in
+        let isTrusted = directory.contents.withLock { contents in
+            // In a site's gateway, the main service has admitted the page of a closed channel.
+            let isSent = contents.configuration.tokenSigner != nil && request.query["site-token"] != nil
+            return isSent && contents.access.isClosed(channel: name)
+                || contents.configuration.publicURL.map(request.isFromOrigin) == true
+        }
+        return routes.live(request, isTrusted: isTrusted) { [directory] in
             let status = handle.status
             guard status.definition.plan.servesHTTP, directory[status.definition.name] === handle else {
                 return nil

@@ -16,7 +16,7 @@ struct ImportedChannel: Sendable {
     let location: SourceLocation
     /// The service file's settings for it.
     var settings: [JSON5Member] = []
-    /// The value of `access` among them.
+    /// The value of `access` among them, or `token` if the API has closed it.
     var access: Access?
     /// Keeps it in its list's folder.
     let files: FileRule.Shared
@@ -30,7 +30,10 @@ struct ImportedChannel: Sendable {
             JSON5Member(
                 name: name, location: location, value: .init(content: .string(text), location: location))
         }
-        let value = JSON5Value(content: .object(own + settings), location: location)
+        var value = JSON5Value(content: .object(own + settings), location: location)
+        if access == .token {
+            value.set("access", to: JSON5Value(content: .string(Access.token.rawValue), location: location))
+        }
         return try ChannelDefinition(name, at: location, value, from: .list(files))
     }
 

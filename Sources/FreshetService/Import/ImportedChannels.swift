@@ -20,9 +20,11 @@ struct ImportedChannels: Sendable {
     private(set) var paths: [String] = []
     /// A channel of each kind in each list.
     private(set) var samples: [ChannelDefinition] = []
-    /// How many of the channels have `access: "token"`, and the groups that those receive.
+    /// How many of the channels have `access: "token"`.
     private(set) var closedCount = 0
-    private(set) var closedGroups = GroupSet()
+    /// The groups that the closed lists receive, and those of the single channels that the API has closed.
+    private var closedGroups = GroupSet()
+    private var closedEntries: [String: (listAccess: Access?, groups: GroupSet)] = [:]
     /// Each list's guides, and the positions of its channels.
     private var lists: [(guides: String, channels: Range<Int>)] = []
     private var indices: [String: Int] = [:]
@@ -57,9 +59,35 @@ struct ImportedChannels: Sendable {
         }
     }
 
-    /// Gives the entries the names that they have had in the service whose state file is at `path` by default.
-    mutating func keepNames(ofStateFile path: String) {
-        var kept = KeptNames(path: path + ".names")
+    /// True when the media or the repair packets of a closed channel go to `group`.
+    func isClosed(group: SocketAddress) -> Bool {
+        closedGroups.covers(group) || closedEntries.values.contains { $0.groups.covers(group) }
+    }
+
+    /// The `access` that the service file gives the list of the channel `name`.
+    func listAccess(of name: String) -> Access? {
+        closedEntries[name].map(\.listAccess) ?? self[name]?.access
+    }
+
+    /// Makes the channel `name` need a token, or gives it the `access` of its list again.
+    mutating func setClosed(_ isClosed: Bool, _ name: String) {
+        guard let index = indices[name] else { return }
+        let access = listAccess(of: name)
+        guard access != .token, isClosed != (closedEntries[name] != nil) else { return }
+        var groups = GroupSet()
+        groups.formUnion((try? channels[index].definition())?.plan.groups ?? [])
+        closedEntries[name] = isClosed ? (access, groups) : nil
+        channels[index].access = isClosed ? .token : access
+        closedCount += isClosed ? 1 : -1
+    }
+
+    /// True when each entry keeps its name from one start or reload to the next.
+    var keepsNames: Bool { keptNames != nil }
+
+    /// Gives the entries the names that they have had in the service whose state file is at `path` by default. Entries
+    /// that `areInUse` keep the names that they have now.
+    mutating func keepNames(ofStateFile path: String, areInUse: Bool = false) {
+        var kept = KeptNames(path: path + ".names", isOutdated: areInUse)
         indices = [:]
         for (index, name) in kept.assign(channels.map(KeptNames.record), taken: taken).enumerated() {
             indices[name] = index

@@ -19,9 +19,13 @@ struct KeptNames {
     private let savedText: String
     private var text = ""
 
-    /// Reads the file at `path`, if there is one.
-    init(path: String) {
+    /// Reads the file at `path`, if there is one and unless it `isOutdated`.
+    init(path: String, isOutdated: Bool = false) {
         self.path = path
+        guard !isOutdated else {
+            savedText = ""
+            return
+        }
         let file = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC)
         defer { if file >= 0 { close(file) } }
         var status = stat()

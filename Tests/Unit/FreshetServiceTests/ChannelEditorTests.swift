@@ -100,6 +100,7 @@ import Testing
             expected["a"]?.contains("only-in-the-file") == true && expected["a"]?.contains("1.10") == true)
         #expect(try service.send("revert", "c") + service.send("revert", "b") == "")
         #expect(service.channels["b"]?.title == "B" && service.channels["c"]?.origin == .file)
+        #expect(service.channels["b"]?.access == .token)
         #expect(try service.send("revert", "d").hasPrefix("404") && !saved.contains("\"c\""))
     }
 
@@ -146,8 +147,13 @@ import Testing
     @Test(arguments: [
         ("", "is empty"), ("{\"version\":1,\"channels\":[\n{\"na", "damaged in line 2"),
         ("[]", "no format version"),
-        (#"{"version":3,"streams":{}}"#, "has format version 3"), (#"{"version":1}"#, "a list of channels"),
+        (#"{"version":4,"streams":{}}"#, "has format version 4"), (#"{"version":1}"#, "a list of channels"),
         (#"{"version":1,"channels":[{"name":"a"}]}"#, "damaged"),
+        (#"{"version":3,"channels":[]}"#, "of protection"),
+        (
+            #"{"version":3,"channels":[],"protection":[{"name":"a","settings":{"hook":"x"},"replaces":{}}]}"#,
+            "damaged"
+        ),
         (#"{"version":1,"channels":[{"name":"a","settings":{}},{"name":"a","settings":{}}]}"#, "damaged"),
     ])
     func `a state file that cannot be used is refused, and left as it is`(text: String, expected: String)
@@ -185,6 +191,77 @@ import Testing
         // A reload that is refused later on has not taken the other program's change.
         _ = try service.editor.lineup(for: configuration("{}"))
         #expect(try service.send("delete", "a").contains("another program") && saved == before + " ")
+    }
+
+    @Test func `a channel closes also when that cannot be saved, and nothing opens it then`() throws {
+        let file = "a: '\(Self.source)'"
+        do {
+            let service = try start(file)
+            try FileManager.default.createDirectory(atPath: path + ".new", withIntermediateDirectories: true)
+            #expect(
+                try service.send("patch", "a", "{ access: 'token' }") == ""
+                    && service.editor.hasUnsavedChanges)
+            #expect(try service.send("patch", "a", "{ access: null }").hasPrefix("500"))
+            try FileManager.default.removeItem(atPath: path + ".new")
+            service.editor.saveAgain()
+            let before = saved
+            try FileManager.default.removeItem(atPath: path)
+            let next = try configuration("{ channels: { \(file) } }")
+            service.editor.adopt(try service.editor.lineup(for: next), of: next)
+            #expect(saved == before)
+        }
+        #expect(try start(file).channels["a"]?.access == .token)
+    }
+
+    @Test func `protection outlasts its channel, is listed, and can be forgotten`() throws {
+        let file = "a: { source: 'publish', 'publish-key': 'leaked' }"
+        try start(file).send("patch", "a", "{ access: 'token', 'publish-key': 'replaced' }")
+        let lines = try configuration("{ api: { 'state-file': '\(path)' } }").checkSavedChanges().lines
+        #expect(
+            lines.last
+                == #"a: protected by access: "token", its own publish-key (no channel has this name now)"#)
+        #expect(try start().channels.isEmpty && start(file).channels["a"]?.publishKey == "replaced")
+        #expect(try start().send("revert", "a") == "" && start(file).channels["a"]?.access == nil)
+    }
+
+    @Test func `a destination that was turned off stays off, and is not copied`() throws {
+        let file =
+            "a: { source: '\(Self.source)', to: ['udp://192.0.2.1:9', 'rtmp://192.0.2.2/live/only-in-the-file'] }"
+        try start(file).send("patch", "a", "{ to: 'rtmp://192.0.2.2/live/***' }")
+        _ = try start()
+        let service = try start(file)
+        #expect(service.channels["a"]?.plan.destinations.count == 1 && !saved.contains("only-in-the-file"))
+        #expect(try service.send("revert", "a") == "" && service.channels["a"]?.plan.destinations.count == 2)
+    }
+
+    @Test func `an output that the API has encrypted is off rather than plain`() throws {
+        let file = "a: { source: 'a.ts', to: 'rtp://192.0.2.1:5004', sign: 'a.key' }"
+        let settings = #"{"encrypt":"a.secret"}"#
+        try store(
+            #"{"version":2,"channels":[{"name":"a","file":"0","replaces":{},"settings":\#(settings)}]}"#)
+        let channel = try #require(start(file, folders: false).channels["a"])
+        #expect(channel.plan.destinations.isEmpty && channel.plan.servesHTTP)
+    }
+
+    /// The state files are those of 0.4.0 and 0.3.0, for a channel that the service file does not have at the upgrade.
+    @Test(arguments: [true, false])
+    func `earlier formats give their protection to a record`(hasDigests: Bool) throws {
+        let file = "a: { source: 'publish', 'publish-key': 'leaked', to: 'udp://192.0.2.1:9', title: 'File' }"
+        let original = try #require(start(file).channels["a"]?.value)
+        let digests = ["publish-key", "to", "title"].map { #""\#($0)":"\#(original[$0]?.digest ?? "")""# }
+        let replaces = hasDigests ? #""replaces":{\#(digests.joined(separator: ","))},"# : ""
+        let settings = #"{"access":"token","publish-key":"new","to":null,"title":"API"}"#
+        let change = #"{"name":"a","file":"\#(original.digest)",\#(replaces)"settings":\#(settings)}"#
+        let text = #"{"version":\#(hasDigests ? 2 : 1),"channels":[\#(change)]}"#
+        for isAbsent in [false, true] {
+            try store(text)
+            _ = try start(isAbsent ? "" : file)
+            #expect(saved.hasPrefix(#"{"version":3"#) && scratch.text("state/changes.json.old") == text)
+            let channel = try #require(start(file).channels["a"])
+            #expect(
+                channel.access == .token && channel.publishKey == "new" && channel.plan.destinations.isEmpty)
+            #expect(channel.title == (isAbsent ? "File" : "API"))
+        }
     }
 
     @Test func `services have state files of their own, unless they have none`() throws {
@@ -269,6 +346,20 @@ import Testing
         for body in ["{ hook: 'false' }", "{ record: '/srv/b.ts' }", "{ backup: '\(Self.source)' }"] {
             #expect(try service.send("patch", "a", body).hasPrefix("400"), "\(body)")
         }
+    }
+
+    @Test func `a change that cannot be used leaves the file's channel running, and applies again later`()
+        throws
+    {
+        let file = "a: { source: '\(Self.source)', access: 'token' }"
+        try start(file).send("patch", "a", "{ record: 'a.ts', access: 'open' }")
+        do {
+            let service = try start(file, folders: false)
+            #expect(service.channels["a"]?.access == .token && service.lineup.refused.count == 1)
+            #expect(try service.send("patch", "a", "{ http: false }") == "")
+        }
+        let channel = try #require(start(file).channels["a"])
+        #expect(channel.recordedPaths.count == 1 && !channel.plan.servesHTTP)
     }
 
     @Test func `links follow the saved changes`() throws {

@@ -2,6 +2,7 @@ import Foundation
 import FreshetEngine
 import FreshetGateway
 import FreshetNet
+import Synchronization
 import TestSupport
 import Testing
 
@@ -51,6 +52,18 @@ import Testing
 
     private func column(_ name: String, _ query: String) throws -> [String] {
         (try get(query)["channels"] as? [[String: Any]] ?? []).compactMap { $0[name] as? String }
+    }
+
+    @Test(arguments: [ChannelStatus.State.waiting, .degraded])
+    func `a publisher's orderly end is no trouble, with a backup or without`(state: ChannelStatus.State)
+        throws
+    {
+        var status = try #require(directory.contents.withLock { $0.channels.first }).status
+        status.state = state
+        status.hasLostSource = true
+        #expect(ChannelTrouble(status) != nil)
+        status.hasPublisherLeft = true
+        #expect(ChannelTrouble(status) == nil)
     }
 
     @Test func `the worst trouble is first, and the rest keep their order`() throws {

@@ -60,13 +60,14 @@ import Testing
     ) throws {
         let read = try configuration("{ channels: { a: { source: '\(Self.group)', access: 'token' } } }")
         let request = try JSON5Parser.value(of: body, file: FolderRule.bodyName)
-        let value = try read.keepingAccess(of: read.channels[0].value, in: request, request: request)
-        let channel = try ChannelDefinition("a", at: value.location, value, from: .api(read.folders))
+        let channel = try ChannelRequest(
+            request, isPatch: false, of: "a", earlier: read.channels[0], saved: SavedChanges(), in: read
+        ).definition
         #expect(channel.access == (staysClosed ? .token : nil))
 
         let closed = try configuration("{ access: 'token' }")
         #expect(AccessRules(closed, channels: [channel], key: nil).isClosed(channel: "a"))
-        let isRefused = (try? closed.keepingAccess(of: nil, in: request, request: request)) == nil
+        let isRefused = (try? closed.checkAccess(in: request)) == nil
         #expect(isRefused == body.contains("open"))
     }
 }

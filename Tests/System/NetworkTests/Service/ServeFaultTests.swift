@@ -69,11 +69,10 @@ struct ServeFaultTests {
               record: '\(disk)/%03d.ts', segment: 1 } }
             """
         try FileManager.default.copyItem(atPath: clip, toPath: scratch.file("a.ts"))
+        // The folder leaves the service without its reserve of space.
+        let prepare = "mount -t tmpfs -o size=1m tmpfs \(disk) && mkdir -p \(disk)/state/changes.json.reserve"
         let served = try await Served(
-            file, in: scratch,
-            launcher: [
-                "unshare", "-Urm", "sh", "-c", "mount -t tmpfs -o size=1m tmpfs \(disk) && exec \"$@\"", "sh",
-            ])
+            file, in: scratch, launcher: ["unshare", "-Urm", "sh", "-c", prepare + " && exec \"$@\"", "sh"])
         try await served.channel("a", until: has("error", "the disk is full"))
         let answer = try await served.request(
             "/api/channels/a", "-X", "PATCH", "-H", token, "-D", scratch.file("head"), "-d",

@@ -1,0 +1,19 @@
+/// What decides who may watch a channel, and who may publish to it.
+struct ViewerTerms: Equatable {
+    /// Its viewers need a token.
+    let isClosed: Bool
+    /// Its HTTP output runs, and is for nobody.
+    let hidesHTTP: Bool
+    let publishKey: String?
+    let srtPassphrase: String?
+    /// What each of its trees asks of members.
+    let treeTokens: [[String]]
+
+    init(_ definition: ChannelDefinition, isClosed: Bool, servicePassphrase: String?) {
+        self.isClosed = isClosed
+        hidesHTTP = definition.plan.hidesHTTP
+        publishKey = definition.publishKey
+        srtPassphrase = definition.srtPassphrase ?? servicePassphrase
+        treeTokens = definition.plan.treeTokens
+    }
+}
