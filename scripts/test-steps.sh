@@ -10,7 +10,7 @@ declare -A builds_of=(
     [allocations]=release-build [package]=release-build [releases]=release-build [bench]=release-build
     [sweep]=release-build [office]=release-build [media]=release-build [readme]=release-build
     [sweep-core]=release-build [office-core]=release-build [media-core]=release-build [readme-core]=release-build
-    [recording]=release-build [recording-core]=release-build
+    [recording]=release-build [recording-core]=release-build [protection]=release-build [protection-core]=release-build
     [untimed]="system-build release-build" [network]="system-build release-build"
     [network-core]="system-build release-build" [suites]="system-build release-build"
 )
@@ -130,6 +130,11 @@ step-recording() {
     Tests/System/Recording/power_cut.py "$release_program" 1 100 && Tests/System/Recording/players.py "$release_program"
 }
 step-recording-core() { Tests/System/Recording/power_cut.py "$release_program" 1 10; }
+step-protection() {
+    local folder=Tests/System/Protection
+    $folder/sweep.py "$release_program" 1 1000 && $folder/media.py "$release_program" && $folder/pages.py "$release_program"
+}
+step-protection-core() { Tests/System/Protection/sweep.py "$release_program" 1 100; }
 step-readme() {
     scripts/ordinary-host scripts/demo && scripts/ordinary-host Tests/System/Scripts/readme.py "$release_program"
 }

@@ -11,7 +11,7 @@ from processes import TIMEOUT
 class BrowserFeed:
     """Asks for chunks with `transcoding`. `runs` has the video and the audio of each run, as two MP4 files."""
 
-    def __init__(self, transcoding):
+    def __init__(self, transcoding, query=""):
         self.transcoding = transcoding
         self.runs = []
         self.next_number = 0
@@ -21,7 +21,8 @@ class BrowserFeed:
         self.needs_transcoding = False
         self.link = socket.create_connection(("127.0.0.1", 8080), timeout=TIMEOUT)
         self.link.sendall(
-            b"GET /c/live HTTP/1.1\r\nHost: 127.0.0.1:8080\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+            f"GET /c/live{query} HTTP/1.1\r\n".encode()
+            + b"Host: 127.0.0.1:8080\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
             b"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
         )
 
