@@ -25,8 +25,8 @@ def command(stream, *values):
 def publishes(port, name, key):
     """True when the RTMP server takes `key` for the stream key of `name`."""
     with socket.create_connection(("127.0.0.1", port), DEADLINE_SECONDS) as peer:
-        peer.sendall(b"\x03" + bytes(2 * 1536) + command(0, "connect", 1, {"app": name}) + command(0, "createStream", 2, None)
-                     + command(1, "publish", 3, None, key, "live"))
+        peer.sendall(b"\x03" + bytes(2 * 1536) + command(0, "connect", 1, {"app": name}))
+        peer.sendall(command(0, "createStream", 2, None) + command(1, "publish", 3, None, key, "live"))
         answer = b""
         while b"Publish.Start" not in answer and (more := peer.recv(8192)):
             answer += more

@@ -36,8 +36,8 @@ class Audience:
             self.fetch(path)
         for path in ["index.m3u8", "48p/index.m3u8"]:
             threading.Thread(target=self.follow, args=[path], daemon=True).start()
-        stream_id = f"read:c:{token}" if token else "read:c"
-        live.start("srt-live-transmit", "-q", f"srt://127.0.0.1:8890?streamid={stream_id}", "file://con", output=f"{prefix}-srt")
+        url = "srt://127.0.0.1:8890?streamid=read:c" + (f":{token}" if token else "")
+        live.start("srt-live-transmit", "-q", url, "file://con", output=f"{prefix}-srt")
         self.feed = BrowserFeed("off", self.query)
         threading.Thread(target=self.feed.read, daemon=True).start()
 
@@ -227,7 +227,8 @@ def only_an_unexpected_end_is_trouble(live):
 
 def check_names_what_needs_a_restart(live):
     def warnings():
-        return re.findall(r"(\S+) differs from the running", live.run(live.program, "check", "service.json5").stderr.decode())
+        said = live.run(live.program, "check", "service.json5").stderr.decode()
+        return re.findall(r"(\S+) differs from the running", said)
 
     service = live.serve({"channels": {}})
     live.write({"channels": {"a": "udp://127.0.0.1:5004"}, "clients": 5})

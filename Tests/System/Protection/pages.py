@@ -31,7 +31,10 @@ async function connect(base) {
   const status = await fetch(`http://${base}?status=1`, { credentials: "include" })
     .catch(() => fetch(`http://${base}?status=1`)).then((response) => response.json()).catch(() => ({}));
   const socket = new WebSocket(`ws://${base}?ticket=${status.ticket}`);
-  return new Promise((resolve) => Object.assign(socket, { onmessage: () => resolve("read"), onclose: () => resolve("refused") }));
+  return new Promise((resolve) => {
+    socket.onmessage = () => resolve("read");
+    socket.onclose = () => resolve("refused");
+  });
 }
 Promise.all([8000, 8001].map((port) => connect(`127.0.0.1:${port}/c/live`))).then((found) => window.outcome = found.join());
 """

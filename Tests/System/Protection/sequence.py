@@ -24,7 +24,8 @@ class Sequence:
         # Every secret that a channel has had.
         self.secrets = {(name, setting): [] for name in NAMES for setting in model.SECRETS}
         # The settings of each channel in the file, also while it is commented out or does not use them.
-        self.written = {name: {"source": self.source(name), "publish-key": self.secret(name, "publish-key")} for name in NAMES}
+        self.written = {
+            name: {"source": self.source(name), "publish-key": self.secret(name, "publish-key")} for name in NAMES}
         self.flags = {"a", "b", "api", "folders", "list"}
         self.disk = "well"
         self.is_saved = True

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Compares a real service with a model of who may watch and publish, after each step of seeded sequences.
 
-The steps are edits of the service file, API requests, reloads, crashes, changes of an imported list, and a full or broken disk.
+The steps are edits of the service file, API requests, reloads, crashes, changes of an imported list, and a full or
+broken disk.
 usage: sweep.py PROGRAM FIRST LAST"""
 
 import json
@@ -18,7 +19,8 @@ from service import API_TOKEN, RTMP_PORT, SRT_PORT, Service
 
 STEP_COUNT = 14
 SHOWN_FAILURE_LIMIT = 3
-VIEWER_PATHS = ["", "live?status=1", "stream.ts", "stream.mp4", "index.m3u8", "master.m3u8", "segment-1.ts", "90p/stream.ts"]
+VIEWER_PATHS = ["", "live?status=1", "stream.ts", "stream.mp4", "index.m3u8", "master.m3u8", "segment-1.ts",
+                "90p/stream.ts"]
 
 
 def check_viewers(sequence, name, lists):
@@ -74,7 +76,8 @@ def check_outputs(sequence, name, status, is_closed, srt):
     assert status["to"] == [channel.value("to")] * bool(channel.value("to")), f"{name} sends to {status['to']}"
     has_tree = json.loads(service.request("GET", f"/api/channels/{name}/settings", token=API_TOKEN).text).get("tree", False)
     assert has_tree == bool(channel.value("tree")), f"the tree of {name} is {'on' if has_tree else 'off'}"
-    if has_tree and not is_closed and "closed" not in sequence.flags and (service.disk / "freshet/coordinator.pem").exists():
+    has_key = (service.disk / "freshet/coordinator.pem").exists()
+    if has_tree and has_key and not is_closed and "closed" not in sequence.flags:
         check_tree(sequence, name)
     if sequence.has_srt and status["http"] and status["state"] != "failed":
         passphrase = channel.value("srt-passphrase")
