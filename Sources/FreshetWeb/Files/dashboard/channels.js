@@ -62,6 +62,7 @@ function facts(channel) {
   return [
     ["Name", channel.name], ["Group", channel.group], ["Number", channel.number],
     ["Source", channel.source], ["Publisher", describePublisher(channel.publish)],
+    ["Access", channel.access === "token" ? "viewers need a token" : undefined],
     ["Defined by", FIXED_ORIGINS[channel.origin]],
     ["Packets", `${count(lost)} lost, ${count(recovered)} recovered, ${count(repairsOut)} retransmitted`],
     ["Loss", channel.loss > 0 ? `${percent(channel.loss)} in the last 10 s` : undefined, "bad"],

@@ -98,7 +98,7 @@ function drawRow(element, { name, title, group, number, closed, state, trouble, 
   const [heading, badge, ...numbers] = element.cells, [link, labels] = heading.children[0].children;
   setText(link, title || name);
   const ownName = title && title.toLowerCase() !== name.toLowerCase() && name;
-  const notes = [ownName, group, number && `no. ${number}`, closed && "needs a token"];
+  const notes = [closed && "needs a token", ownName, group, number && `no. ${number}`];
   setText(labels, notes.filter(Boolean).join(" · "));
   setNote(/** @type {HTMLElement} */ (heading.children[1]), trouble);
   setAttribute(heading, "title", `${title || name}\n${trouble}`.trim());
