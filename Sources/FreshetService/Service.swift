@@ -69,6 +69,7 @@ package final class Service {
         resources.log.write(.info, "serving at \(configuration.fixed.listen.summary(port: server.port))")
         do { try turnUntilStopped(server) } catch { throw PipelineError(.failure, error.description) }
         resources.publishing.stop()
+        channels.finish()
         // The clients get the end of their streams.
         usleep(useconds_t(Service.writeInterval.count / 1000 * 3))
         withExtendedLifetime((server, announcement)) { resources.log.write(.info, "stopped") }

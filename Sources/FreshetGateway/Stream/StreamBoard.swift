@@ -55,7 +55,9 @@ package final class StreamBoard: Sendable {
     private let reader = Mutex(Reader())
     /// New clients get no media that has arrived before this time; `nil` once later media has come.
     private let cutoff = Mutex<Instant?>(nil)
-    /// The same is not `nil`. The writer reads this without a lock.
+    /// The last such time for its renditions, also for those that are made later.
+    private let scaledCutoff = Mutex<Instant?>(nil)
+    /// `cutoff` is not `nil`. The writer reads this without a lock.
     let isWithholding = Atomic(false)
     /// Why clients cannot have the stream.
     package let refusal = Mutex<String?>(nil)
@@ -144,9 +146,9 @@ package final class StreamBoard: Sendable {
     /// The board of the scaled `rendition`, made if need be.
     package func makeBoard(of rendition: Rendition) -> StreamBoard {
         scaled.withLock { boards in
-            let board =
-                boards[rendition]
-                ?? StreamBoard(ringByteCount: ringByteCount, policy: policy, server: server)
+            if let board = boards[rendition] { return board }
+            let board = StreamBoard(ringByteCount: ringByteCount, policy: policy, server: server)
+            if let time = scaledCutoff.withLock({ $0 }) { board.withholdMedia(before: time) }
             boards[rendition] = board
             return board
         }
@@ -201,6 +203,7 @@ package final class StreamBoard: Sendable {
         }
         reader.withLock { $0.thread = nil }
         let scaledTime = time == .distantFuture ? time : time + StreamBoard.scalerDelay
+        scaledCutoff.withLock { $0 = scaledTime }
         for board in scaledBoards { board.withholdMedia(before: scaledTime) }
     }
 

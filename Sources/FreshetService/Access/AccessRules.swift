@@ -53,6 +53,20 @@ struct AccessRules: Sendable {
         closedGroups.covers(group) || imports.isClosed(group: group)
     }
 
+    /// A warning for each open channel that looks like a closed one under another name, which has no protection.
+    func renamingWarnings(from before: [ChannelDefinition], to after: [ChannelDefinition]) -> [String] {
+        let formerNames = Set(before.map(\.name))
+        let gone = before.filter { $0.access == .token && $0.plan.isComposed && closedByName[$0.name] == nil }
+        let bySource = Dictionary(gone.map { ($0.plan.sources, $0.name) }) { first, _ in first }
+        return after.filter { !formerNames.contains($0.name) && !isClosed(channel: $0.name) }.compactMap {
+            channel in
+            bySource[channel.plan.sources].map {
+                "the new channel \(channel.name) needs no token, and has the source of \($0), which did; "
+                    + "protection stays with a name"
+            }
+        }
+    }
+
     /// True when one of `tokens` is the API's. The time taken does not depend on how much of one is right.
     func hasAPIToken(_ tokens: [String]) -> Bool {
         if apiToken.isEmpty { return false }
@@ -90,6 +104,12 @@ struct AccessRules: Sendable {
             ? (now / Self.secondsPerDay + 2) * Self.secondsPerDay
             : try? expiry(of: tokens, for: name, roles: [.viewer, .relay], at: now)
         return expiry.flatMap { key?.signedToken(stream: name, expiry: $0) }
+    }
+
+    /// True when the service whose gateway this one is has signed `token` for the channel `name`, and it is valid `now`.
+    func isSigned(_ token: String?, for name: String, at now: Int64) -> Bool {
+        guard let token, let tokenSigner else { return false }
+        return now < key?.expiry(of: token, stream: name, signedBy: tokenSigner) ?? 0
     }
 
     /// True when one of `tokens` was made for the channel `name`, whatever its role and expiry.

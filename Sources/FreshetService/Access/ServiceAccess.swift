@@ -67,7 +67,7 @@ extension ServiceConfiguration {
     func imports(closing names: [String]) -> ImportedChannels {
         var result = imports
         if names.isEmpty || result.channels.isEmpty { return result }
-        if !result.keepsNames { result.keepNames(ofStateFile: defaultStatePath) }
+        result.keepNames(ofStateFile: defaultStatePath, reserving: Set(names))
         for name in names { result.setClosed(true, name) }
         return result
     }

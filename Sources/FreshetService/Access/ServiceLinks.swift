@@ -85,7 +85,7 @@ package struct ServiceLinks {
                 hasPage: channel.value["http"]?.scalarText != "false")
         }
         var lists = root["import"].flatMap { try? ImportedChannels($0, ofServiceFile: path, taken: []) }
-        if let defaultStatePath { lists?.keepNames(ofStateFile: defaultStatePath) }
+        if let defaultStatePath { lists?.keepNames(ofStateFile: defaultStatePath, reserving: closedByAPI) }
         if let entry = lists?[name] {
             let isClosedByList = entry.access.map { $0 == .token } ?? isClosed
             return Stream(name: name, isClosed: isClosedByList || closedByAPI.contains(name))

@@ -15,10 +15,14 @@ struct ViewerKey {
 
     init(log: ServiceLog) { self.log = log }
 
+    private static var hasFile: Bool {
+        access(ControlCertificate.keptPath(in: ControlCertificate.stateDirectory), F_OK) == 0
+    }
+
     /// True when the key cannot be made because its disk is full.
     static var lacksSpace: Bool {
         var folder = ControlCertificate.stateDirectory
-        if access(ControlCertificate.keptPath(in: folder), F_OK) == 0 { return false }
+        if hasFile { return false }
         var status = statvfs()
         while statvfs(folder, &status) != 0, folder != DurableFile.folder(of: folder) {
             folder = DurableFile.folder(of: folder)
@@ -37,7 +41,14 @@ struct ViewerKey {
         if exchange(&isMissed, with: false) { log.write(.info, "the key of viewers' tokens is there now") }
     }
 
-    /// The same unless there is a key. A failure is logged once.
+    /// Reads the key again. Throws for one that is damaged; one that was deleted is revoked in any case.
+    mutating func reload(using reserve: DiskReserve?) throws(PipelineError) {
+        if ViewerKey.hasFile { return try load(using: reserve) }
+        key = nil
+        loadIfMissing(using: reserve)
+    }
+
+    /// Loads the key unless there is one. A failure is logged once.
     mutating func loadIfMissing(using reserve: DiskReserve?) {
         if key != nil { return }
         do { try load(using: reserve) } catch {

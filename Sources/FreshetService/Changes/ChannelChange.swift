@@ -103,7 +103,7 @@ struct ChannelChange {
             if replaced == nil, base != nil {
                 digest = applies(to: original) ? own?.digest : Protection.unknownDigest
             }
-            return protection.migrate(member.name, member.value, replaced: digest, over: own)
+            return protection.migrate(member.name, member.value, replaced: digest, over: settings)
                 ? member.name : nil
         }
     }

@@ -26,6 +26,8 @@ final class ChannelEditor {
     private(set) var reserve: DiskReserve?
     private var configuration: ServiceConfiguration
     private var changes = SavedChanges()
+    /// The file's channels that run without their saved change.
+    private var unchanged: Set<String> = []
     private var hasStarted = false
     private(set) var hasUnsavedChanges = false
 
@@ -60,6 +62,7 @@ final class ChannelEditor {
         }
         file?.adopt()
         (configuration, changes) = (next, lineup.kept)
+        unchanged = lineup.unchanged
         if let file, !hasStarted, !next.token.isEmpty || !changes.isEmpty {
             let problem = file.writeProblem
             log.write(
@@ -75,11 +78,15 @@ final class ChannelEditor {
         for sentence in lineup.refused { log.write(.error, sentence) }
         guard let file else { return }
         if reserve == nil, !next.token.isEmpty { reserve = DiskReserve(beside: file.path) }
-        saveAgain()
-        guard lineup.isRebased || !file.wasFound && !changes.isEmpty else { return }
         if lineup.isRebased, let copy = file.keepCopy(), !lineup.discarded.isEmpty {
             log.write(.info, "the API's changes as they were are in \(copy)")
         }
+        saveAgain()
+        if reserve?.lacksSpace == true {
+            log.write(
+                .warning, "the disk of \(file.path) is full, so a restart may undo the API's next changes")
+        }
+        guard lineup.isRebased || !file.wasFound && !changes.isEmpty else { return }
         hasUnsavedChanges = true
         do { hasUnsavedChanges = try !write(changes.text) } catch { log.write(.error, error.message) }
     }
@@ -96,6 +103,13 @@ final class ChannelEditor {
         guard hasUnsavedChanges, (try? write(changes.text)) == true else { return }
         hasUnsavedChanges = false
         log.write(.info, "the API's changes are saved now")
+    }
+
+    /// The service stops, so this is the last chance to save.
+    func finish() {
+        saveAgain()
+        guard hasUnsavedChanges else { return }
+        log.write(.error, "the API's last changes could not be saved, and will not apply after a restart")
     }
 
     /// Saves `edit` of the channel `name`, which is now `earlier`. Returns what it is to be; `nil` to remove it. `admit`
@@ -121,6 +135,7 @@ final class ChannelEditor {
             guard exists else { throw .missing(name) }
             if original == nil { protection.forgetOwnKey() }
             try save(original.map { ChannelChange(name: name, patch: nil, over: $0.value) }, protection)
+            unchanged.remove(name)
             return nil
         case .revert:
             guard let original else {
@@ -133,6 +148,7 @@ final class ChannelEditor {
             let definition = try restored(original, &protection)
             try admit(definition)
             try save(nil, protection)
+            unchanged.remove(name)
             return definition
         }
     }
@@ -154,12 +170,13 @@ final class ChannelEditor {
         let request: ChannelRequest
         do {
             request = try ChannelRequest(
-                body, isPatch: isPatch, of: name, earlier: earlier, saved: changes, in: configuration)
+                body, isPatch: isPatch, of: name, earlier: earlier, saved: changes,
+                isChangeUnused: unchanged.contains(name), in: configuration)
         } catch { throw Outcome(status: 400, message: error.message) }
         if !request.isProtective { try admit(request.definition) }
+        let settings = (changes[name]?.settingNames ?? []).joined(separator: ", ")
         try save(request.change, request.protection, isProtective: request.isProtective)
-        if !request.discarded.isEmpty {
-            let settings = request.discarded.joined(separator: ", ")
+        if !request.keepsChange, unchanged.remove(name) != nil {
             log.write(
                 .warning, "the API's change that could not be used (\(settings)) is dropped", channel: name)
         }

@@ -18,6 +18,8 @@ struct ChannelLineup {
     let discarded: [String]
     /// A sentence for each change that cannot be used now.
     private(set) var refused: [String] = []
+    /// The file's channels that run without such a change.
+    private(set) var unchanged: Set<String> = []
     private var definitions: [String: ChannelDefinition] = [:]
     private var writers: [String: String] = [:]
 
@@ -30,12 +32,9 @@ struct ChannelLineup {
         let byName = Dictionary(uniqueKeysWithValues: kept.all.map { ($0.name, $0) })
         let closed = kept.records.filter { $0.requiresToken && originals[$0.name] == nil }.map(\.name)
         imports = configuration.imports(closing: closed)
-        let isChanged = { (name: String) in byName[name] != nil || kept.protection[name] != nil }
-        for channel in configuration.channels where !isChanged(channel.name) {
-            definitions[channel.name] = channel
-            try? channel.claimFiles(in: &writers)
-        }
-        for channel in configuration.channels where isChanged(channel.name) {
+        // A file that the service file gives a channel is not for the API's changes to take.
+        let plain = configuration.channels.filter { byName[$0.name] == nil }
+        for channel in plain + configuration.channels.filter({ byName[$0.name] != nil }) {
             let merge = ChannelMerge(
                 kept.protection(of: channel.name), over: channel.value, in: configuration)
             addOwn(channel, byName[channel.name], by: merge)
@@ -72,6 +71,7 @@ struct ChannelLineup {
         if let change {
             if change.patch == nil { return }
             do { return try add(change, by: merge) } catch {
+                unchanged.insert(channel.name)
                 refused.append(
                     "channel \(channel.name) runs without the API's change "
                         + "(\(change.settingNames.joined(separator: ", "))), which stays saved: \(error.message)"
@@ -91,22 +91,27 @@ struct ChannelLineup {
 extension ServiceConfiguration {
     /// What `freshet check` says about the channels with the API's changes. Throws for a state file that cannot be used.
     package func checkSavedChanges() throws(PipelineError) -> (lines: [String], warnings: [String]) {
-        guard let statePath else { return ([], ShowWarnings.of(channels, in: self)) }
+        guard let statePath else { return ([diagram], ShowWarnings.of(channels, in: self)) }
         let file = StateFile(path: statePath)
         let lineup = ChannelLineup(self, try file.read(isOwner: false))
         let problem = token.isEmpty ? nil : file.writeProblem
         let warnings =
             ShowWarnings.of(lineup.channels, in: self) + lineup.discarded + lineup.refused
             + (problem.map { [$0] } ?? [])
-        if lineup.kept.isEmpty { return ([], warnings) }
+        if lineup.kept.isEmpty { return ([diagram], warnings) }
+        // An entry that the API has closed keeps its name.
+        var named = self
+        named.imports = lineup.imports
         let changed = lineup.channels.filter { $0.origin == .api }.map { "\($0.name): \($0.stagesText)" }
         let removed = lineup.overridden.filter { $0.patch == nil }.map { "\($0.name): removed" }
         let present = Set(lineup.channels.map(\.name))
         let records = lineup.kept.records.map { record in
             let isPresent = present.contains(record.name) || lineup.imports[record.name] != nil
-            return "\(record.name): protected by \(record.summary)"
+            return "\(record.name): protection: \(record.summary)"
                 + (isPresent ? "" : " (no channel has this name now)")
         }
-        return (["changes of the API, in \(statePath)"] + changed + removed + records, warnings)
+        return (
+            [named.diagram, "changes of the API, in \(statePath)"] + changed + removed + records, warnings
+        )
     }
 }

@@ -18,7 +18,7 @@ struct ChannelMerge {
     let protection: Protection
 
     init(_ protection: Protection, over original: JSON5Value?, in configuration: ServiceConfiguration) {
-        self.protection = protection
+        self.protection = original?["pipeline"] == nil ? protection : protection.forPipeline
         self.original = original.map(ChannelDefinition.expanded)
         self.configuration = configuration
     }
@@ -67,27 +67,25 @@ struct ChannelMerge {
 
     /// The secrets of publishers and of a tree, where `settings` have no such part.
     private func unusedSecrets(in settings: JSON5Value) -> [String] {
-        let ofTree = ["token", "require-token"]
-        if settings["pipeline"] != nil { return (ofTree + ["publish-key"]).filter { original?[$0] == nil } }
+        if settings["pipeline"] != nil { return original?["publish-key"] == nil ? ["publish-key"] : [] }
         let isPublished =
             settings["source"]?.items.contains { $0.scalarText == PublishSettings.source } == true
-        let hasTree = ["tree", "name"].contains { settings[$0]?.isOff == false }
-        return (isPublished ? [] : ["publish-key"]) + (hasTree ? [] : ofTree)
+        let ofTree = settings.hasAny(of: ["tree", "name"]) ? [] : ["token", "require-token"]
+        return (isPublished ? [] : ["publish-key"]) + ofTree
     }
 
     /// The option of an output that an error at `location` is about, if the channel can do without it.
     private func outputOption(at location: SourceLocation?, in settings: JSON5Value) -> String? {
-        func areOff(_ outputs: [String]) -> Bool { outputs.allSatisfy { settings[$0]?.isOff != false } }
         let options = (settings.members ?? []).filter { member in
             guard ChannelPart.isOptionOfOutput(member.name), !requested.contains(member.name) else {
                 return false
             }
             guard case .keyFile(let outputs)? = ProtectedSetting(member.name) else { return true }
-            return areOff(outputs)
+            return !settings.hasAny(of: outputs)
         }
         let located = options.first { ([$0.value] + $0.value.items).contains { $0.location == location } }
         // An option that only senders have makes a channel ask for a destination or a tree.
         let ofSenders = options.first { ChannelForm.restream.has($0.name) && !ChannelForm.relay.has($0.name) }
-        return (located ?? (areOff(["to", "tree", "name"]) ? ofSenders : nil))?.name
+        return (located ?? (settings.hasAny(of: ["to", "tree", "name"]) ? nil : ofSenders))?.name
     }
 }

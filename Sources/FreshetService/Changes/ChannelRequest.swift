@@ -8,51 +8,73 @@ struct ChannelRequest {
     let definition: ChannelDefinition
     /// It changes nothing but the protection, and loosens none.
     let isProtective: Bool
-    /// The settings of an earlier change that could not be used, and that it has replaced.
-    private(set) var discarded: [String] = []
+    /// It changes nothing but the protection, so an earlier change stays as it is, also one that cannot be used.
+    let keepsChange: Bool
 
-    /// Applies `body` to the channel `name`, which is now `earlier`, and has `saved` changes.
+    /// Applies `body` to the channel `name`, which is now `earlier`. It has `saved` changes, which it may run without.
     init(
         _ body: JSON5Value, isPatch: Bool, of name: String, earlier: ChannelDefinition?, saved: SavedChanges,
-        in configuration: ServiceConfiguration
+        isChangeUnused: Bool = false, in configuration: ServiceConfiguration
     ) throws(PipelineError) {
-        let own = configuration.channels.first { $0.name == name }?.value
-        let original = own.map(ChannelDefinition.expanded)
+        let original = configuration.channels.first { $0.name == name }.map {
+            ChannelDefinition.expanded($0.value)
+        }
         let request = try MaskedSettings(of: earlier).restoring(body)
         _ = try Settings(request, of: "channel \(name)")
         // A patch that is a source alone replaces all settings.
         let isPatch = isPatch && body.members != nil
-        let formerProtection = saved.protection(of: name)
-        var protection = formerProtection
+        var protection = saved.protection(of: name)
         let named = request.members ?? []
         let members = named + (isPatch ? [] : ChannelRequest.omittedOutputs(of: original, in: request))
-        let taken = members.filter { protection.take($0.name, $0.value, over: original?[$0.name]) }.map(
-            \.name)
+        let taken = members.filter { protection.take($0.name, $0.value, over: original) }.map(\.name)
         if !taken.contains("access") { try configuration.checkAccess(in: request) }
-        let onlyProtects = isPatch && taken.count == members.count
-        var former = saved[name]?.patch == nil ? nil : saved[name]
-        let formerMerge = ChannelMerge(formerProtection, over: original, in: configuration)
-        let isUnusable =
-            original != nil && former != nil && (try? formerMerge.definition(with: former)) == nil
-        if isUnusable, !onlyProtects { discarded = former.take()?.settingNames ?? [] }
+        let keepsChange = isPatch && taken.count == members.count
+        let former = isChangeUnused && !keepsChange ? nil : saved[name]
         let base =
             former?.settings(over: original) ?? original
             ?? earlier.map { ChannelDefinition.expanded($0.value) }
-        let settings = isPatch ? base?.merging(request) : ChannelRequest.replacing(base, by: request)
-        change = ChannelChange(name: name, settings: settings ?? request, original: original)
+        let settings = (isPatch ? base?.merging(request) : nil) ?? ChannelRequest.replacing(base, by: request)
+        change = ChannelChange(name: name, settings: settings, original: original)
             .keeping(over: original) { !taken.contains($0) }
         var merge = ChannelMerge(protection, over: original, in: configuration)
         merge.requested = Set(named.filter { !$0.value.isNull }.map(\.name))
         merge.mayHideHTTP =
-            onlyProtects || isPatch && request["http"] == nil || earlier?.plan.hidesHTTP == true
-        definition = try merge.definition(with: isUnusable && onlyProtects ? nil : change)
-        if request["publish-key"]?.isNull == true, definition.publishKey != nil {
-            throw .usage(
-                "channel \(name): source \"publish\" needs publish-key, the stream key", at: body.location)
+            keepsChange || isPatch && request["http"] == nil || earlier?.plan.hidesHTTP == true
+        do throws(PipelineError) {
+            definition = try merge.definition(with: isChangeUnused && keepsChange ? nil : change)
+            try ChannelRequest.check(definition, follows: request)
+        } catch {
+            let present = protection.settingNames + (isPatch ? [] : (settings.members ?? []).map(\.name))
+            throw ChannelRequest.explained(error, keeping: Set(present.filter { request[$0] == nil }))
         }
         self.protection = protection
-        isProtective =
-            onlyProtects && Set(formerProtection.settingNames).isSubset(of: protection.settingNames)
+        self.keepsChange = keepsChange
+        isProtective = keepsChange && protection.includes(saved.protection(of: name))
+    }
+
+    /// Throws where the protection would undo a setting of `request`.
+    private static func check(_ definition: ChannelDefinition, follows request: JSON5Value)
+        throws(PipelineError)
+    {
+        let prefix = "channel \(definition.name): "
+        if request["publish-key"]?.isNull == true, definition.publishKey != nil {
+            throw .usage(
+                prefix + "source \"publish\" needs publish-key, the stream key", at: request.location)
+        }
+        for output in ["to", "tree", "name"]
+        where request.hasAny(of: [output]) && definition.value[output] == nil {
+            throw .usage(prefix + "\(output) would stay off", at: request.location)
+        }
+    }
+
+    /// `error` with those of the `unnamed` settings that may have caused it.
+    private static func explained(_ error: PipelineError, keeping unnamed: Set<String>) -> PipelineError {
+        let kept = unnamed.intersection(["http", "encrypt", "token-file"]).sorted()
+        if kept.isEmpty { return error }
+        var explained = error
+        explained.message +=
+            "; the channel's protection keeps \(kept.joined(separator: " and ")) until a request sets that to null"
+        return explained
     }
 
     /// A PUT turns off those outputs of the service file that it leaves out.
@@ -68,10 +90,13 @@ struct ChannelRequest {
     private static func replacing(_ base: JSON5Value?, by request: JSON5Value) -> JSON5Value {
         var settings = request
         for member in base?.members ?? [] where request[member.name] == nil {
-            let isSecret = ProtectedSetting(member.name) == .secret
-            if isSecret || ProtectedSetting.closes(member.name, with: member.value) {
-                settings.set(member.name, to: member.value)
-            }
+            let isKept =
+                switch ProtectedSetting(member.name) {
+                case .secret: true
+                case .keyFile(let outputs): request.hasAny(of: outputs)
+                default: ProtectedSetting.closes(member.name, with: member.value)
+                }
+            if isKept { settings.set(member.name, to: member.value) }
         }
         return settings
     }

@@ -14,6 +14,9 @@ final class DiskReserve {
     /// A reserve beside the state file at `statePath`. It has no space yet.
     init(beside statePath: String) { self.statePath = statePath }
 
+    /// True when the disk was too full for all of it.
+    var lacksSpace: Bool { !isSettled }
+
     /// Takes as much of the missing space as the disk has.
     func fill() {
         if isSettled { return }

@@ -11,6 +11,9 @@ enum ProtectedSetting: Equatable {
     /// It names a file that protects these outputs.
     case keyFile(outputs: [String])
 
+    /// The settings that mean the same for a channel that is a pipeline.
+    static let ofPipelines: Set = ["access", "http", "publish-key", "srt-passphrase"]
+
     /// The kind of `setting`; `nil` if it protects nothing.
     init?(_ setting: String) {
         switch setting {

@@ -8,10 +8,12 @@ import FreshetEngine
 struct Protection {
     private struct Entry {
         /// The value of a flag or a secret. For a key file it is the digest of the path, and for an output the digests of
-        /// those items of the service file that stay on. So no saved value names a file or a destination.
+        /// the service file's values that are off. So no saved value names a file or a destination.
         var value: JSON5Value
         /// The digest of the service file's value that it replaces.
         var replaced: String?
+
+        var offDigests: Set<String> { Set(value.items.compactMap(\.scalarText)) }
     }
 
     /// Stands for the digest of whichever value the service file has next.
@@ -63,63 +65,109 @@ struct Protection {
         let parts = entries.sorted { $0.key < $1.key }.map { setting, entry in
             switch ProtectedSetting(setting) {
             case .flag: "\(setting): \(entry.value.jsonText)"
-            case .output: entry.value.items.isEmpty ? "\(setting) is off" : "part of \(setting) is off"
+            case .output where setting == "to":
+                entry.offDigests.count == 1
+                    ? "1 destination off" : "\(entry.offDigests.count) destinations off"
+            case .output: "\(setting) off"
+            case .keyFile: "\(setting) required"
             default: "its own \(setting)"
             }
         }
         return parts.joined(separator: ", ")
     }
 
-    /// A request gives `setting` a `value`, while the service file has `own` for it. Returns true when the record and that
-    /// file say it all, so that it needs no place among the channel's other changes.
-    mutating func take(_ setting: String, _ value: JSON5Value, over own: JSON5Value?) -> Bool {
-        guard let kind = ProtectedSetting(setting) else { return false }
-        let own = own?.isNull == true ? nil : own
-        // A channel loses its key only with its source, and an output that the file lacks is off already.
-        if setting == "publish-key" && value.isNull || kind == .output && own == nil && value.isOff {
-            return false
+    /// Its part that applies to a pipeline, whose other settings are parameters with any meaning.
+    var forPipeline: Protection {
+        var part = self
+        part.entries = entries.filter { ProtectedSetting.ofPipelines.contains($0.key) }
+        return part
+    }
+
+    /// True when it lifts none of the restrictions of `other`.
+    func includes(_ other: Protection) -> Bool {
+        other.entries.allSatisfy { setting, entry in
+            guard let own = entries[setting] else { return false }
+            return ProtectedSetting(setting) != .output || own.offDigests.isSuperset(of: entry.offDigests)
+        }
+    }
+
+    /// A request gives `setting` a `value`, while the service file has the `original` settings. Returns true when the
+    /// record and that file say it all, so that it needs no place among the channel's other changes.
+    mutating func take(_ setting: String, _ value: JSON5Value, over original: JSON5Value?) -> Bool {
+        guard let kind = ProtectedSetting(setting),
+            original?["pipeline"] == nil || ProtectedSetting.ofPipelines.contains(setting)
+        else { return false }
+        let own = Protection.value(of: setting, in: original)
+        if kind == .output { return take(output: setting, value, over: own) }
+        // A channel loses its key only with its source.
+        if setting == "publish-key", value.isNull { return false }
+        if let other = ["token": "token-file", "token-file": "token"][setting], !value.isNull {
+            entries[other] = nil
         }
         let former = entries.removeValue(forKey: setting)
-        if own?.items.map(\.digest) == value.items.map(\.digest) { return true }
-        guard let kept = Protection.restriction(setting, value, over: own) else { return false }
-        entries[setting] = Entry(value: kept, replaced: own?.digest ?? former?.replaced)
-        if case .keyFile = kind { return false }
-        return true
+        if original?[setting]?.digest == value.digest { return true }
+        guard keep(setting, value, replacing: own?.digest ?? former?.replaced) else {
+            // A flag that the file lacks returns to its default.
+            return former != nil && own == nil && value.flag != nil
+        }
+        return kind == .flag || kind == .secret
+    }
+
+    private mutating func take(output setting: String, _ value: JSON5Value, over own: JSON5Value?) -> Bool {
+        let wanted = Set(value.isOff ? [] : value.items.map(\.digest))
+        let ownItems = Set(own.map { $0.isOff ? [] : $0.items.map(\.digest) } ?? [])
+        var off = entries[setting]?.offDigests ?? []
+        // Another destination takes the place of the file's for good. Another recording or tree is an ordinary change.
+        if wanted.isEmpty || setting == "to" { off.formUnion(ownItems) }
+        setOff(off.subtracting(wanted), of: setting, at: value.location)
+        return !ownItems.isEmpty && wanted.isSubset(of: ownItems)
     }
 
     /// Takes a setting of a change in format 1 or 2, which has replaced the file's value with the digest `replaced`.
     /// Returns true when the change no longer needs it.
-    mutating func migrate(_ setting: String, _ value: JSON5Value, replaced: String?, over own: JSON5Value?)
+    mutating func migrate(
+        _ setting: String, _ value: JSON5Value, replaced: String?, over original: JSON5Value?
+    )
         -> Bool
     {
-        guard let kind = ProtectedSetting(setting), entries[setting] == nil else { return false }
-        if own?.digest == replaced { return take(setting, value, over: own) }
-        guard value.digest != replaced, kind != .output || replaced != nil && value.isOff,
-            let kept = Protection.restriction(setting, value, over: own)
+        guard let kind = ProtectedSetting(setting), entries[setting] == nil,
+            setting != "token-file" || entries["token"] == nil
         else { return false }
-        entries[setting] = Entry(value: kept, replaced: replaced)
-        if case .keyFile = kind { return false }
+        if original?[setting]?.digest == replaced { return take(setting, value, over: original) }
+        guard kind == .output else {
+            return value.digest != replaced && keep(setting, value, replacing: replaced)
+                && (kind == .flag || kind == .secret)
+        }
+        guard let replaced, value.isOff else { return false }
+        // The items of the file's value are known only once the file has it again.
+        entries[setting] = Entry(
+            value: JSON5Value(content: .array([]), location: value.location), replaced: replaced)
         return true
     }
 
-    /// What an entry keeps of `value`; `nil` unless that restricts the channel.
-    private static func restriction(_ setting: String, _ value: JSON5Value, over own: JSON5Value?)
-        -> JSON5Value?
-    {
-        func digest(of item: JSON5Value) -> JSON5Value {
-            JSON5Value(content: .string(item.digest), location: value.location)
-        }
+    /// Enters `value` if it restricts the channel, and returns whether it does.
+    private mutating func keep(_ setting: String, _ value: JSON5Value, replacing replaced: String?) -> Bool {
+        var kept = value
         switch ProtectedSetting(setting) {
-        case .flag: return ProtectedSetting.closes(setting, with: value) ? value : nil
-        case .secret: return value.scalarText == nil ? nil : value
-        case .keyFile: return value.scalarText == nil ? nil : digest(of: value)
-        case .output:
-            let items = value.isOff ? [] : value.items
-            let ownDigests = Set((own?.items ?? []).map(\.digest))
-            guard items.allSatisfy({ ownDigests.contains($0.digest) }) else { return nil }
-            return JSON5Value(content: .array(items.map(digest)), location: value.location)
-        case nil: return nil
+        case .flag where ProtectedSetting.closes(setting, with: value): break
+        case .secret where value.scalarText != nil: break
+        case .keyFile where value.scalarText != nil: kept.content = .string(value.digest)
+        default: return false
         }
+        entries[setting] = Entry(value: kept, replaced: replaced)
+        return true
+    }
+
+    private mutating func setOff(_ digests: Set<String>, of setting: String, at location: SourceLocation) {
+        let items = digests.sorted().map { JSON5Value(content: .string($0), location: location) }
+        entries[setting] =
+            items.isEmpty ? nil : Entry(value: JSON5Value(content: .array(items), location: location))
+    }
+
+    /// What the service file has for `setting`. A tree's token may be in a file.
+    private static func value(of setting: String, in original: JSON5Value?) -> JSON5Value? {
+        let names = setting == "token" ? [setting, "token-file"] : [setting]
+        return names.compactMap { original?[$0] }.first { !$0.isNull }
     }
 
     /// Follows the service file, which has the `original` settings. Returns those that an edit has replaced.
@@ -128,14 +176,16 @@ struct Protection {
     mutating func follow(_ original: JSON5Value) -> [String] {
         var lost: [String] = []
         for (setting, entry) in entries {
-            let own = original[setting].flatMap { $0.isNull ? nil : $0.digest }
+            let own = Protection.value(of: setting, in: original)
             let kind = ProtectedSetting(setting)
-            if own == entry.replaced { continue }
-            if own == nil, kind == .output {
-                entries[setting] = nil
-            } else if own == nil && kind == .flag || entry.replaced == Protection.unknownDigest {
-                entries[setting]?.replaced = own
-            } else if own != nil {
+            let isKnown = entry.replaced != Protection.unknownDigest
+            if kind == .output {
+                guard let own, entry.replaced != nil else { continue }
+                let isSame = !isKnown || own.digest == entry.replaced
+                setOff(Set(isSame ? own.items.map(\.digest) : []), of: setting, at: entry.value.location)
+            } else if own == nil && kind == .flag || !isKnown {
+                entries[setting]?.replaced = own?.digest
+            } else if let own, own.digest != entry.replaced {
                 entries[setting] = nil
                 lost.append(setting)
             }
@@ -157,18 +207,19 @@ struct Protection {
         for (setting, entry) in entries.sorted(by: { $0.key < $1.key }) {
             switch ProtectedSetting(setting) {
             case .output:
-                let kept = Set(entry.value.items.map(\.scalarText))
                 guard var value = result[setting] else { continue }
-                value.content = .array(value.items.filter { kept.contains($0.digest) })
-                result.set(setting, to: value.items.isEmpty ? nil : value)
+                let off = entry.offDigests
+                let kept = value.items.filter { !off.contains($0.digest) }
+                if kept.count == value.items.count { continue }
+                value.content = .array(kept)
+                result.set(setting, to: kept.isEmpty ? nil : value)
             case .keyFile(let outputs):
                 if settings[setting]?.digest == entry.value.scalarText { continue }
                 for output in outputs { result.set(output, to: nil) }
-            default:
-                result.set(setting, to: entry.value)
-                if setting == "token" { result.set("token-file", to: nil) }
+            default: result.set(setting, to: entry.value)
             }
         }
+        if entries["token"] != nil, result.hasAny(of: ["tree", "name"]) { result.set("token-file", to: nil) }
         return result
     }
 }

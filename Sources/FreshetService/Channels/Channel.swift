@@ -22,7 +22,6 @@ final class Channel {
     let handle: ChannelHandle
     /// It is to end for good.
     var isRemoved = false
-    var joinedGroups = JoinedGroups()
     private let resources: ChannelResources
     private var status: ChannelStatus
     private var run: Run?
@@ -73,9 +72,11 @@ final class Channel {
         if isChanged {
             schedule.loggedFailure = nil
             status.error = ""
-            if ChannelPart.needsRestart(from: former.value, to: next.value) {
-                stop(isRestarting: true)
-                joinedGroups = JoinedGroups()
+            if ChannelPart.needsRestart(from: former.value, to: next.value) { stop(isRestarting: true) }
+            if former.plan.treeTokens != next.plan.treeTokens,
+                former.plan.treeTokens.contains(where: { !$0.isEmpty })
+            {
+                run?.hosted.host.treeCutoff = MonotonicClock.now + next.plan.inputDelay
             }
             // The stream of a hidden HTTP output has been ended.
             changeRun { former.plan.hidesHTTP && $0.name == "channel-serve" }
@@ -123,12 +124,12 @@ final class Channel {
         reporter.log(policy.adopt(terms, plan: definition.plan))
         guard let former, former != terms else { return }
         let isOpened = former.isClosed && !isClosed
-        // A muxer holds the last frames of a source that has stopped, and a restart costs nothing then.
-        if isOpened, isSilent { stop(isRestarting: true) }
-        // What has arrived until now may be in the reorder or jitter buffer for so long.
+        // A transcoder holds frames until later ones come, and so does the muxer of a source that has stopped.
+        if isOpened, isSilent || definition.plan.transcodesVideo { stop(isRestarting: true) }
+        // What has arrived until now may be in the source's buffers for so long.
         let cutoff = MonotonicClock.now + definition.plan.inputDelay
         run?.hosted.host.closedChannel = isClosed ? definition.name : nil
-        if isOpened || former.treeTokens != terms.treeTokens { run?.hosted.host.treeCutoff = cutoff }
+        if isOpened { run?.hosted.host.treeCutoff = cutoff }
         // A scaler holds frames until the next ones come.
         let outdated = { (stage: PlannedStage) in
             stage.hostsTree || stage.name == "cache" || isOpened && stage.name == "scale"

@@ -22,6 +22,7 @@ struct ChannelPolicy {
     init(_ definition: ChannelDefinition, _ resources: ChannelResources) {
         clientLimit = ClientLimit(definition.clientLimit)
         routes = resources.routes(for: definition, limit: clientLimit)
+        if definition.plan.hidesHTTP { routes.withholdMedia(before: .distantFuture) }
     }
 
     mutating func change(

@@ -24,6 +24,7 @@ final class ChannelSet {
     /// The imported channels that are removed when nobody wants them.
     private var opened: Set<String> = []
     private var viewerKey: ViewerKey
+    private var joinedGroups = JoinedGroups()
     private var hasStarted = false
 
     init(_ resources: ChannelResources, _ directory: ChannelDirectory) {
@@ -57,8 +58,10 @@ final class ChannelSet {
         let needsKey =
             configuration.usesTokens || lineup.imports.closedCount > 0
             || lineup.channels.contains { $0.access == .token }
-        // A reload that closes a channel is not refused for want of a key.
-        if viewerKey.key != nil || needsKey && !hasStarted && !ViewerKey.lacksSpace {
+        // Neither a reload that closes a channel nor a channel that the API has closed fails for want of a key.
+        if viewerKey.key != nil {
+            try viewerKey.reload(using: editor.reserve)
+        } else if configuration.usesTokens, !hasStarted, !ViewerKey.lacksSpace {
             try viewerKey.load(using: editor.reserve)
         } else if needsKey {
             viewerKey.loadIfMissing(using: editor.reserve)
@@ -71,6 +74,7 @@ final class ChannelSet {
         var configuration = read
         configuration.imports = lineup.imports
         hasStarted = true
+        let before = present.map(\.definition)
         let order = Dictionary(uniqueKeysWithValues: lineup.channels.enumerated().map { ($1.name, $0) })
         var (added, changed, removed) = (0, 0, 0)
         resources.channelCount = lineup.channels.count
@@ -90,7 +94,7 @@ final class ChannelSet {
         if let key = viewerKey.key, configuration.sites.table.sites.contains(where: { $0.gateway != nil }) {
             resources.log.write(.info, "the gateways of sites need \"token-signer\": \"\(key.signer.text)\"")
         }
-        if let problem = configuration.imports.saveNames() { resources.log.write(.warning, problem) }
+        saveNames(of: configuration.imports)
         let (imports, former) = (configuration.imports, directory.configuration.imports)
         changed += apply(imports) + present.count { $0.reloadKeys() }
         added += imports.channels.count { former[$0.name] == nil }
@@ -105,6 +109,9 @@ final class ChannelSet {
         }
         channels = channels.map { (rank($0.definition.name), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
         publish(configuration)
+        for warning in directory.access.renamingWarnings(from: before, to: present.map(\.definition)) {
+            resources.log.write(.warning, warning)
+        }
         return "\(added) added, \(changed) changed, \(removed) removed"
     }
 
@@ -140,6 +147,15 @@ final class ChannelSet {
         return changed
     }
 
+    private func saveNames(of imports: ImportedChannels) {
+        guard var problem = imports.saveNames() else { return }
+        if let reserve = editor.reserve {
+            guard let again = reserve.lend(to: imports.saveNames) else { return }
+            problem = again
+        }
+        resources.log.write(.warning, problem)
+    }
+
     /// Adds or replaces a channel; true when one that was there restarts.
     private func put(_ definition: ChannelDefinition) -> Bool {
         groups[definition.name] = nil
@@ -158,10 +174,10 @@ final class ChannelSet {
         resources.publishing.setChannels(definitions)
         resources.files.setChannels(definitions.map(\.name))
         resources.sites.replace(by: configuration.sites.table)
-        if configuration.udpxy != nil { _ = JoinedGroups.update(present) }
+        if configuration.udpxy != nil { _ = joinedGroups.update(present) }
         let access = AccessRules(
             configuration, channels: definitions, key: viewerKey.key,
-            joinedGroups: present.filter { $0.definition.access == .token }.flatMap(\.joinedGroups.all))
+            joinedGroups: joinedGroups.all)
         for channel in present {
             channel.protect(
                 isClosed: access.isClosed(channel: channel.definition.name),
@@ -175,6 +191,9 @@ final class ChannelSet {
     func removeAll() {
         for channel in channels { channel.isRemoved = true }
     }
+
+    /// The service has stopped.
+    func finish() { editor.finish() }
 
     /// Makes the changes that the HTTP server has asked for, or refuses them while the service `isStopping`.
     func serveRequests(at now: Instant, isStopping: Bool) {
@@ -247,7 +266,7 @@ final class ChannelSet {
         if isClosed { viewerKey.loadIfMissing(using: editor.reserve) }
         if isClosed, !configuration.imports.keepsNames {
             configuration.imports.keepNames(ofStateFile: configuration.defaultStatePath, areInUse: true)
-            if let problem = configuration.imports.saveNames() { resources.log.write(.warning, problem) }
+            saveNames(of: configuration.imports)
         }
         configuration.imports.setClosed(isClosed, name)
         if let definition = try? configuration.imports[name]?.definition() {
@@ -339,7 +358,7 @@ final class ChannelSet {
         let lackedKey = viewerKey.isMissed
         if lackedKey { viewerKey.loadIfMissing(using: editor.reserve) }
         let hasNewGroups =
-            directory.contents.withLock { $0.configuration.udpxy != nil } && JoinedGroups.update(present)
+            directory.contents.withLock { $0.configuration.udpxy != nil } && joinedGroups.update(present)
         if hasNewGroups || lackedKey != viewerKey.isMissed { publish() }
     }
 }

@@ -87,7 +87,8 @@ struct ChannelStatus: Sendable {
         writer.member("recording", definition.plan.has(stage: "record"))
         writer.member("to", definition.plan.destinations.map(location))
         writer.array("outputs") { writer in
-            for output in outputs {
+            for output in outputs
+            where !(definition.plan.hidesHTTP && output.kind == "http" && output.target.isEmpty) {
                 writer.object { writer in
                     writer.member("id", output.id)
                     writer.member("kind", output.kind)

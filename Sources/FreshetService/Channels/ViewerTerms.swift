@@ -6,14 +6,11 @@ struct ViewerTerms: Equatable {
     let hidesHTTP: Bool
     let publishKey: String?
     let srtPassphrase: String?
-    /// What each of its trees asks of members.
-    let treeTokens: [[String]]
 
     init(_ definition: ChannelDefinition, isClosed: Bool, servicePassphrase: String?) {
         self.isClosed = isClosed
         hidesHTTP = definition.plan.hidesHTTP
         publishKey = definition.publishKey
         srtPassphrase = definition.srtPassphrase ?? servicePassphrase
-        treeTokens = definition.plan.treeTokens
     }
 }

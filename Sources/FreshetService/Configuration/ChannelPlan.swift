@@ -85,8 +85,10 @@ struct ChannelPlan: Sendable {
         groups = ChannelPlan.groups(of: stages)
         hasHTTPOutput = has(stage: "channel-serve")
         treeTokens = stages.filter { $0.hostsTree && $0.text(ifAny: "rendition").isEmpty }.map { stage in
-            stage.argumentTexts.filter { ["token", "token-file", "require-token"].contains($0.name) }.map(
-                \.text)
+            let given = stage.argumentTexts.filter {
+                ["token", "token-file", "require-token"].contains($0.name)
+            }
+            return given.map(\.text).filter { !["", "false"].contains($0) }
         }
     }
 
@@ -107,12 +109,19 @@ struct ChannelPlan: Sendable {
     /// True when HTTP clients can watch it.
     var servesHTTP: Bool { hasHTTPOutput && !hidesHTTP }
 
-    /// How long its reorder or jitter buffer may hold a packet.
+    /// True when it decodes and encodes all video, which holds frames until later ones come.
+    var transcodesVideo: Bool {
+        allStages.contains { $0.name == "transcode" && $0.argumentTexts.contains { $0.text == "all" } }
+    }
+
+    /// How long its reorder or jitter buffer and its remuxers may hold a packet.
     var inputDelay: Nanoseconds {
         let latencies = allStages.filter { ["reorder", "jitter"].contains($0.name) }.map { stage in
             stage.argumentTexts.first { $0.name == "latency" }.flatMap { ParameterReader.duration($0.text) }
         }
-        return latencies.map { $0 ?? .seconds(1) }.max() ?? .zero
+        let remuxing: Nanoseconds =
+            has(stage: "failover") ? .seconds(2) : has(stage: "transcode") ? .milliseconds(500) : .zero
+        return (latencies.map { $0 ?? .seconds(1) }.max() ?? .zero) + remuxing
     }
 
     /// The stages of all branches.
@@ -147,6 +156,9 @@ struct ChannelPlan: Sendable {
 
     /// True when encoders publish to it.
     var isPublished: Bool { inputs == [PublishPoint.channelLocation] }
+
+    /// True when FFmpeg opens a source or a backup for it.
+    var opensLocations: Bool { inputs != nil && !isPublished || has(stage: "failover") }
 
     /// True when its inputs are local files, which end.
     var readsFiles: Bool { !isPublished && inputs?.allSatisfy { URLParts.scheme(of: $0) == nil } ?? false }

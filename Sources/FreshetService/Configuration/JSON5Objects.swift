@@ -22,6 +22,9 @@ extension JSON5Value {
     /// True when it turns an output off.
     var isOff: Bool { isNull || items.isEmpty || ["false", "0"].contains(scalarText) }
 
+    /// True when one of the `outputs` is on in these settings.
+    func hasAny(of outputs: [String]) -> Bool { outputs.contains { self[$0]?.isOff == false } }
+
     /// Comments, spaces, quotation marks and the order of members do not count. Saved files depend on it.
     var digest: String { StateFile.digest(of: jsonText(sortsMembers: true)) }
 

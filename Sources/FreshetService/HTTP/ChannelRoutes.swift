@@ -99,10 +99,9 @@ struct ChannelRoutes {
         let siteToken = directory.access.siteToken(
             for: request.tokens, of: name, at: WallTime.now.unixSeconds)
         let isTrusted = directory.contents.withLock { contents in
-            // In a site's gateway, the main service has admitted the page of a closed channel.
-            let isSent = contents.configuration.tokenSigner != nil && request.query["site-token"] != nil
-            return isSent && contents.access.isClosed(channel: name)
-                || contents.configuration.publicURL.map(request.isFromOrigin) == true
+            contents.configuration.publicURL.map(request.isFromOrigin) == true
+                || contents.access.isSigned(
+                    request.query["site-token"], for: name, at: WallTime.now.unixSeconds)
         }
         return routes.live(request, isTrusted: isTrusted) { [directory] in
             let status = handle.status

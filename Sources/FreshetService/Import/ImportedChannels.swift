@@ -85,11 +85,15 @@ struct ImportedChannels: Sendable {
     var keepsNames: Bool { keptNames != nil }
 
     /// Gives the entries the names that they have had in the service whose state file is at `path` by default. Entries
-    /// that `areInUse` keep the names that they have now.
-    mutating func keepNames(ofStateFile path: String, areInUse: Bool = false) {
+    /// that `areInUse` keep the names that they have now. A `reserved` name waits for its entry while that is absent.
+    mutating func keepNames(
+        ofStateFile path: String, areInUse: Bool = false, reserving reserved: Set<String> = []
+    ) {
         var kept = KeptNames(path: path + ".names", isOutdated: areInUse)
         indices = [:]
-        for (index, name) in kept.assign(channels.map(KeptNames.record), taken: taken).enumerated() {
+        for (index, name) in kept.assign(channels.map(KeptNames.record), taken: taken, reserved: reserved)
+            .enumerated()
+        {
             indices[name] = index
             guard name != channels[index].name else { continue }
             channels[index].name = name

@@ -43,7 +43,8 @@ struct KeptNames {
     }
 
     /// The names for `entries`, which have those that follow from their order. None is among the `taken` ones.
-    mutating func assign(_ entries: [Record], taken: Set<String>) -> [String] {
+    /// A `reserved` name whose entry is absent stays in the file, and no other entry gets it.
+    mutating func assign(_ entries: [Record], taken: Set<String>, reserved: Set<String> = []) -> [String] {
         let lines =
             savedText.hasPrefix(Self.header) ? savedText.utf8.split(separator: UInt8(ascii: "\n")) : []
         let saved = lines.map { $0.split(separator: UInt8(ascii: " ")).map { String(Substring($0)) } }.filter
@@ -60,6 +61,7 @@ struct KeptNames {
                 }
             }
         }
+        let waiting = saved.filter { reserved.contains($0[0]) && used.insert($0[0]).inserted }
         var suffix = 1
         let assigned = zip(entries, names).map { entry, kept in
             if let kept { return kept }
@@ -75,6 +77,7 @@ struct KeptNames {
         text =
             Self.header
             + zip(assigned, entries).map { ([$0] + $1.digests).joined(separator: " ") + "\n" }.joined()
+            + waiting.map { $0.joined(separator: " ") + "\n" }.joined()
         return assigned
     }
 

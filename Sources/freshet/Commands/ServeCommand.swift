@@ -42,7 +42,7 @@ enum ServeCommand {
         }
         let configuration = try ServiceConfiguration(path: path, read: read)
         let saved = try configuration.checkSavedChanges()
-        if words.isEmpty { Terminal.print(([configuration.diagram] + saved.lines).joined(separator: "\n")) }
+        if words.isEmpty { Terminal.print(saved.lines.joined(separator: "\n")) }
         CheckCommand.warn(configuration.warnings + saved.warnings)
         return CommandLineTool.Status.done
     }

@@ -45,7 +45,8 @@ class Audience:
         return f"{self.prefix}-{path.replace('/', '-')}".removesuffix(".m3u8")
 
     def fetch(self, path):
-        self.live.start("curl", "-sfN", "--retry", "5", f"{URL}/c/{path}{self.query}", output=self.name(path))
+        url = f"{URL}/c/{path}{self.query}"
+        self.live.start("curl", "-sfN", "--retry", "5", "--retry-all-errors", url, output=self.name(path))
 
     def follow(self, path):
         seen = set()
@@ -125,10 +126,13 @@ def datagrams_of(data):
 
 def opening_while_live(live):
     meeting, talk = live.clip("meeting.ts", "red", 10, TONE), live.clip("talk.ts", "blue", 90)
-    live.serve({"publish": PORTS, "channels": {"c": {"source": "udp://127.0.0.1:5004", "latency": "1s"} | OUTPUTS}})
-    Audience(live, "invited", API_TOKEN)
+    live.clip("slate.ts", "blue", 5)
+    channel = {"source": "udp://127.0.0.1:5004", "latency": "2s", "backup": "slate.ts"} | OUTPUTS
+    del channel["renditions"]
+    api = {"token": API_TOKEN, "folders": str(live.folder)}
+    live.serve({"api": api, "publish": PORTS, "channels": {"c": channel}})
     send(datagrams_of(meeting.read_bytes()), 10)
-    live.change("c", {"access": "open"})
+    live.change("c", {"access": "open", "renditions": OUTPUTS["renditions"]})
     threading.Thread(target=send, args=[datagrams_of(talk.read_bytes()), 90], daemon=True).start()
     public = Audience(live, "public")
     public.join_tree()

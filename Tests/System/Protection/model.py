@@ -21,10 +21,13 @@ class Channel:
         self.is_changed = False
         # For each setting, the API's value and the file's value that it has replaced.
         self.said = {}
+        # The file's outputs that the API has turned off, each as a setting and its value.
+        self.off = set()
 
     def request(self, setting, value):
         own = (self.file or {}).get(setting)
-        if setting in OUTPUTS and not own:
+        if setting in OUTPUTS:
+            self.off = (self.off | {(setting, own)}) - {(setting, value), (setting, None)}
             return
         if value == "open" != own:
             value = None
@@ -52,7 +55,8 @@ class Channel:
         self.said = {setting: entry for setting, entry in self.said.items() if protects(setting, entry[0])}
 
     def value(self, setting):
-        return self.said.get(setting, [(self.file or {}).get(setting)])[0]
+        own = (self.file or {}).get(setting)
+        return None if (setting, own) in self.off else self.said.get(setting, [own])[0]
 
     def values(self, setting):
         """The values that the setting may have."""

@@ -132,6 +132,8 @@ class Sequence:
             {"token": self.secret(name, "token")}, {"title": "Four"}, {"record": f"{name}.ts"},
             {"source": f"rtp://{GROUPS[name]}", "publish-key": None}, {"source": "publish", "publish-key": key},
         ]
+        file = self.channels[name].file or {}
+        bodies += [{setting: value} for setting in model.OUTPUTS if setting in file for value in [None, file[setting]]]
         bodies += [{"srt-passphrase": self.secret(name, "srt-passphrase")}] * 5 if self.has_srt else []
         return self.chance.choice([("PATCH", "", body) for body in bodies] + [
             ("PUT", "", {"source": f"rtp://{GROUPS[name]}"}), ("PUT", "", {"source": "publish", "publish-key": key}),
@@ -163,14 +165,14 @@ class Sequence:
 
     def note_deletion(self, channel, restores):
         channel.forget_changes()
-        if channel.file is None:
-            is_own_key = channel.said.get("publish-key", (None, None))[1] is None
-            forgotten = list(channel.said) if restores else ["publish-key"] * is_own_key
-        else:
-            is_open = not self.is_closed(channel.value("access")) and channel.value("http") is not False
-            forgotten = model.OUTPUTS if restores and is_open else []
-        for setting in forgotten:
-            channel.said.pop(setting, None)
+        is_open = not self.is_closed(channel.value("access")) and channel.value("http") is not False
+        if restores and (is_open or channel.file is None):
+            channel.off = set()
+        if restores and channel.file is None:
+            channel.said = {}
+        # A key that replaces none of the file's goes with the API's own channel.
+        if channel.file is None and channel.said.get("publish-key", (None, None))[1] is None:
+            channel.said.pop("publish-key", None)
 
     def is_closed(self, access):
         return access == "token" or access is None and "closed" in self.flags

@@ -7,41 +7,6 @@ import Testing
 @testable import FreshetService
 
 @Suite struct ChannelEditorTests {
-    /// The channels of a service, without their runs.
-    private final class Started {
-        let editor: ChannelEditor
-        let lineup: ChannelLineup
-        var channels: [String: ChannelDefinition]
-
-        init(_ read: ServiceConfiguration) throws {
-            let log = ServiceLog()
-            log.level = .error
-            editor = ChannelEditor(read, log: log)
-            lineup = try editor.lineup(for: read)
-            editor.adopt(lineup, of: read)
-            channels = Dictionary(uniqueKeysWithValues: lineup.channels.map { ($0.name, $0) })
-        }
-
-        /// Returns the refusal, or "".
-        @discardableResult
-        func send(_ method: String, _ name: String, _ body: String = "{}") throws -> String {
-            let value = try JSON5Parser.parse(body, file: FolderRule.bodyName)
-            let edits: [String: ChannelEditor.Edit] = [
-                "put": .put(value, mustBeNew: false), "add": .put(value, mustBeNew: true),
-                "patch": .patch(value),
-                "delete": .delete, "revert": .revert,
-            ]
-            let edit = try #require(edits[method])
-            do { channels[name] = try editor.make(edit, of: name, earlier: channels[name]) { _ in } } catch {
-                return "\(error.status) \(error.message)"
-            }
-            return ""
-        }
-
-        func shown(_ name: String) -> String { MaskedSettings(of: channels[name]).shown.jsonText }
-        var settings: [String: String] { channels.mapValues { $0.value.jsonText(sortsMembers: true) } }
-    }
-
     private static let source = "udp://127.0.0.1:5004"
     private let scratch: Scratch
     private var path: String { scratch.file("state/changes.json") }
@@ -193,77 +158,6 @@ import Testing
         #expect(try service.send("delete", "a").contains("another program") && saved == before + " ")
     }
 
-    @Test func `a channel closes also when that cannot be saved, and nothing opens it then`() throws {
-        let file = "a: '\(Self.source)'"
-        do {
-            let service = try start(file)
-            try FileManager.default.createDirectory(atPath: path + ".new", withIntermediateDirectories: true)
-            #expect(
-                try service.send("patch", "a", "{ access: 'token' }") == ""
-                    && service.editor.hasUnsavedChanges)
-            #expect(try service.send("patch", "a", "{ access: null }").hasPrefix("500"))
-            try FileManager.default.removeItem(atPath: path + ".new")
-            service.editor.saveAgain()
-            let before = saved
-            try FileManager.default.removeItem(atPath: path)
-            let next = try configuration("{ channels: { \(file) } }")
-            service.editor.adopt(try service.editor.lineup(for: next), of: next)
-            #expect(saved == before)
-        }
-        #expect(try start(file).channels["a"]?.access == .token)
-    }
-
-    @Test func `protection outlasts its channel, is listed, and can be forgotten`() throws {
-        let file = "a: { source: 'publish', 'publish-key': 'leaked' }"
-        try start(file).send("patch", "a", "{ access: 'token', 'publish-key': 'replaced' }")
-        let lines = try configuration("{ api: { 'state-file': '\(path)' } }").checkSavedChanges().lines
-        #expect(
-            lines.last
-                == #"a: protected by access: "token", its own publish-key (no channel has this name now)"#)
-        #expect(try start().channels.isEmpty && start(file).channels["a"]?.publishKey == "replaced")
-        #expect(try start().send("revert", "a") == "" && start(file).channels["a"]?.access == nil)
-    }
-
-    @Test func `a destination that was turned off stays off, and is not copied`() throws {
-        let file =
-            "a: { source: '\(Self.source)', to: ['udp://192.0.2.1:9', 'rtmp://192.0.2.2/live/only-in-the-file'] }"
-        try start(file).send("patch", "a", "{ to: 'rtmp://192.0.2.2/live/***' }")
-        _ = try start()
-        let service = try start(file)
-        #expect(service.channels["a"]?.plan.destinations.count == 1 && !saved.contains("only-in-the-file"))
-        #expect(try service.send("revert", "a") == "" && service.channels["a"]?.plan.destinations.count == 2)
-    }
-
-    @Test func `an output that the API has encrypted is off rather than plain`() throws {
-        let file = "a: { source: 'a.ts', to: 'rtp://192.0.2.1:5004', sign: 'a.key' }"
-        let settings = #"{"encrypt":"a.secret"}"#
-        try store(
-            #"{"version":2,"channels":[{"name":"a","file":"0","replaces":{},"settings":\#(settings)}]}"#)
-        let channel = try #require(start(file, folders: false).channels["a"])
-        #expect(channel.plan.destinations.isEmpty && channel.plan.servesHTTP)
-    }
-
-    /// The state files are those of 0.4.0 and 0.3.0, for a channel that the service file does not have at the upgrade.
-    @Test(arguments: [true, false])
-    func `earlier formats give their protection to a record`(hasDigests: Bool) throws {
-        let file = "a: { source: 'publish', 'publish-key': 'leaked', to: 'udp://192.0.2.1:9', title: 'File' }"
-        let original = try #require(start(file).channels["a"]?.value)
-        let digests = ["publish-key", "to", "title"].map { #""\#($0)":"\#(original[$0]?.digest ?? "")""# }
-        let replaces = hasDigests ? #""replaces":{\#(digests.joined(separator: ","))},"# : ""
-        let settings = #"{"access":"token","publish-key":"new","to":null,"title":"API"}"#
-        let change = #"{"name":"a","file":"\#(original.digest)",\#(replaces)"settings":\#(settings)}"#
-        let text = #"{"version":\#(hasDigests ? 2 : 1),"channels":[\#(change)]}"#
-        for isAbsent in [false, true] {
-            try store(text)
-            _ = try start(isAbsent ? "" : file)
-            #expect(saved.hasPrefix(#"{"version":3"#) && scratch.text("state/changes.json.old") == text)
-            let channel = try #require(start(file).channels["a"])
-            #expect(
-                channel.access == .token && channel.publishKey == "new" && channel.plan.destinations.isEmpty)
-            #expect(channel.title == (isAbsent ? "File" : "API"))
-        }
-    }
-
     @Test func `services have state files of their own, unless they have none`() throws {
         let paths = try ["/etc/a.json5", "/etc/./b/../a.json5", "/etc/b.json5"].map { path in
             try ServiceConfiguration(path: path) { _ in "{}" }.statePath
@@ -346,20 +240,6 @@ import Testing
         for body in ["{ hook: 'false' }", "{ record: '/srv/b.ts' }", "{ backup: '\(Self.source)' }"] {
             #expect(try service.send("patch", "a", body).hasPrefix("400"), "\(body)")
         }
-    }
-
-    @Test func `a change that cannot be used leaves the file's channel running, and applies again later`()
-        throws
-    {
-        let file = "a: { source: '\(Self.source)', access: 'token' }"
-        try start(file).send("patch", "a", "{ record: 'a.ts', access: 'open' }")
-        do {
-            let service = try start(file, folders: false)
-            #expect(service.channels["a"]?.access == .token && service.lineup.refused.count == 1)
-            #expect(try service.send("patch", "a", "{ http: false }") == "")
-        }
-        let channel = try #require(start(file).channels["a"])
-        #expect(channel.recordedPaths.count == 1 && !channel.plan.servesHTTP)
     }
 
     @Test func `links follow the saved changes`() throws {

@@ -20,7 +20,7 @@ import Testing
         var protection = Protection(name: "a")
         for setting in closing {
             let off = JSON5Value(content: .boolean(false), location: original.location)
-            #expect(protection.take(setting, off, over: original[setting]) == true)
+            #expect(protection.take(setting, off, over: original) == true)
         }
         return try ChannelMerge(protection, over: original, in: read).definition(with: nil)
     }
