@@ -24,6 +24,7 @@ class Live(contextlib.ExitStack):
         super().__init__()
         self.program = program
         self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(ignore_cleanup_errors=True)))
+        (self.folder / "log").touch()
         self.environment = os.environ | {"XDG_STATE_HOME": str(self.folder), "no_proxy": "*"}
         self.opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 

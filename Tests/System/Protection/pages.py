@@ -2,6 +2,7 @@
 """Checks the viewer's page in Chromium, behind a login at nginx and on a phone. usage: pages.py PROGRAM [CASE...]"""
 
 import pathlib
+import re
 import sys
 
 sys.dont_write_bytecode = True
@@ -15,6 +16,7 @@ NGINX = """
 daemon off; master_process off; user root; pid nginx.pid; events {}
 http {
     access_log off; default_type text/html; proxy_http_version 1.1; proxy_buffering off;
+    client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
     proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection $http_connection; proxy_set_header Cookie "";
     proxy_set_header X-Forwarded-For $remote_addr;
     server {
@@ -49,9 +51,9 @@ HTMLMediaElement.prototype.play = function () {
 VIDEO = "document.querySelector('video')"
 
 
-def begin(live, size, autoplay=True):
+def begin(live, size, autoplay=True, **settings):
     live.clip("show.ts", "red", 20, "sine=r=48000")
-    live.serve({"channels": {"c": {"source": "show.ts", "loop": True}}})
+    live.serve({"channels": {"c": {"source": "show.ts", "loop": True} | settings}})
     browser = Chromium(str(live.folder / "profile"), size, autoplay)
     live.callback(browser.close)
     return browser
@@ -109,5 +111,37 @@ def on_a_phone(live):
     assert browser.evaluate(f"!{VIDEO}.muted && document.querySelector('.start').hidden")
 
 
+def opening_with_peers(live):
+    def sites():
+        return live.request("/api/channels/c/sites", token=API_TOKEN)[1].decode()
+
+    # WebRTC does not use the loopback interface.
+    made = live.run("sh", "-ec", """
+        ip link add lan0 type veth peer name lan1; ip address add 10.0.0.1/24 dev lan0
+        ip link set lan0 up; ip link set lan1 up
+        ip route add default via 10.0.0.2; ip route replace 224.0.0.0/4 dev lan0""")
+    assert made.returncode == 0, made.stderr
+    live.wait("the link's addresses", lambda: not live.run("ip", "-6", "address", "show", "tentative").stdout)
+    browser = begin(live, (480, 270), access="token", peers=True)
+    pages = [browser.page, browser.add_page()]
+    sources = {}
+    for page in pages:
+        browser.page = page
+        browser.open(f"{URL}/c/?token={API_TOKEN}")
+        await_playback(live, browser)
+        sources[page] = browser.evaluate(f"{VIDEO}.src")
+    live.wait("a page with a parent", lambda: re.search(r'"parent":\d', sites()))
+    live.change("c", {"access": "open"})
+    for page, source in sources.items():
+        browser.page = page
+        live.wait("a new run", lambda source=source: browser.evaluate(f"{VIDEO}.src") != source)
+        await_playback(live, browser)
+    browser.add_page()
+    browser.open(f"{URL}/c/")
+    await_playback(live, browser)
+    live.wait("a page with a parent", lambda: re.search(r'"parent":\d', sites()))
+    assert "altered or replayed" not in (live.folder / "log").read_text()
+
+
 if __name__ == "__main__":
-    sys.exit(main([behind_a_login, on_a_phone]))
+    sys.exit(main([behind_a_login, on_a_phone, opening_with_peers]))
