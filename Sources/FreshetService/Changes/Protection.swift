@@ -98,7 +98,10 @@ struct Protection {
             original?["pipeline"] == nil || ProtectedSetting.ofPipelines.contains(setting)
         else { return false }
         let own = Protection.value(of: setting, in: original)
-        if kind == .output { return take(output: setting, value, over: own) }
+        if kind == .output {
+            let isOwn = take(output: setting, value, over: own)
+            return original != nil && isOwn
+        }
         // A channel loses its key only with its source.
         if setting == "publish-key", value.isNull { return false }
         if let other = ["token": "token-file", "token-file": "token"][setting], !value.isNull {
@@ -113,6 +116,7 @@ struct Protection {
         return kind == .flag || kind == .secret
     }
 
+    /// Returns true when `value` asks for nothing beyond the service file's `own`.
     private mutating func take(output setting: String, _ value: JSON5Value, over own: JSON5Value?) -> Bool {
         let wanted = Set(value.isOff ? [] : value.items.map(\.digest))
         let ownItems = Set(own.map { $0.isOff ? [] : $0.items.map(\.digest) } ?? [])
@@ -120,7 +124,7 @@ struct Protection {
         // Another destination takes the place of the file's for good. Another recording or tree is an ordinary change.
         if wanted.isEmpty || setting == "to" { off.formUnion(ownItems) }
         setOff(off.subtracting(wanted), of: setting, at: value.location)
-        return !ownItems.isEmpty && wanted.isSubset(of: ownItems)
+        return wanted.isSubset(of: ownItems)
     }
 
     /// Takes a setting of a change in format 1 or 2, which has replaced the file's value with the digest `replaced`.

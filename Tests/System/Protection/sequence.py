@@ -148,7 +148,7 @@ class Sequence:
         if response.status >= 300:
             only_closes = method == "PATCH" and all(
                 setting in model.CLOSING | dict.fromkeys(model.OUTPUTS) and model.protects(setting, value)
-                and (setting not in model.OUTPUTS or setting in (channel.file or {})) for setting, value in body.items())
+                for setting, value in body.items())
             assert not only_closes or channel.file is None or channel.is_removed, f"it cannot be closed: {response.text}"
             return
         self.is_saved = response.getheader("freshet-saved") is None
