@@ -1,5 +1,6 @@
 """A real service, whose state folder is on a small disk of its own."""
 
+import contextlib
 import http.client
 import json
 import os
@@ -63,8 +64,10 @@ class Service:
         if state == "broken":
             obstacle.mkdir(mode=0o700, parents=True)
         if state == "full":
+            # This takes what is free, also while the service is writing.
             status = os.statvfs(self.disk)
-            filler.write_bytes(bytes(status.f_bavail * status.f_frsize))
+            with filler.open("wb", 0) as file, contextlib.suppress(OSError):
+                file.write(bytes(status.f_blocks * status.f_frsize))
 
     def request(self, method, path, body=None, token=None):
         """The response, with its body as `text` unless that is a stream."""
