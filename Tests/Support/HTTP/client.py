@@ -208,7 +208,9 @@ def deadline() -> None:
         link.socket.settimeout(20)
         expect(link.send(b"x").status(), 408)
     expect(idle.response()[0], 200)
-    expect([link.input.read() for link in (idle, silent, handshake)], [b""] * 3)
+    expect([link.input.read() for link in (silent, handshake)], [b""] * 2)
+    # A connection that has had a response outlasts them, since the server has room.
+    expect(idle.send(head("GET /")).response()[0], 200)
 
 
 def messages() -> None:

@@ -14,7 +14,7 @@ import time
 
 sys.dont_write_bytecode = True
 sys.path.append(str(pathlib.Path(__file__).parent.parent / "Media"))
-from browser_feed import BrowserFeed  # noqa: E402
+from browser_feed import BrowserFeed  # type: ignore[import]  # noqa: E402
 from live import DEADLINE_SECONDS, URL, main  # noqa: E402
 from service import API_TOKEN  # noqa: E402
 
