@@ -6,24 +6,10 @@ import Testing
 
 @testable import FreshetService
 
-@Suite struct ChannelEditorTests {
-    private static let source = "udp://127.0.0.1:5004"
-    private let scratch: Scratch
-    private var path: String { scratch.file("state/changes.json") }
-    private var saved: String { scratch.text("state/changes.json") }
+@Suite struct ChannelEditorTests: StateFileSuite {
+    let scratch: Scratch
 
     init() throws { scratch = try Scratch() }
-
-    private func start(_ channels: String = "", folders: Bool = true) throws -> Started {
-        let api = "api: { 'state-file': '\(path)', folders: [\(folders ? "'\(scratch.path)'" : "")] }"
-        return try Started(configuration("{ \(api), publish: { rtmp: 1935 }, channels: { \(channels) } }"))
-    }
-
-    private func store(_ text: String) throws {
-        try FileManager.default.createDirectory(
-            atPath: scratch.file("state"), withIntermediateDirectories: true)
-        try text.write(toFile: path, atomically: true, encoding: .utf8)
-    }
 
     @Test func `a state file of format version 1 is read, and written the same`() throws {
         let text = try Repository.text("Tests/Support/Fixtures/api-changes-1/changes.json")

@@ -6,24 +6,10 @@ import Testing
 
 @testable import FreshetService
 
-@Suite struct ProtectionTests {
-    private static let source = "udp://127.0.0.1:5004"
-    private let scratch: Scratch
-    private var path: String { scratch.file("state/changes.json") }
-    private var saved: String { scratch.text("state/changes.json") }
+@Suite struct ProtectionTests: StateFileSuite {
+    let scratch: Scratch
 
     init() throws { scratch = try Scratch() }
-
-    private func start(_ channels: String = "", folders: Bool = true) throws -> Started {
-        let api = "api: { 'state-file': '\(path)', folders: [\(folders ? "'\(scratch.path)'" : "")] }"
-        return try Started(configuration("{ \(api), publish: { rtmp: 1935 }, channels: { \(channels) } }"))
-    }
-
-    private func store(_ text: String) throws {
-        try FileManager.default.createDirectory(
-            atPath: scratch.file("state"), withIntermediateDirectories: true)
-        try text.write(toFile: path, atomically: true, encoding: .utf8)
-    }
 
     @Test func `a channel closes also when that cannot be saved, and nothing opens it then`() throws {
         let file = "a: '\(Self.source)'"
