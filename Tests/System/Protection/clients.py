@@ -1,20 +1,15 @@
 """The smallest clients that learn whether a service admits them."""
 
 import ctypes
+import pathlib
 import socket
 import struct
+import sys
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "Benchmarks"))
+from publishers import amf  # type: ignore[import]  # noqa: E402
 
 DEADLINE_SECONDS = 20
-
-
-def amf(value):
-    if value is None:
-        return b"\x05"
-    if isinstance(value, str):
-        return b"\x02" + struct.pack(">H", len(value)) + value.encode()
-    if isinstance(value, dict):
-        return b"\x03" + b"".join(amf(name)[1:] + amf(item) for name, item in value.items()) + b"\0\0\x09"
-    return b"\0" + struct.pack(">d", value)
 
 
 def command(stream, *values):
