@@ -9,8 +9,8 @@ package final class HTTPConnection {
     package struct Settings: Sendable {
         /// How long a whole request or handshake may take, and how long a connection may always be idle before a request.
         package var requestTimeout = Nanoseconds.seconds(5)
-        /// Whether the server has room for a connection that is idle for longer.
-        package var hasIdleRoom: @Sendable () -> Bool = { false }
+        /// Whether the server has the capacity for a connection that is idle for longer.
+        package var allowsLongIdle: @Sendable () -> Bool = { false }
         /// How long a server waits for each step of TLS, and then for the first byte of a request, whose own time begins
         /// after that. Without it, ``requestTimeout`` counts from the connection's start.
         package var handshakeTimeout: Nanoseconds?
@@ -219,7 +219,7 @@ package final class HTTPConnection {
             exchange = Exchange(reader.message)
             refuse(HTTPRefusal(408, "the request did not arrive within \(seconds) s"))
         case .request(nil) where hasServed:
-            if stallDeadline == nil, now < idleDeadline, settings.hasIdleRoom() {
+            if stallDeadline == nil, now < idleDeadline, settings.allowsLongIdle() {
                 deadline = now + settings.requestTimeout
                 return false
             }

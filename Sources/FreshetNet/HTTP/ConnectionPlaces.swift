@@ -45,8 +45,8 @@ struct ConnectionPlaces<Key: Hashable & Sendable> {
     /// connections give way by `Connection: close`, and few have to be closed without notice.
     var allowsIdle: Bool { freeCount > max(idle.count, min(Self.surgeCount, wanted.placeCount / 2)) }
 
-    /// True when connections may stay idle for minutes. That ends before ``allowsIdle`` does, so that they leave room for
-    /// clients that return soon.
+    /// True when connections may stay idle for minutes. That ends before ``allowsIdle`` does, so that they do not
+    /// displace clients that return soon.
     var allowsLongIdle: Bool { allowsIdle && freeCount > 2 * idle.count }
 
     /// The places that are neither busy nor idle.

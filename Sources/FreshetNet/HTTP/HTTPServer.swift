@@ -86,7 +86,7 @@ package final class HTTPServer: Sendable {
                 let policy = admission.policy
                 let now = MonotonicClock.now
                 var settings = HTTPConnection.Settings()
-                settings.hasIdleRoom = { admission.withPlaces(\.allowsLongIdle) }
+                settings.allowsLongIdle = { admission.withPlaces(\.allowsLongIdle) }
                 if policy.identity != nil { settings.handshakeTimeout = policy.handshakeTimeout }
                 let connection = loop.add(
                     Transport(socket, .server(policy.identity), buffers: loop.buffers, budget: budget),

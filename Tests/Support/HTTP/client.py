@@ -209,7 +209,7 @@ def deadline() -> None:
         expect(link.send(b"x").status(), 408)
     expect(idle.response()[0], 200)
     expect([link.input.read() for link in (silent, handshake)], [b""] * 2)
-    # A connection that has had a response outlasts them, since the server has room.
+    # A connection that has had a response outlasts them, since the server has spare capacity.
     expect(idle.send(head("GET /")).response()[0], 200)
 
 

@@ -119,9 +119,9 @@ import Testing
         #expect(client.connection.problem?.contains(words) == true && !client.steps.contains(.opened))
     }
 
-    @Test func `an idle connection outlasts ten minutes while there is room`() {
+    @Test func `an idle connection outlasts ten minutes while the server allows it`() {
         var settings = Peer.settings
-        settings.hasIdleRoom = { true }
+        settings.allowsLongIdle = { true }
         peer.connection = HTTPConnection(settings, at: .zero)
         peer.feed(head("GET /").utf8)
         peer.respond(.bytes([]))
