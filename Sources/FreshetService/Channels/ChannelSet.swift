@@ -168,13 +168,19 @@ final class ChannelSet {
     }
 
     private func publish(_ next: ServiceConfiguration? = nil) {
-        let (present, configuration) = (present, next ?? directory.configuration)
+        let configuration = next ?? directory.configuration
+        if configuration.udpxy != nil { _ = joinedGroups.update(present) }
+        publishAccess(configuration)
+    }
+
+    /// Publishes the channels and who may use them, with the joined groups as they were last seen.
+    private func publishAccess(_ configuration: ServiceConfiguration) {
+        let present = present
         let definitions = present.map(\.definition)
         hasPeers = definitions.contains(where: \.plan.hasPeers)
         resources.publishing.setChannels(definitions)
         resources.files.setChannels(definitions.map(\.name))
         resources.sites.replace(by: configuration.sites.table)
-        if configuration.udpxy != nil { _ = joinedGroups.update(present) }
         let access = AccessRules(
             configuration, channels: definitions, key: viewerKey.key,
             joinedGroups: joinedGroups.all)
@@ -359,6 +365,6 @@ final class ChannelSet {
         if lackedKey { viewerKey.loadIfMissing(using: editor.reserve) }
         let hasNewGroups =
             directory.contents.withLock { $0.configuration.udpxy != nil } && joinedGroups.update(present)
-        if hasNewGroups || lackedKey != viewerKey.isMissed { publish() }
+        if hasNewGroups || lackedKey != viewerKey.isMissed { publishAccess(directory.configuration) }
     }
 }
