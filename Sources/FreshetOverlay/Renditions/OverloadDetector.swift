@@ -3,7 +3,7 @@ internal import FreshetCore
 /// Notices within a second that a path has become much slower than its stream, before repair has had its chance.
 ///
 /// In every interval a queue must stand, and either grow or overflow. Random loss builds no queue, and a longer route
-/// neither grows nor loses.
+/// neither grows nor loses. A source that stalls raises the delay too, but in pauses, which a busy link does not have.
 struct OverloadDetector {
     /// So many intervals in a row, of 250 ms, are an overload.
     private static let leastCount = 3
@@ -37,7 +37,7 @@ struct OverloadDetector {
     mutating func endInterval(_ queue: QueueDelay, highest: Int64, now: Instant) {
         defer { (last, open) = ((highest, queue.delay, now), (0, 0)) }
         guard let last, queue.isStanding, now - last.time < .seconds(1) else { return streak.count = 0 }
-        let isGrowing = queue.delay - last.delay >= QueueDelay.threshold
+        let isGrowing = queue.delay - last.delay >= QueueDelay.threshold && !queue.hasPaused
         guard isGrowing || Int64(open.originalCount) * 10 < (highest &- last.highest) &* 9 else {
             return streak.count = 0
         }

@@ -12,13 +12,19 @@ struct QueueDelay {
     private static let drift = Nanoseconds.microseconds(250)
     /// More is a jump of the timestamps.
     private static let limit = Nanoseconds.seconds(5)
+    /// A queue grows with each packet. So much more delay from one packet to the next is a pause of the stream.
+    private static let pauseStep = Nanoseconds.milliseconds(100)
 
+    /// True when the stream paused in the last interval, as it does when its source stalls.
+    private(set) var hasPaused = false
     /// The delay in the last interval.
     private(set) var delay = Nanoseconds.zero
     /// Keeps the minimum from rising, so that a queue that stands for minutes stays visible.
     var holdsMinimum = false
     private var minimum: Int64?
     private var least = Int64.max
+    private var lastOffset: Int64 = 0
+    private var largestStep: Int64 = 0
     private var intervalEnd: Instant?
     private var ticks: Int64 = 0
     private var lastTimestamp: UInt32 = 0
@@ -31,7 +37,10 @@ struct QueueDelay {
     mutating func note(_ timestamp: UInt32, arrival: Instant) -> Bool {
         ticks &+= Int64(Int32(bitPattern: timestamp &- lastTimestamp))
         lastTimestamp = timestamp
-        least = min(least, arrival.nanoseconds &- ticks &* 100_000 / 9)
+        let offset = arrival.nanoseconds &- ticks &* 100_000 / 9
+        least = min(least, offset)
+        largestStep = max(largestStep, offset &- lastOffset)
+        lastOffset = offset
         if let intervalEnd, arrival < intervalEnd { return false }
         closeInterval(at: arrival)
         return true
@@ -41,6 +50,8 @@ struct QueueDelay {
         var base = min(minimum.map { $0 &+ (holdsMinimum ? 0 : QueueDelay.drift.count) } ?? least, least)
         if !(0...QueueDelay.limit.count).contains(least &- base) { base = least }
         delay = Nanoseconds(least &- base)
+        hasPaused = largestStep >= QueueDelay.pauseStep.count
+        largestStep = 0
         minimum = base
         least = .max
         intervalEnd = now + QueueDelay.interval

@@ -35,6 +35,11 @@ import Testing
         #expect(detect { $0 < 600 ? nil : 0 } == nil)
     }
 
+    @Test(arguments: [130, 260] as [Int64], [10, 40, 60] as [Int64])
+    func `a source that stalls several times in a row is none`(pause: Int64, packetsBetween: Int64) {
+        #expect(detect { min($0 / packetsBetween + 1, 5) * pause } == nil)
+    }
+
     @Test func `a child speaks after its parent`() throws {
         let times = try [0, 1].map { try #require(detect(ancestors: $0) { $0 % 2 == 0 ? 50 : nil }).after }
         #expect(times[1] - times[0] >= 450)
