@@ -157,10 +157,7 @@ public struct PaceStage: Stage, ~Copyable {
             live?.isSmooth = changed.flag("smooth")
             isGentle = changed.flag("gentle")
         }
-        while isSecond, held.isEmpty, !input.isEmpty, PaceStage.isSpaced(input[0].info) {
-            guard !output.isFull, let packet = input.popFirst() else { return }
-            output.append(packet)
-        }
+        if isSecond, held.isEmpty, !PaceStage.passSpaced(&input, into: &output) { return }
         if beginning == .none, held.isEmpty, !input.isEmpty {
             if !context.isStopping { try requireTime(of: input[0]) }
             let flags = input[0].info.flags
@@ -175,6 +172,17 @@ public struct PaceStage: Stage, ~Copyable {
         move(&input, into: &output, context: &context)
         // Where more waits than may be held, the source is ahead of the schedule.
         if findsOut, !context.isStopping, !input.isEmpty || context.pool.freeCount == 0 { follows = false }
+    }
+
+    /// Passes the spaced packets at the front of `input`; false when `output` is full before them.
+    ///
+    /// With this loop inside `process`, Swift's pass for the debug info of moved variables does not end.
+    private static func passSpaced(_ input: inout PacketBatch, into output: inout PacketBatch) -> Bool {
+        while !input.isEmpty, isSpaced(input[0].info) {
+            if output.isFull { return false }
+            if let packet = input.popFirst() { output.append(packet) }
+        }
+        return true
     }
 
     /// True for a packet that an earlier stage has spaced, and that smoothing cannot have moved since.
