@@ -123,6 +123,9 @@ public enum ParameterReader {
     /// longer than ``longestSpan``.
     public static func duration(_ text: String) -> Nanoseconds? { span(text, bare: 1_000_000) }
 
+    /// The same, but a bare number is seconds.
+    package static func seconds(_ text: String) -> Nanoseconds? { span(text, bare: 1_000_000_000) }
+
     private static func span(_ text: String, bare: Int, limit: Nanoseconds = longestSpan) -> Nanoseconds? {
         guard let count = nanoseconds(text, bare: bare), count <= limit.count else { return nil }
         return Nanoseconds(Int64(count))

@@ -44,6 +44,8 @@ public struct StageContext: ~Copyable {
     package var changedArguments: StageArguments?
     /// What the stages of one pipeline share on their thread.
     package var shared = SharedStageState()
+    /// What the source and the pacer of one pipeline tell each other; `nil` outside an engine.
+    package var position: PlayoutPosition?
     /// The stage's own random numbers.
     public var random: PRNG
     /// Reports waiting for the control plane; a full ring drops new ones.

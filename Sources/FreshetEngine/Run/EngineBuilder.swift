@@ -18,6 +18,7 @@ struct EngineBuilder {
     /// The slots of all pools and rings: packets go from thread to thread without a copy.
     private let family = SlotFamily()
     private let sharedState = SharedStageState()
+    private let position = PlayoutPosition()
     /// The memory of outputs that have ended, for those that are added.
     var spareRings: [ParcelRing] = []
     var sparePools: [PacketPool] = []
@@ -80,6 +81,7 @@ struct EngineBuilder {
         stageCount += 1
         var context = StageContext(pool: pool, random: random.split(by: stageCount))
         context.reportsStatus = options.reportsStatus
+        context.position = position
         if pool === mainPool { context.shared = sharedState }
         return context
     }

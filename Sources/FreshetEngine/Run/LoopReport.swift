@@ -13,6 +13,8 @@ public struct StageReport: Sendable {
     package var health: StreamHealth?
     /// Why it cannot do its work now.
     var problem: String?
+    /// What its pipeline is playing.
+    var position: PlayoutPosition?
     /// That of its ``LineStep``.
     var id = 0
 }
@@ -46,7 +48,8 @@ final class LoopReport: Sendable {
         let stages = steps.map {
             StageReport(
                 name: $0.descriptor.name, branch: $0.branch, counters: $0.stage.context.counters,
-                health: $0.stage.context.health, problem: $0.stage.context.problem, id: $0.id)
+                health: $0.stage.context.health, problem: $0.stage.context.problem,
+                position: $0.stage.context.position, id: $0.id)
         }
         board.withLock { $0.stages = stages }
     }

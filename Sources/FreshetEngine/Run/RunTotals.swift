@@ -14,6 +14,8 @@ package struct RunTotals: Sendable {
     package private(set) var failoverByteCount: Int
     /// What the first `health` stage has found; `nil` without one.
     package private(set) var health: StreamHealth?
+    /// The file that is being sent; `nil` for a live source, and while nothing or the backup plays.
+    package private(set) var playing: PlayingEntry?
     /// Nothing is received here, and something sent.
     package let isSender: Bool
 
@@ -52,6 +54,7 @@ package struct RunTotals: Sendable {
             counters[counter] =
                 (receivers.isEmpty ? senders : receivers).map { $0.counters[counter] }.max() ?? 0
         }
+        if counters[.onBackup] == 0 { playing = stages.first?.position?.current }
     }
 
     /// The rendition that is received; `nil` for a stream without renditions.
@@ -100,6 +103,19 @@ package struct RunTotals: Sendable {
         }
         if counters[.firstFrameNanoseconds] != 0 {
             writer.member("firstFrameMs", thousandths: counters[.firstFrameNanoseconds] / 1000)
+        }
+    }
+}
+
+extension PlayingEntry {
+    /// Writes the member `playing`. `shown` gives what the reader may see of a location.
+    package func write(showing shown: (String) -> String, into writer: inout JSONWriter) {
+        writer.object("playing") { writer in
+            writer.member("entry", shown(location))
+            writer.member("number", number)
+            writer.member("count", count)
+            writer.member("position", thousandths: Int(position.count / 1_000_000))
+            if let length { writer.member("length", thousandths: Int(length.count / 1_000_000)) }
         }
     }
 }

@@ -88,12 +88,14 @@ final class StageSupervisor {
         let (random, now) = (context.random.split(by: 1), context.now)
         // A stage takes no packet from the pool before it is given one.
         nonisolated(unsafe) let pool = context.pool
+        let position = context.position
         let made = Attempt()
         let make: @Sendable () -> Void = {
             made.result = Result { () throws(StageError) in
                 let arguments = planned.arguments.hosted(by: environment.host, health: health)
                 let stage = try planned.kind.make(
                     arguments, StageContext(pool: pool, random: random, now: now))
+                stage.context.position = position
                 try stage.start()
                 return stage
             }

@@ -64,6 +64,7 @@ public struct PaceStage: Stage, ~Copyable {
     /// That of the stream's first packet, or `stored` where ``live`` is not used.
     private var delivery = Delivery.stored
     private let isOff: Bool
+    private let speedPartsPerMillion: Int64
     private var isSecond = false
     private var isGentle = false
     /// Whether the schedule keeps in step with the source now.
@@ -102,6 +103,7 @@ public struct PaceStage: Stage, ~Copyable {
     ) {
         pacer = Pacer(configuration)
         self.isOff = isOff
+        speedPartsPerMillion = configuration.speedPartsPerMillion
         follows = configuration.followsSource && !isOff
         self.findsOut = findsOut && !isOff
         self.batch = batch
@@ -147,6 +149,11 @@ public struct PaceStage: Stage, ~Copyable {
             span.count <= 1_000_000_000
         else { throw .usage("pace: speed must be a number from 0.001 to 1000, not '\(text)'") }
         return span.count
+    }
+
+    /// Tells the source that the stream is paced.
+    public mutating func start(context: inout StageContext) throws(StageError) {
+        if !isOff { context.position?.notePacer(speedPartsPerMillion: speedPartsPerMillion) }
     }
 
     /// Takes what it may hold and gives what is due.
@@ -282,6 +289,7 @@ public struct PaceStage: Stage, ~Copyable {
         }
         if beginning == .offered { beginning = .taken }
         if !isBlocked || batchEnd < clock { batchEnd = clock }
+        var departed: MediaTime?
         while !held.isEmpty, !output.isFull {
             if !isOff, !context.isStopping, held[0].info.flags.contains(.hasMediaTime) {
                 let time = held[0].info.mediaTime
@@ -292,6 +300,7 @@ public struct PaceStage: Stage, ~Copyable {
                     deadline = departure + batch
                     break
                 }
+                departed = time
                 if departure <= clock { batchEnd = context.now + batch }
                 if delivery != .stored { live?.departed(time, by: delivery, now: clock) }
             }
@@ -302,6 +311,7 @@ public struct PaceStage: Stage, ~Copyable {
                 break
             }
         }
+        if let departed { context.position?.noteDeparture(of: departed, isStarved: held.isEmpty) }
         isBlocked = output.isFull || beginning == .offered
         if pacer.restartCount != seenRestartCount {
             context.counters.add(.underruns, pacer.restartCount - seenRestartCount)
