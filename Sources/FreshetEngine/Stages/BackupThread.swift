@@ -93,7 +93,7 @@ final class BackupThread {
             while let packet = batch.popFirst() {
                 guard feed.send(packet) else { return }
             }
-            guard hasMore, control.sleep(until: input.retryTime ?? .zero) else { return }
+            guard hasMore, control.sleep(until: input.deadline ?? .zero) else { return }
             context.now = MonotonicClock.now
             hasMore = try input.read(into: &batch, context: &context)
         }

@@ -14,7 +14,7 @@ public struct DemuxStage: Stage, ~Copyable {
             parameters: [
                 StageParameter(
                     list: "input", default: nil,
-                    "a path, - for standard input, a URL, or a playlist (.m3u, .pls, concat); several are played in turn"
+                    "a path, - for standard input, a URL, a folder or a playlist (.m3u, .pls, concat); several are played in turn"
                 ),
                 StageParameter(
                     "format", .text, default: "",
@@ -26,7 +26,14 @@ public struct DemuxStage: Stage, ~Copyable {
                         + "left out: all, and of an adaptive stream the best rendition"),
                 StageParameter("loop", .text, default: "1", "how many times to play it, or forever")
                     .accepting(true, false),
-                StageParameter("start", .duration, default: "0", "start at this time of the input"),
+                StageParameter(
+                    "seek", .seconds, default: "", "start at the keyframe at or before this time of the input"
+                ),
+                StageParameter(
+                    "start", .duration, default: "0", "the same as seek, but a bare number is milliseconds"),
+                StageParameter(
+                    "duration", .seconds, default: "",
+                    "end after so long, over all passes; left out: at the end"),
                 StageParameter(
                     "timeout", .seconds, default: "",
                     "how long the source may be silent; 0 for ever; left out: 10 s for a server, for ever for a pipe"
@@ -86,7 +93,8 @@ public struct DemuxStage: Stage, ~Copyable {
         options.makeFilter = ProgramSelection.maker(for: options.streams)
         options.rounds = try DemuxStage.rounds(arguments.text("loop"))
         options.isLive = ["on": true, "off": false][arguments.text("live")]
-        options.start = arguments.duration("start") ?? .zero
+        options.start = try DemuxStage.start(arguments)
+        options.duration = arguments.duration("duration").flatMap { $0 > .zero ? $0 : nil }
         options.timeout = arguments.duration("timeout") ?? options.timeout
         for pair in arguments.text("options").split(separator: ",") {
             guard let equals = pair.firstIndex(of: "=") else {
@@ -118,6 +126,13 @@ public struct DemuxStage: Stage, ~Copyable {
     /// A local file keeps nobody waiting for long.
     public static func waiting(arguments: StageArguments) -> StageWaiting {
         arguments.list("input").allSatisfy(MediaInput.isMediaFile) ? .briefly : .long
+    }
+
+    private static func start(_ arguments: StageArguments) throws(StageError) -> Nanoseconds {
+        let start = arguments.duration("start") ?? .zero
+        guard let seek = arguments.duration("seek") else { return start }
+        guard start == .zero else { throw .usage("demux: give seek or start, not both") }
+        return seek
     }
 
     private static func rounds(_ text: String) throws(StageError) -> Int? {
@@ -175,7 +190,7 @@ public struct DemuxStage: Stage, ~Copyable {
     }
 
     /// At once, while a pipe gives nothing: so the loop sees to its other work between two waits.
-    public var nextDeadline: Instant? { hasPendingOutput ? nil : isIdle ? .zero : medium.retryTime }
+    public var nextDeadline: Instant? { hasPendingOutput ? nil : isIdle ? .zero : medium.deadline }
 }
 
 @section("freshet_stages") @used

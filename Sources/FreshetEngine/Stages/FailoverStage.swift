@@ -38,6 +38,7 @@ struct FailoverStage: Stage, ~Copyable {
             options.fileRule = rule
             options.trust = try TLSTrust(arguments: arguments)
             options.isDemuxed = true
+            options.isBackup = true
             if !location.contains("://") { options.rounds = nil }
             if URLParts.isListener(location) { options.timeout = .zero }
             // A listener's URL is checked now, though its thread makes it.

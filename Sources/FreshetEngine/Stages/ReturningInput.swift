@@ -10,7 +10,8 @@ struct ReturningInput: ~Copyable {
     private static let longestWait = Nanoseconds.seconds(5)
     private static let noticeInterval = Nanoseconds.milliseconds(20)
 
-    private let options: MediaInput.Options
+    /// Its duration is what is left to play.
+    private var options: MediaInput.Options
     var returns: Bool
     private let srtLog: SRTLog?
     private let listener: RTMPListener?
@@ -20,7 +21,9 @@ struct ReturningInput: ~Copyable {
     /// True when the last read gave nothing because nothing came within its short wait: read again.
     private(set) var isIdle = false
     /// While the medium is not there: when it is tried next.
-    private(set) var retryTime: Instant?
+    private var retryTime: Instant?
+    /// While a playlist waits: when it is read next.
+    private var pauseEnd: Instant?
     private var wait = firstWait
     private var attemptStart = Instant.zero
     /// Somebody was told that the medium is not there.
@@ -39,6 +42,9 @@ struct ReturningInput: ~Copyable {
         watch = canReopen && (returns || isHosted) ? TrackWatch() : nil
     }
 
+    /// When to read again, if the last read has given nothing for now.
+    var deadline: Instant? { retryTime ?? pauseEnd }
+
     /// True while a source that may be live is open.
     var isFromNetwork: Bool {
         switch medium {
@@ -50,6 +56,7 @@ struct ReturningInput: ~Copyable {
     /// Opens the medium; waits for a server.
     mutating func open(context: inout StageContext) throws(StageError) {
         attemptStart = MonotonicClock.now
+        options.position = context.position
         defer { listener?.report(to: &context) }
         do throws(StageError) {
             try listener?.listen()
@@ -90,7 +97,7 @@ struct ReturningInput: ~Copyable {
         }
         do throws(StageError) {
             if try readMedium(into: &output, context: &context) { return true }
-            let isOver = medium?.isFinite ?? false
+            let isOver = medium?.isFinite == true || options.duration == .zero
             if !returns || isOver || context.isStopping || MediaInterrupt.isRequested { return false }
             try miss(.failure("\(options.name) has ended"), wasOpen: true, context: &context)
         } catch { try miss(error, wasOpen: true, context: &context) }
@@ -105,8 +112,10 @@ struct ReturningInput: ~Copyable {
         let given = output.count
         let hasMore = try medium.read(into: &output, context: &context)
         isIdle = medium.isIdle
+        pauseEnd = medium.retryTime
+        options.duration = medium.remaining
         self.medium = consume medium
-        if output.count > given { greet(context: &context) }
+        if output.count > given, pauseEnd == nil { greet(context: &context) }
         if hasMore, let stop = watch?.takeStop() {
             context.report(.notice("\(options.location): \(stop); reopening it"))
             self.medium = nil

@@ -26,6 +26,23 @@ struct SilentFrame {
         return frame
     }
 
+    /// What encoders send by default: AAC-LC at 48 kHz in stereo.
+    static func usualTrack(_ ffmpeg: FFmpeg) -> MediaTrack? {
+        guard let track = try? MediaTrack(ffmpeg, nil, .init(timeBase: AVRational(num: 1, den: 48_000))),
+            (try? ffmpeg.setExtradata([0x11, 0x90], of: track.parameters)) != nil
+        else { return nil }
+        track.parameters.pointee.codec_type = AVMEDIA_TYPE_AUDIO
+        track.parameters.pointee.codec_id = AV_CODEC_ID_AAC
+        track.parameters.pointee.format = AV_SAMPLE_FMT_FLTP.rawValue
+        track.parameters.pointee.sample_rate = 48_000
+        track.parameters.pointee.frame_size = 1024
+        ffmpeg.calls.av_channel_layout_default(&track.parameters.pointee.ch_layout, 2)
+        return track
+    }
+
+    /// libavcodec's encoder for `codec`, if silence can be made of it.
+    static func encoderName(for codec: AVCodecID) -> String? { encoders.first { $0.codec == codec }?.name }
+
     /// Silence for `track`; `nil` for another codec, such as DTS or AAC in LATM.
     static func make(like track: MediaTrack) -> SilentFrame? {
         let ffmpeg = track.ffmpeg

@@ -11,6 +11,7 @@ final class Demuxer: FrameReader {
         let follower: StreamFollower
         var times: DecodeTimes
         var order: PresentationOrder?
+        var packed: PackedPictures?
         var hidden = HiddenFrames()
         /// `nil` where frames must not wait, and for MP4, which has no timestamps of single frames.
         var repair: TimestampRepair?
@@ -73,6 +74,7 @@ final class Demuxer: FrameReader {
 
     override var usedOptions: Set<String>? { container.usedOptions }
     override var isEndless: Bool { container.context.pointee.duration <= 0 }
+    override var statedMicroseconds: Int64? { container.statedMicroseconds }
     override var formatName: String { container.formatName }
 
     /// A ``LiveClock`` must see the frames of a network source as they arrive, unless they come in fragments.
@@ -133,12 +135,14 @@ final class Demuxer: FrameReader {
             return streams.append(nil)
         }
         let track = try MediaTrack(ffmpeg, stream)
+        let packed = PackedPictures(track)
         var added = Stream(
-            follower: StreamFollower(track, stream: streams.count, isLate: isLate), times: .init(ffmpeg))
+            follower: StreamFollower(track, stream: streams.count, isLate: isLate), times: .init(ffmpeg),
+            packed: packed)
         if track.movesClock, !container.isMP4, options.isLocal || formatName == "hls" {
             added.repair = TimestampRepair(track, hasDerivedTimes: track.isAudio && container.mayJump)
         }
-        if container.hasOnlyDecodeTimes, PresentationOrder.applies(to: track) {
+        if packed != nil || container.hasOnlyDecodeTimes && PresentationOrder.applies(to: track) {
             added.order = PresentationOrder(ffmpeg)
             container.context.pointee.flags &= ~AVFMT_FLAG_GENPTS
         }
@@ -198,6 +202,7 @@ final class Demuxer: FrameReader {
             if let sample = try container.read() {
                 let index = sample.track
                 while streams.count <= index { try addLateStream() }
+                if streams[index]?.packed?.unpack(sample) == false { return ready }
                 for checked in streams[index]?.repair?.append(sample) ?? [sample] {
                     try follow(checked, ready: &ready)
                 }

@@ -21,7 +21,6 @@ final class FilteredBytes: MediaBytes {
     private var passed: [UInt8] = []
     private var position = 0
     private var isAtEnd = false
-    private var isRepeating = false
 
     init(of outer: MediaBytes, name: String, makeFilter: @escaping () -> any TransportStreamFilter) {
         self.outer = outer
@@ -52,13 +51,13 @@ final class FilteredBytes: MediaBytes {
     /// Each pass gets a new filter, so that all have the same bytes.
     override func seek(to position: Int64) -> Bool {
         guard position == 0, outer.seek(to: 0) else { return false }
-        (filter, self.position, isAtEnd, isRepeating) = (makeFilter(), passed.count, false, true)
+        (filter, self.position, isAtEnd) = (makeFilter(), passed.count, false)
         return true
     }
 
     override var canSeek: Bool { outer.canSeek }
 
-    override func takeNotice() -> String? { isRepeating ? nil : filter.takeNotice() }
+    override func takeNotice() -> String? { filter.takeNotice() }
 
     private func refill() throws(StageError) {
         let count = try outer.read(into: storage)

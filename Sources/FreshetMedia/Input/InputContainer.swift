@@ -114,6 +114,23 @@ final class InputContainer {
         ffmpeg.isClockTime(context.pointee.start_time, in: .microseconds) ? context.pointee.start_time : 0
     }
 
+    /// How long the medium plays, unless that is only estimated. Its video decides where the audio is about as long, as
+    /// it does in a playlist.
+    var statedMicroseconds: Int64? {
+        // These containers state when the medium ends.
+        let isEnd = formatName == "flv" || formatName.hasPrefix("matroska")
+        let duration = context.pointee.duration
+        let whole =
+            duration - (isEnd && (0..<max(0, duration)).contains(startMicroseconds) ? startMicroseconds : 0)
+        guard whole > 0, context.pointee.duration_estimation_method != AVFMT_DURATION_FROM_BITRATE else {
+            return nil
+        }
+        let videos = (0..<Int(context.pointee.nb_streams)).compactMap { context.pointee.streams[$0]?.pointee }
+            .filter { $0.codecpar.pointee.codec_type == AVMEDIA_TYPE_VIDEO && $0.duration > 0 }
+            .map { ffmpeg.calls.av_rescale_q($0.duration, $0.time_base, .microseconds) }
+        return videos.first { abs(whole - $0) * 27 <= AudioJoiner.reach } ?? whole
+    }
+
     /// When the first frame of stream number `index` is shown, where that is known.
     func startMicroseconds(ofStream index: Int) -> Int64? {
         guard let stream = context.pointee.streams[index]?.pointee,
@@ -148,9 +165,10 @@ final class InputContainer {
         }) {
             throw .failure("\(options.name) is encrypted; decrypt it first")
         }
-        guard options.startMicroseconds > 0 else { return }
+        guard (1..<max(1, statedMicroseconds ?? .max)).contains(options.startMicroseconds) else { return }
         let target = startMicroseconds + options.startMicroseconds
-        if ffmpeg.calls.av_seek_frame(context, -1, target, AVSEEK_FLAG_BACKWARD) < 0 {
+        // A file in which FFmpeg cannot seek is read up to the start.
+        if ffmpeg.calls.av_seek_frame(context, -1, target, AVSEEK_FLAG_BACKWARD) < 0, !options.isLocal {
             throw .failure("cannot start \(options.name) later: it is not seekable")
         }
     }

@@ -10,6 +10,7 @@ package struct InputFiles {
     private static let wrappers = ["file:", "async:", "cache:", "crypto:", "crypto+", "hls+", "concatf:"]
     private let rule: FileRule
     private var uses: [FileIdentity: FileInUse] = [:]
+    private var folders: Set<FileIdentity> = []
     /// Files that may be lists and have not been read yet.
     private var unread: [String] = []
 
@@ -59,11 +60,28 @@ package struct InputFiles {
     @discardableResult
     private mutating func add(path: String) -> Bool {
         guard let status = stat.of(path) else { return false }
+        // A channel replaces only its own files, and outlives those of a folder.
+        if status.fileType == S_IFDIR, rule.channel == nil, folders.insert(FileIdentity(status)).inserted {
+            addFiles(in: path, depth: 1)
+        }
         if uses[FileIdentity(status)] == nil, rule.allows(path, for: .input), let use = FileInUse(status) {
             uses[FileIdentity(status)] = use
             unread.append(path)
         }
         return true
+    }
+
+    /// The files of a folder are never lists.
+    private mutating func addFiles(in folder: String, depth: Int) {
+        for member in (try? FolderListing(path: folder))?.members ?? [] {
+            guard let status = stat.of(member.location), uses.count < Playlist.memberLimit else { continue }
+            let identity = FileIdentity(status)
+            if status.fileType != S_IFDIR {
+                uses[identity] = uses[identity] ?? FileInUse(status)
+            } else if depth < Playlist.depthLimit, folders.insert(identity).inserted {
+                addFiles(in: member.location, depth: depth + 1)
+            }
+        }
     }
 
     /// The URL inside one that only wraps it; `nil` for any other.

@@ -20,6 +20,19 @@ class MediaBytes {
     var canSeek: Bool { false }
     /// What to report about the bytes so far, once.
     func takeNotice() -> String? { nil }
+
+    /// All that is left; `nil` if that is more than `limit` bytes.
+    final func readAll(upTo limit: Int) throws(StageError) -> [UInt8]? {
+        if byteCount ?? 0 > limit { return nil }
+        var whole: [UInt8] = []
+        let piece = UnsafeMutableRawBufferPointer.allocate(byteCount: 65_536, alignment: 16)
+        defer { piece.deallocate() }
+        while case let count = try read(into: piece), count > 0 {
+            whole.append(contentsOf: piece[..<count])
+            if whole.count > limit { return nil }
+        }
+        return whole
+    }
 }
 
 /// A local file, or standard input, read by plain system calls: FFmpeg is not loaded for it.

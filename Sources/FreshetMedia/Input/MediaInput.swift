@@ -1,9 +1,8 @@
-import CFFmpeg
 public import FreshetCore
 import Glibc
 
 /// An opened medium: whatever FFmpeg opens, from a path, standard input ("-"), a server or a device; or a
-/// playlist of such.
+/// playlist or a folder of such.
 ///
 /// A transport stream, if all of it is wanted, is given as it is, bit for bit; from a local file or standard
 /// input without even loading FFmpeg. Of packets of 192 or 204 bytes the 188 inside are given. Everything else
@@ -22,8 +21,11 @@ public struct MediaInput: ~Copyable {
         public var streams = ""
         /// How many times to play it; `nil` for ever.
         public var rounds: Int? = 1
-        /// Where to start, counted from the medium's start. Only media that can be sought in.
+        /// Where to start, counted from the start of the medium or the list: at the keyframe at or before that time. Only
+        /// media that can be sought in.
         public var start = Nanoseconds.zero
+        /// How long to play from there, over all rounds; `nil` is to the end.
+        package var duration: Nanoseconds?
         /// How long a server, a pipe or standard input may be silent; zero is for ever. `nil` is ten seconds for a
         /// server and for ever for the others.
         public var timeout: Nanoseconds?
@@ -43,6 +45,10 @@ public struct MediaInput: ~Copyable {
         package var isLive: Bool?
         /// True to take a transport stream apart too.
         package var isDemuxed = false
+        /// True for a backup, which gets the tracks of its programme elsewhere, and fails where a loop would wait.
+        package var isBackup = false
+        /// Is told which entry is read.
+        package var position: PlayoutPosition?
         /// What is opened instead of ``location``, if it has that location.
         package var publishPoint: PublishPoint?
 
@@ -55,92 +61,63 @@ public struct MediaInput: ~Copyable {
         /// Options for what is at `location`; everything else as it is by default.
         public init(location: String) { self.location = location }
 
-        /// Throws unless ``location`` is a file that may be read.
+        /// Throws unless ``location`` is a file or a folder that may be read.
         package func checkFile() throws(StageError) {
             try fileRule.check(location, for: .input)
-            _ = try FileBytes(path: location)
+            if !FolderListing.isFolder(location) { _ = try FileBytes(path: location) }
         }
     }
 
     /// True when the packets are a transport stream; false when they are coded frames.
-    public var isTransportStream: Bool { stream != nil }
+    public var isTransportStream: Bool { reader.isTransportStream }
     /// True when the last read gave nothing because nothing came within its short wait: read again.
-    public var isIdle: Bool { stream?.isIdle ?? hasReported }
+    public var isIdle: Bool { reader.isIdle }
     /// How the medium's data arrives. Its packets are marked so.
     package let delivery: Delivery
     /// True when somebody said how long the medium is: at its end it is over, and does not go on later.
     public let isFinite: Bool
-    private let stream: TransportStreamSource?
-    private let frames: FrameReader?
-    private let clock: LiveReader?
-    private var packer: FramePacker?
-    /// The last read ended at a notice, so that it is not held back while the source is awaited.
-    private var hasReported = false
-    /// True when reading may wait, so that each frame is handed on at once.
-    private let isLive: Bool
-    /// What the first read reports.
-    private var notices: [String] = []
-    private var watch: TrackWatch?
+    /// When to read again, if the last read gave nothing because a playlist waits.
+    package var retryTime: Instant? { reader.retryTime }
+    /// How much of ``Options/duration`` is left; zero once it is over.
+    package var remaining: Nanoseconds? { reader.remaining }
+    private let reader: InputReader
 
     /// Opens what `options` say; waits for a server. Interrupted (``MediaInterrupt``), it is a medium at its
     /// end.
     public init(_ options: Options) throws(StageError) {
+        let opener = try InputOpener(options)
         var opened: OpenedInput?
-        do throws(StageError) { opened = try MediaOpener.open(options) } catch {
+        do throws(StageError) { opened = try opener.open() } catch {
             guard MediaInterrupt.isRequested else { throw error }
         }
-        var (stream, frames): (TransportStreamSource?, FrameReader?)
-        if case .stream(let source) = opened?.source { stream = source }
-        if case .frames(let reader) = opened?.source { frames = reader }
-        let delivery = opened?.delivery ?? .stored
-        // A program behind a pipe may run at any speed, so its timestamps cannot be judged.
-        let clock =
-            delivery.isFromNetwork
-            ? frames.map { LiveReader($0, name: options.name, isRealTime: delivery == .realTime) } : nil
-        let packer = try frames.map { _ throws(StageError) in FramePacker(try FFmpeg.load()) }
-        (self.stream, self.frames, self.packer) = (stream, clock ?? frames, packer)
-        (self.delivery, self.clock) = (delivery, clock)
-        isFinite = opened?.isFinite ?? false
-        isLive = opened?.isLocal != true
-        notices = opened?.notices ?? []
         if let unused = opened?.unused(options.settings), !unused.isEmpty {
-            notices.append(
+            opener.tell(
                 "FFmpeg has no option \(unused.joined(separator: " or ")) for this input, so it has no effect"
             )
         }
+        options.position?.restart()
+        let reader = InputReader(opener)
+        if let opened { try reader.play(opened, for: options.duration.map { max(1, $0.count / 1000) }) }
+        self.reader = reader
+        delivery = opened?.delivery ?? .stored
+        isFinite = opened?.isFinite ?? false
     }
 
     /// Shows `watch` what is read from now on. Not if the medium has an end or is a list, which would start again.
     package mutating func setWatch(_ watch: TrackWatch) {
         watch.begin(isTransportStream: isTransportStream)
-        if isLive, !isFinite, frames?.isEndless != false { self.watch = watch }
-        stream?.watch = self.watch
+        if !isFinite { reader.setWatch(watch) }
     }
 
     /// Puts packets in `output` as far as there is room, waiting for the first one if the medium comes from
-    /// elsewhere (a transport stream on a pipe: for 50 ms at most); false at the end.
+    /// elsewhere (a transport stream on a pipe: for 50 ms at most); false at the end. A loop for ever gives
+    /// nothing while it has nothing to play.
     public mutating func read(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
-        while !notices.isEmpty { context.report(.notice(notices.removeFirst())) }
         let given = output.count
         defer { delivery.mark(output, from: given) }
-        if let stream { return try stream.read(into: &output, context: &context) }
-        guard let frames else { return false }
-        defer {
-            context.counters.add(.lost, cffmpeg_take_lost_count())
-            context.counters.add(.clockCorrections, clock?.takeCorrectionCount() ?? 0)
-        }
-        hasReported = false
-        while FramePacker.canPut(into: output, context: context) {
-            guard let event = try frames.next() else { return false }
-            watch?.take(event, now: context.now)
-            packer?.put(event, into: &output, context: &context)
-            if case .format = event { continue }
-            if case .notice = event { hasReported = isLive }
-            if isLive { break }
-        }
-        return true
+        return try reader.read(into: &output, context: &context)
     }
 
     /// True for a regular file that holds media itself: a playlist or a session description may lead to a server.

@@ -2,43 +2,20 @@ import CFFmpeg
 import FreshetCore
 import Glibc
 
-/// An input that was opened.
-struct OpenedInput {
-    enum Source {
-        /// A transport stream that passes as it is.
-        case stream(TransportStreamSource)
-        case frames(FrameReader)
-        /// The members of a playlist.
-        case list([Playlist.Member])
-    }
-
-    var source: Source
-    /// True when it has said how long it is.
-    var isFinite = false
-    /// True when reading never waits.
-    var isLocal = false
-    /// How its data arrives.
-    var delivery = Delivery.stored
-    /// The names of FFmpeg's options that its protocol has taken.
-    var protocolOptions: Set<String> = []
-    /// What was guessed in the lists that have led to it, or has no effect.
-    var notices: [String] = []
-
-    /// The names of those `options` that have no effect on it.
-    func unused(_ options: NamedValues) -> [String] {
-        var used = protocolOptions
-        if case .frames(let reader) = source {
-            guard let taken = reader.usedOptions else { return [] }
-            used.formUnion(taken)
-        }
-        return options.map(\.name).filter { !used.contains($0) }
-    }
-}
-
 /// Finds out what a location is, and opens it the right way.
 struct MediaOpener {
-    /// Lists within lists are followed so deep.
-    private static let depthLimit = 4
+    /// What a transport stream is to be opened as.
+    enum Form {
+        /// As it is, if all of it is wanted.
+        case any
+        /// As frames: an entry of a playlist gets other timestamps.
+        case frames
+        /// As it is, whatever is selected of it.
+        case packets
+    }
+
+    /// A container that has not gone to a keyframe before the start is opened again so many seconds earlier, in turn.
+    private static let lookBacks: [Int64] = [0, 4, 16, 64]
     /// Protocols that are containers at the same time: there are no bytes to look at.
     private static let containerSchemes = [
         "rtsp", "rtsps", "rtmp", "rtmps", "rtmpt", "rtmpe", "rtmpts", "rtp", "sdp", "sap", "mms", "hls",
@@ -48,113 +25,72 @@ struct MediaOpener {
     private let options: MediaInput.Options
     private let location: String
     private let scheme: String?
-    /// False for a member of a playlist, whose timestamps are moved.
-    private let mayPassWhole: Bool
+    private let form: Form
+    private var isInFolder = false
+    private var openNextSegment: SegmentChain.Opener?
 
-    private init(_ options: MediaInput.Options, location: String, mayPassWhole: Bool) {
+    init(_ options: MediaInput.Options, location: String, as form: Form) {
         self.options = options
-        self.mayPassWhole = mayPassWhole
+        self.form = form
         scheme = MediaOpener.scheme(of: location)
         // Schemes have no case (RFC 3986 §3.1), but FFmpeg knows them in lower case only.
         self.location = scheme.map { $0 + location.dropFirst($0.count) } ?? location
     }
 
-    /// Opens what `options` say: a transport stream or frames.
-    static func open(_ options: MediaInput.Options) throws(StageError) -> OpenedInput {
-        let locations = [options.location] + options.furtherLocations
-        if locations.contains("") { throw .usage("no input given; name a file, - or a URL") }
-        if let rounds = options.rounds, rounds < 1 {
-            throw .usage("an input is played at least once, not \(rounds) times")
-        }
-        if let point = options.publishPoint, point.location == options.location {
-            let opener = MediaOpener(options, location: point.location, mayPassWhole: !options.isDemuxed)
-            var opened = try opener.open(point)
-            opened.delivery = options.isLive == false ? .stored : .realTime
-            return opened
-        }
-        for location in locations {
-            try MediaOpener(options, location: location, mayPassWhole: false).checkRule()
-        }
-        try options.trust.checkFile()
-        var members: [Playlist.Member] = []
-        for location in locations {
-            var member = Playlist.Member(location: location)
-            if ["http", "https", "rtsp", "rtsps"].contains(scheme(of: location) ?? "") {
-                member.location = try member.headers.take(from: location)
-            }
-            members.append(member)
-        }
-        if members.count == 1 {
-            return try open(members[0], options, within: [], mayPassWhole: !options.isDemuxed)
-        }
-        if locations.contains("-") { throw .usage("standard input cannot be one of several inputs") }
-        // A typing error is told now, not when its turn has come.
-        for location in locations where scheme(of: location) == nil && options.formatName.isEmpty {
-            if !FileBytes.exists(location) {
-                throw .failure("cannot open \(location): \(FileBytes.errorText())")
-            }
-        }
-        return try play(members, name: "the list of inputs", options, within: [])
-    }
-
-    private static func open(
-        _ member: Playlist.Member, _ options: MediaInput.Options, within lists: [String],
-        mayPassWhole: Bool = true
+    /// Opens `member` at the keyframe at or before `start`, in microseconds. A local transport stream that is demuxed goes on
+    /// into the files that `openNextSegment` gives.
+    static func open(
+        _ member: Playlist.Member, _ options: MediaInput.Options, as form: Form, start: Int64,
+        openNextSegment: SegmentChain.Opener?
     ) throws(StageError) -> OpenedInput {
         var options = options
         options.headers.merge(member.headers)
-        let location = member.location
-        let opener = MediaOpener(options, location: location, mayPassWhole: mayPassWhole)
-        var opened = try opener.open()
-        opened.delivery = opener.delivery(of: opened)
-        if case .frames(let reader) = opened.source { reader.setDelivery(opened.delivery) }
-        switch opened.source {
-        case .list(let members):
-            if lists.contains(location) {
-                throw .failure("\(opener.name) is a playlist that contains itself")
+        if member.origin != .command, options.formatName == "concat" { options.formatName = "" }
+        var lookBacks = lookBacks[...]
+        while true {
+            // Where no frame was found near the start, only the whole input shows how long it is.
+            let lookBack = lookBacks.popFirst().map { $0 * 1_000_000 } ?? start
+            options.start = .microseconds(max(0, start - lookBack))
+            var opener = MediaOpener(options, location: member.location, as: form)
+            opener.isInFolder = member.origin == .folder
+            opener.openNextSegment = openNextSegment
+            var opened = try opener.openWithDelivery()
+            guard start > 0, case .frames(let reader) = opened.source else { return opened }
+            if opened.prerollMicroseconds == nil, start >= opened.lengthMicroseconds ?? .max {
+                opened.source = .pastEnd
+                return opened
             }
-            guard lists.count < depthLimit else {
-                throw .failure("\(opener.name) is nested in more than \(depthLimit) playlists")
+            let seek = FrameSeek(reader)
+            opened.source = .frames(seek)
+            let outcome = try seek.find(
+                opened.prerollMicroseconds.map { .afterKeyframe($0) } ?? .offset(start))
+            if case .pastEnd(let length) = outcome {
+                return OpenedInput(source: .pastEnd, lengthMicroseconds: length)
             }
-            if options.formatName == "concat" { options.formatName = "" }
-            var played =
-                try members.count == 1
-                ? open(members[0], options, within: lists + [location], mayPassWhole: mayPassWhole)
-                : play(members, name: opener.name, options, within: lists + [location])
-            played.notices += opened.notices
-            return played
-        case _ where options.rounds == 1: return opened
-        case _ where !opened.isLocal:
-            throw .usage("\(opener.name) cannot be played more than once: only files and playlists can")
-        case .stream: return opened
-        case .frames(let first):
-            return try play([member], name: opener.name, options, within: lists, first: first)
+            let isLastTry =
+                options.start == .zero || opened.prerollMicroseconds != nil || MediaInterrupt.isRequested
+            if outcome == .found || isLastTry || outcome == .noKeyframe && lookBacks.isEmpty { return opened }
         }
     }
 
-    /// Plays `members` in turn, as often as `options` say.
-    private static func play(
-        _ members: [Playlist.Member], name: String, _ options: MediaInput.Options, within lists: [String],
-        first: FrameReader? = nil
-    ) throws(StageError) -> OpenedInput {
-        // Each member is opened again for each round, not sought in: so every round has the same frames, those before
-        // time zero included. Only the very first one starts later.
-        var once = options
-        once.rounds = 1
-        if first != nil { once.start = .zero }
-        let reader = PlaylistReader(
-            try FFmpeg.load(), name: name, members: members, rounds: options.rounds, first: first
-        ) { member throws(StageError) in
-            defer { once.start = .zero }
-            guard case .frames(let reader) = try open(member, once, within: lists, mayPassWhole: false).source
-            else {
-                preconditionFailure("a member of a playlist is always demuxed")
-            }
-            return reader
+    private func openWithDelivery() throws(StageError) -> OpenedInput {
+        var opened = try open()
+        opened.location = name
+        opened.delivery = delivery(of: opened)
+        if case .frames(let reader) = opened.source {
+            reader.setDelivery(opened.delivery)
+            opened.lengthMicroseconds = opened.lengthMicroseconds ?? reader.statedMicroseconds
         }
-        let isLocal = first != nil || members.allSatisfy { MediaInput.isFile($0.location) }
-        return OpenedInput(source: .frames(reader), isFinite: isLocal, isLocal: isLocal)
+        return opened
     }
+
+    /// True for a regular file or a folder.
+    static func isStored(_ location: String) -> Bool {
+        MediaInput.isFile(location) || FolderListing.isFolder(location)
+    }
+
+    /// What messages call the input at `location`.
+    static func name(of location: String) -> String { location == "-" ? "standard input" : location }
 
     private func delivery(of opened: OpenedInput) -> Delivery {
         if opened.isLocal || options.isLive == false { return .stored }
@@ -172,7 +108,7 @@ struct MediaOpener {
     }
 
     /// Throws unless the file rule allows the location and the CA file.
-    private func checkRule() throws(StageError) {
+    func checkRule() throws(StageError) {
         let rule = options.fileRule
         if !options.trust.caFile.isEmpty { try rule.check(options.trust.caFile, for: .input) }
         if let localPath { return try rule.check(localPath, for: .input) }
@@ -184,6 +120,11 @@ struct MediaOpener {
     private func open() throws(StageError) -> OpenedInput {
         try checkRule()
         let (isLocal, path) = (localPath != nil, localPath ?? location)
+        if isLocal, location != "-", FolderListing.isFolder(path) {
+            let listing = try FolderListing(path: path)
+            let notices = listing.notice.map { ["\(name): \($0)"] } ?? []
+            return OpenedInput(source: .list(listing.members), notices: notices, listState: .folder)
+        }
         if !options.formatName.isEmpty, options.formatName != "concat" {
             let isPipe = location == "-" || NamedPipe.isThere(location)
             let pipe = try isPipe ? openFile(location) : nil
@@ -211,7 +152,7 @@ struct MediaOpener {
     }
 
     /// Waits for a publisher. Its bytes are never taken for a playlist or any other format that names files.
-    private func open(_ point: PublishPoint) throws(StageError) -> OpenedInput {
+    func open(_ point: PublishPoint) throws(StageError) -> OpenedInput {
         guard options.rounds == 1, options.formatName.isEmpty else {
             throw .usage("loop and format cannot be used with a publisher's stream")
         }
@@ -220,7 +161,8 @@ struct MediaOpener {
             return try PublishedFLV.open(bytes, demuxing(isLocal: false, hasBytes: true), name: options.name)
         }
         let (head, isWhole) = try MediaOpener.head(of: bytes)
-        guard transportStream(bytes, head: head, isWhole: isWhole) != nil else {
+        guard TransportStreamInput(bytes, head: head, isHeadWhole: isWhole, name: name, indexing: nil) != nil
+        else {
             throw .failure("the publisher has sent no MPEG-TS")
         }
         return try open(ReplayedBytes(head, then: bytes), isLocal: false, path: location)
@@ -232,24 +174,24 @@ struct MediaOpener {
         let (head, isWhole) = try MediaOpener.head(of: bytes)
         if head.isEmpty { throw .failure("\(name) is empty") }
         var opened: OpenedInput
-        if let (packets, cutByteCount) = transportStream(bytes, head: head, isWhole: isWhole) {
-            if mayPassWhole, ["", "all"].contains(options.streams) || options.makeFilter != nil {
-                let packets =
-                    options.makeFilter.map { FilteredBytes(of: packets, name: name, makeFilter: $0) }
-                    ?? packets
-                let source = TransportStreamSource(
-                    name: name, bytes: packets, cutByteCount: cutByteCount, rounds: options.rounds)
-                opened = OpenedInput(source: .stream(source))
-            } else {
-                var reading = demuxing(isLocal: isLocal, hasBytes: true)
-                let taken = (bytes as? ProtocolBytes)?.usedOptions ?? []
-                reading.settings = options.settings.filter { !taken.contains($0.name) }
-                opened = OpenedInput(
-                    source: .frames(
-                        try TransportStreamDemuxer.open(
-                            FFmpeg.load(), reading, bytes: packets, interleaves: isFinite || localPath != nil)
-                    ))
+        let isSought = options.start > .zero
+        let indexing =
+            isLocal || isSought ? TransportStreamInput.Indexing(makeFilter: options.makeFilter) : nil
+        if var stream = TransportStreamInput(
+            bytes, head: head, isHeadWhole: isWhole, name: name, indexing: indexing)
+        {
+            stream.version = isLocal ? FileVersion(path: path) : nil
+            if isSought, let length = try stream.seek(to: options.start.count / 1000) {
+                return OpenedInput(source: .pastEnd, lengthMicroseconds: length)
             }
+            var reading = demuxing(isLocal: isLocal, hasBytes: true)
+            let taken = (bytes as? ProtocolBytes)?.usedOptions ?? []
+            reading.settings = options.settings.filter { !taken.contains($0.name) }
+            opened = try open(stream, reading, interleaves: isFinite || localPath != nil)
+        } else if isFinite, let picture = StillPicture(bytes, head: head, name: name, path: path) {
+            opened = OpenedInput(source: .picture(picture))
+        } else if isInFolder, Playlist.kind(head: head, location: path) != nil || head.contains("<MPD".utf8) {
+            throw .failure("\(name) is a playlist, which would play files twice, or others than the folder's")
         } else if let kind = options.formatName == "concat"
             ? .concat
             : Playlist.kind(head: head, location: path) ?? Playlist.kind(head: head, location: location)
@@ -269,6 +211,30 @@ struct MediaOpener {
         return opened
     }
 
+    private func open(_ stream: TransportStreamInput, _ reading: Demuxer.Options, interleaves: Bool)
+        throws(StageError)
+        -> OpenedInput
+    {
+        var stream = stream
+        if form == .packets { return OpenedInput(source: .stream(stream)) }
+        if form == .any, ["", "all"].contains(options.streams) || options.makeFilter != nil {
+            if let makeFilter = options.makeFilter {
+                stream.bytes = FilteredBytes(of: stream.bytes, name: name, makeFilter: makeFilter)
+            }
+            return OpenedInput(source: .stream(stream))
+        }
+        var reading = reading
+        reading.startMicroseconds = 0
+        // libavformat's demuxer, which takes a stream with settings, would seek in the chain.
+        let isChained = stream.version != nil && reading.settings.isEmpty
+        let chain = isChained ? openNextSegment.map { SegmentChain(stream, openNext: $0) } : nil
+        let reader = try TransportStreamDemuxer.open(
+            FFmpeg.load(), reading, bytes: chain ?? stream.bytes, interleaves: interleaves)
+        return OpenedInput(
+            source: .frames(reader), lengthMicroseconds: stream.index?.lengthMicroseconds,
+            prerollMicroseconds: stream.isWhole ? nil : stream.prerollMicroseconds)
+    }
+
     private static func isManifest(_ line: Substring) -> Bool {
         line.hasPrefix("<?xml") || line.hasPrefix("<MPD")
     }
@@ -277,13 +243,18 @@ struct MediaOpener {
     private func openText(
         _ bytes: MediaBytes, of kind: Playlist.Kind, isLocal: Bool, path: String
     ) throws(StageError) -> OpenedInput {
-        let content = try whole(bytes)
+        guard let content = try bytes.readAll(upTo: Playlist.byteLimit) else {
+            throw .failure("\(name) is too long for a playlist: the limit is \(Playlist.byteLimit >> 20) MB")
+        }
         var lines = TextFile.lines(content)
         if let members = try Playlist.members(in: lines, of: kind, at: path) {
             if members.isEmpty { throw .failure("\(name) is a playlist without members") }
             var notices = Set(members.flatMap(\.notices))
             if TextDecoder.isGuessed(content) { notices.insert(Playlist.encodingNotice) }
-            return OpenedInput(source: .list(members), notices: notices.sorted().map { "\(name): \($0)" })
+            return OpenedInput(
+                source: .list(members), notices: notices.sorted().map { "\(name): \($0)" },
+                listState: localPath == nil
+                    ? .whole : Playlist.state(ofListAt: path, content: content, members: members))
         }
         let isRemote = scheme != nil && scheme != "file"
         // A session description leads to the network, and an HLS playlist may do so or may still grow.
@@ -315,21 +286,6 @@ struct MediaOpener {
         return OpenedInput(source: .frames(demuxer), isFinite: isFile, isLocal: isFile)
     }
 
-    /// All of `bytes`, up to the limit for a list.
-    private func whole(_ bytes: MediaBytes) throws(StageError) -> [UInt8] {
-        var whole: [UInt8] = []
-        let piece = UnsafeMutableRawBufferPointer.allocate(byteCount: 65_536, alignment: 16)
-        defer { piece.deallocate() }
-        while case let count = try bytes.read(into: piece), count > 0 {
-            whole.append(contentsOf: piece[..<count])
-            guard whole.count <= Playlist.byteLimit else {
-                throw .failure(
-                    "\(name) is too long for a playlist: the limit is \(Playlist.byteLimit >> 20) MB")
-            }
-        }
-        return whole
-    }
-
     private func openFile(_ path: String) throws(StageError) -> FileBytes {
         try FileBytes(path: path, timeout: options.timeout ?? .zero)
     }
@@ -343,24 +299,8 @@ struct MediaOpener {
     /// The user's options for FFmpeg. The headers come last, so that they replace the same options.
     private var settings: NamedValues { options.settings + headers }
 
-    /// The packets of the transport stream in `bytes`, which begin with `head`, and how many bytes stand in front of the
-    /// first; `nil` when they are none, or must be sought in.
-    private func transportStream(
-        _ bytes: MediaBytes, head: [UInt8], isWhole: Bool
-    ) -> (packets: MediaBytes, cutByteCount: Int)? {
-        let first = TransportStreamProbe.firstPacket(in: head, isWhole: isWhole)
-        let spacing = first == nil ? TransportStreamProbe.spacedPackets(in: head) : nil
-        guard options.start.count == 0, first != nil || spacing != nil else { return nil }
-        var packets = bytes.canSeek && bytes.seek(to: 0) ? bytes : ReplayedBytes(head, then: bytes)
-        if let spacing {
-            packets = InnerPackets(of: packets, from: spacing.first, distance: spacing.distance)
-        }
-        // Whole packets in front of the first good one are damaged ones.
-        return (packets, (first ?? 0) % TransportStreamProbe.packetByteCount)
-    }
-
     /// What messages call the input.
-    private var name: String { location == "-" ? "standard input" : location }
+    private var name: String { MediaOpener.name(of: location) }
 
     private func demuxing(isLocal: Bool, hasBytes: Bool) -> Demuxer.Options {
         // A file's own name could begin like a URL, as 12:30.mp4 does.
@@ -386,6 +326,9 @@ struct MediaOpener {
         var reading = demuxing(isLocal: isLocal, hasBytes: bytes != nil)
         reading.settings += settings
         let demuxer = try Demuxer(FFmpeg.load(), reading, bytes: bytes)
+        if isInFolder, !demuxer.format.tracks.contains(where: \.isMedia) {
+            throw .failure("\(name) has no video and no audio")
+        }
         return OpenedInput(source: .frames(demuxer), isFinite: isLocal, isLocal: isLocal)
     }
 
@@ -408,7 +351,7 @@ struct MediaOpener {
     }
 
     /// The scheme of a URL; `nil` for a path.
-    private static func scheme(of location: String) -> String? {
+    static func scheme(of location: String) -> String? {
         guard let colon = location.firstIndex(of: ":") else { return nil }
         let scheme = location[..<colon]
         let isScheme = scheme.utf8.allSatisfy {

@@ -11,12 +11,43 @@ enum Playlist {
         case sdp
     }
 
-    /// An input that is played in turn, and the headers that its list gives it.
+    /// An input that is played in turn, and what its list says about it. Times are in microseconds.
     struct Member {
+        /// What has named it.
+        enum Origin { case command, list, folder }
+
         var location: String
+        var origin = Origin.command
         var headers = RequestHeaders()
+        /// Where in the input it begins and ends.
+        var start: Int64 = 0
+        var stop: Int64?
+        /// The time of its `#EXTINF` line.
+        var statedLength: Int64?
         /// What its list says about it that has no effect.
         var notices: [String] = []
+
+        var hasRange: Bool { start > 0 || stop != nil }
+
+        /// This member of `list`, with the headers of that.
+        func inheriting(from list: Member?) -> Member {
+            var member = self
+            member.headers = list?.headers ?? RequestHeaders()
+            member.headers.merge(headers)
+            return member
+        }
+    }
+
+    /// Whether a list can be relied on, and read again.
+    enum State {
+        case whole
+        case folder
+        /// It came through a pipe.
+        case readOnce
+        /// It was written a moment ago, so lines may still be added.
+        case recent
+        /// It is open for writing, or ends within an entry.
+        case halfWritten
     }
 
     /// VLC's options for the next member of an M3U list, and the headers that they set.
@@ -29,6 +60,8 @@ enum Playlist {
     /// The most bytes of a list.
     static let byteLimit = 16 << 20
     static let memberLimit = 100_000
+    /// Lists within lists are followed so deep.
+    static let depthLimit = 4
     /// The most headers of a member.
     private static let headerLimit = 64
     /// What is said of a list whose encoding is guessed.
@@ -60,7 +93,7 @@ enum Playlist {
             throw .failure("\(list) has more than \(memberLimit) members")
         }
         var members: [Member] = []
-        var next = Member(location: "")
+        var next = Member(location: "", origin: .list)
         do throws(StageError) {
             for line in kind == .m3u ? lines : names.map({ $0[...] }) {
                 if kind == .m3u, line.hasPrefix("#") {
@@ -76,8 +109,12 @@ enum Playlist {
                             : String(line))
                     next.location = try location(of: url.text, in: list)
                     next.notices += url.notices
+                    if let stop = next.stop, stop <= next.start {
+                        next.stop = nil
+                        next.notices.append("a stop-time that is not after the start-time is not used")
+                    }
                     members.append(next)
-                    next = Member(location: "")
+                    next = Member(location: "", origin: .list)
                 }
             }
         } catch {
@@ -88,7 +125,41 @@ enum Playlist {
         return members
     }
 
-    /// Gives `member` the headers that a line in front of it sets.
+    /// True when there is a file at `location` whose name is that of a playlist.
+    static func isNamedList(_ location: String) -> Bool {
+        [".m3u", ".m3u8", ".pls"].contains(where: location.lowercased().hasSuffix)
+            && MediaInput.isFile(location)
+    }
+
+    /// The state of the local list at `path`, which has `content` and `members`.
+    static func state(ofListAt path: String, content: [UInt8], members: [Member]) -> State {
+        guard MediaInput.isFile(path) else { return .readOnce }
+        let activity = FileActivity(path: path)
+        let awaitsLocation =
+            TextFile.lines(content).last.map { $0.hasPrefix("#EXT") && !$0.hasPrefix("#EXT-X-") } == true
+        let endsLine = content.suffix(2).contains { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
+        let isLastMissing = members.last.map {
+            !$0.location.contains("://") && !FileBytes.exists($0.location)
+        }
+        if activity == .open || awaitsLocation || !endsLine && isLastMissing == true { return .halfWritten }
+        return activity == .recent ? .recent : .whole
+    }
+
+    /// Throws if `list` is one of the `parents` that have led to it, or is nested too deeply.
+    static func checkNesting(of list: Member, in parents: [Member]) throws(StageError) {
+        func identity(_ member: Member) -> String {
+            FolderListing.isFolder(member.location) ? RealPath.of(member.location) : member.location
+        }
+        let name = MediaOpener.name(of: list.location)
+        if parents.map(identity).contains(identity(list)) {
+            throw .failure("\(name) is a playlist that contains itself")
+        }
+        guard parents.count < depthLimit else {
+            throw .failure("\(name) is nested in more than \(depthLimit) playlists")
+        }
+    }
+
+    /// Gives `member` the times and the headers that a line in front of it sets.
     private static func readDirective(_ line: Substring, into member: inout Member) throws(StageError) {
         let start = line.prefix(32).lowercased()
         var headers = RequestHeaders()
@@ -105,11 +176,28 @@ enum Playlist {
                 try headers.add(RequestHeaders.corrected(field.name[...]), field.value.scalarText?[...] ?? "")
             }
         } else {
-            return
+            return readTime(line, start: start, into: &member)
         }
         member.headers.merge(headers)
         guard member.headers.count <= headerLimit else {
             throw .usage("it has more than \(headerLimit) headers")
+        }
+    }
+
+    /// Reads the time of `#EXTINF`, and VLC's `start-time` and `stop-time`. `start` is how `line` begins, in lower case.
+    private static func readTime(_ line: Substring, start: String, into member: inout Member) {
+        func microseconds(_ text: Substring) -> Int64? {
+            ParameterReader.seconds(String(TextFile.trimmed(text))).map { $0.count / 1000 }
+        }
+        if start.hasPrefix("#extinf:") {
+            let text = TextFile.trimmed(line.dropFirst("#extinf:".count)).prefix { $0 != "," && $0 != " " }
+            member.statedLength = microseconds(text).flatMap { $0 > 0 ? $0 : nil }
+        }
+        for name in ["start-time", "stop-time"] where start.hasPrefix("#extvlcopt:\(name)=") {
+            guard let time = microseconds(line.drop { $0 != "=" }.dropFirst()) else {
+                return member.notices.append("a \(name) that is no number of seconds is not used")
+            }
+            if name == "start-time" { member.start = time } else { member.stop = time > 0 ? time : nil }
         }
     }
 

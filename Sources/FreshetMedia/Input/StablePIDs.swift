@@ -152,9 +152,7 @@ final class StablePIDs: MediaBytes {
                 write(pid, to: section, at: place)
             }
         }
-        let covered = UnsafeRawBufferPointer(rebasing: section[..<end])
-        section.storeBytes(
-            of: SectionChecksum.of(covered.bytes).bigEndian, toByteOffset: end, as: UInt32.self)
+        section.storeSectionChecksum()
     }
 
     private func write(_ pid: UInt16, to bytes: UnsafeMutableRawBufferPointer, at offset: Int) {

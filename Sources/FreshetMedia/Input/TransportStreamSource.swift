@@ -2,52 +2,66 @@ import CFFmpeg
 import FreshetCore
 
 /// Gives a transport stream as it is, byte for byte (played again, with its clock going on:
-/// ``StreamRestamper``): whole packets of 188 bytes, seven to a packet of ours where they are there already,
+/// ``TransportStreamLoop``): whole packets of 188 bytes, seven to a packet of ours where they are there already,
 /// fewer rather than wait. A file's are read to where they stay (``ScatteredRead``).
 ///
 /// Bytes that are no packet (in front of the first one, damage in the middle, a packet cut at the end) go in
 /// packets of their own, in their place, so that nothing is lost and what follows is aligned again. They are
 /// counted as malformed and told once.
 final class TransportStreamSource {
-    private let name: String
-    private let bytes: MediaBytes
-    /// How many bytes are in front of the first whole packet.
-    private let cutByteCount: Int
+    private var input: TransportStreamInput
     private let buffer: UnsafeMutableRawBufferPointer
     private var start = 0
     private var end = 0
     private var isAtEnd = false
-    private var restamper = StreamRestamper()
-    private let isRepeated: Bool
-    private var roundsLeft: Int?
+    private let loop: TransportStreamLoop?
+    private var isFirstPass = true
     private var isNewRound = false
     private var hasToldOfDamage = false
     private var canScatter = true
     private var scattered = ScatteredRead(packetLimit: 96, byteCountEach: fullByteCount)
     /// True when the last call of ``read(into:context:)`` gave nothing because nothing came.
     private(set) var isIdle = false
+    /// Set when that call gave nothing because a loop has nothing to play.
+    private(set) var pause: InputPause?
+    /// What a loop goes on with after the end, since its input is no transport stream any more.
+    private(set) var successor: OpenedInput?
+    /// Ends the stream early.
+    var limit: TransportStreamLimit?
     /// Is shown every packet.
     var watch: TrackWatch?
 
     private static let packetByteCount = TransportStreamProbe.packetByteCount
     private static let fullByteCount = 7 * packetByteCount
 
-    /// A source of `bytes`, played `rounds` times (`nil` for ever; more than once only where they can be
-    /// sought in), whose first whole packet is behind `cutByteCount` bytes.
-    init(name: String, bytes: MediaBytes, cutByteCount: Int, rounds: Int?) {
-        self.name = name
-        self.bytes = bytes
-        self.cutByteCount = cutByteCount
-        roundsLeft = rounds.map { $0 - 1 }
-        isRepeated = rounds != 1
+    /// A source of `input`, and then of the passes of `loop`.
+    init(_ input: TransportStreamInput, loop: TransportStreamLoop?) {
+        self.input = input
+        self.loop = loop
         buffer = .allocate(byteCount: 128 * 1024, alignment: 64)
     }
 
     deinit { buffer.deallocate() }
 
+    private var name: String { input.name }
+    private var bytes: MediaBytes { input.bytes }
+
     /// Puts packets in `output` until it is full or what was read at once is used up; false at the end.
     func read(into output: inout PacketBatch, context: inout StageContext) throws(StageError) -> Bool {
-        if let notice = bytes.takeNotice() { context.report(.notice(notice)) }
+        let given = output.count
+        let hasMore = try readPackets(into: &output, context: &context)
+        // The packets behind the end of a duration are left out.
+        if limit != nil {
+            isIdle = output.count == given && pause == nil && !output.isFull && context.pool.freeCount > 0
+        }
+        return hasMore && limit?.isReached != true
+    }
+
+    private func readPackets(into output: inout PacketBatch, context: inout StageContext) throws(StageError)
+        -> Bool
+    {
+        pause = nil
+        if isFirstPass, let notice = bytes.takeNotice() { context.report(.notice(notice)) }
         if output.isFull || context.pool.freeCount == 0 { return true }
         if canScatter, start == end, !isAtEnd, try readScattered(into: &output, context: &context) {
             return true
@@ -55,9 +69,7 @@ final class TransportStreamSource {
         var byteCount = nextPiece(context: &context)
         // A call that gives nothing says that it is idle or at the end: nobody would call again.
         while byteCount == 0 {
-            if isAtEnd {
-                if try !beginNextRound() { return false }
-            }
+            if isAtEnd, try !beginNextPass() { return pause != nil }
             // A pipe that gives nothing must not keep the thread from what else it has to do.
             isIdle = try !bytes.isReady(within: 50)
             if isIdle { return true }
@@ -109,9 +121,11 @@ final class TransportStreamSource {
     private func give(
         _ packet: consuming Packet, into output: inout PacketBatch, context: inout StageContext
     ) {
-        if isRepeated {
-            restamper.pass(
-                UnsafeMutableRawBufferPointer(rebasing: packet.unsafeWritableBytes[..<packet.byteCount]))
+        let own = UnsafeMutableRawBufferPointer(rebasing: packet.unsafeWritableBytes[..<packet.byteCount])
+        loop?.pass(own)
+        if let keptCount = limit?.keep(own) {
+            if keptCount == 0 { return }
+            packet.setByteCount(keptCount)
         }
         if let watch { watch.take(packets: packet.bytes, now: context.now) }
         packet.info.arrival = context.now
@@ -164,8 +178,8 @@ final class TransportStreamSource {
 
     /// What to tell of the first bytes that are no packet.
     private func damage(isTail: Bool) -> String {
-        if cutByteCount > 0 {
-            return "\(name) begins inside a packet; its first \(cutByteCount) bytes are no stream"
+        if input.cutByteCount > 0 {
+            return "\(name) begins inside a packet; its first \(input.cutByteCount) bytes are no stream"
         }
         if isTail { return "\(name) ends inside a packet; its last \(end - start) bytes pass as they are" }
         return "\(name) is damaged: it has bytes that are no packets; they pass as they are"
@@ -182,17 +196,24 @@ final class TransportStreamSource {
         if count == 0 { isAtEnd = true }
     }
 
-    private func beginNextRound() throws(StageError) -> Bool {
-        if roundsLeft == 0 || MediaInterrupt.isRequested { return false }
-        guard bytes.seek(to: 0) else {
-            throw .failure("\(name) cannot be played again: it cannot be sought in")
+    private func beginNextPass() throws(StageError) -> Bool {
+        switch try loop?.next(after: input) ?? .end {
+        case .pass(let next): input = next
+        case .end: return false
+        case .pause(let reason):
+            pause = reason
+            isIdle = false
+            return false
+        case .other(let opened):
+            successor = opened
+            return false
         }
-        roundsLeft = roundsLeft.map { $0 - 1 }
         start = 0
         end = 0
         isAtEnd = false
-        restamper.beginNextRound()
-        isNewRound = !restamper.isSteady
+        canScatter = true
+        isFirstPass = false
+        isNewRound = loop?.isSteady != true
         hasToldOfDamage = true
         return true
     }

@@ -107,22 +107,12 @@ struct BackupTracks {
         return copy
     }
 
-    /// What encoders send by default, unless `backup` has audio: AAC-LC at 48 kHz in stereo.
+    /// What encoders send by default, unless `backup` has audio.
     private mutating func assumeAudio(beside backup: MediaFormat) -> [MediaTrack] {
         guard !backup.tracks.contains(where: \.isAudio), let ffmpeg = backup.tracks.first?.ffmpeg else {
             return []
         }
-        if let assumedAudio { return [assumedAudio] }
-        guard let track = try? MediaTrack(ffmpeg, nil, .init(timeBase: AVRational(num: 1, den: 48_000))),
-            (try? ffmpeg.setExtradata([0x11, 0x90], of: track.parameters)) != nil
-        else { return [] }
-        track.parameters.pointee.codec_type = AVMEDIA_TYPE_AUDIO
-        track.parameters.pointee.codec_id = AV_CODEC_ID_AAC
-        track.parameters.pointee.format = AV_SAMPLE_FMT_FLTP.rawValue
-        track.parameters.pointee.sample_rate = 48_000
-        track.parameters.pointee.frame_size = 1024
-        ffmpeg.calls.av_channel_layout_default(&track.parameters.pointee.ch_layout, 2)
-        assumedAudio = track
-        return [track]
+        assumedAudio = assumedAudio ?? SilentFrame.usualTrack(ffmpeg)
+        return assumedAudio.map { [$0] } ?? []
     }
 }

@@ -26,6 +26,9 @@ final class MediaMuxer {
         var transport = TransportStreamProgram.Options()
     }
 
+    /// So many notices are remembered, so that they are not told again.
+    private static let toldLimit = 4096
+
     /// One sentence for each thing that is left out or changed, until they are taken.
     var notices: [String] = []
     private var told: Set<String> = []
@@ -65,6 +68,8 @@ final class MediaMuxer {
     func follow(_ next: MediaFormat) throws(StageError) -> Bool {
         let changes = next.changes(since: format)
         let carried = try carriedTracks(of: next)
+        let isPlaylist = next.medium.playlistAudio != nil
+        let hasOtherCodec = next.hasOtherCodec(than: format)
         bind(next)
         let isCovered = carried.allSatisfy { streamOfTrack[$0] != nil }
         guard program != nil else {
@@ -80,7 +85,17 @@ final class MediaMuxer {
         if isDescribed, carried.count == output?.streams.count { return true }
         try finish()
         try open(carried)
-        if !changes.isEmpty { notices.append("\(changes); the transport stream has a new PMT version") }
+        if changes.isEmpty { return true }
+        let notice = "\(changes); the transport stream has a new PMT version"
+        if isPlaylist {
+            // A loop would repeat it in each pass.
+            tell(
+                notice
+                    + (hasOtherCodec
+                        ? ", whose new codec some players do not follow; --transcode all avoids that" : ""))
+        } else {
+            notices.append(notice)
+        }
         return true
     }
 
@@ -155,6 +170,7 @@ final class MediaMuxer {
     }
 
     private func tell(_ notice: String) {
+        if told.count == MediaMuxer.toldLimit { told.removeAll() }
         if told.insert(notice).inserted { notices.append(notice) }
     }
 

@@ -9,6 +9,9 @@ enum FrameEvent {
     /// Something to tell the user.
     case notice(String)
 
+    var format: MediaFormat? { if case .format(let format) = self { format } else { nil } }
+    var isFrame: Bool { if case .frame = self { true } else { false } }
+
     /// Takes the format or frame that `packet` carries; `nil` when it carries neither.
     static func take(from packet: inout Packet, _ ffmpeg: FFmpeg) -> FrameEvent? {
         if let format = MediaFormat.attached(to: packet) { return .format(format) }
@@ -29,6 +32,8 @@ class FrameReader {
     var usedOptions: Set<String>? { nil }
     /// True for one input that states no duration.
     var isEndless: Bool { false }
+    /// The length that one input states, in microseconds.
+    var statedMicroseconds: Int64? { nil }
     /// FFmpeg's name for the container of one input.
     var formatName: String { "" }
     /// Says how the input's data arrives, before the first event is read. That decides how frames are interleaved.

@@ -28,6 +28,10 @@ final class MediaFormat: Sendable {
         var hasAAC = false
         /// When playback starts, in microseconds of the medium's clock: at the first frame that is not priming.
         var startMicroseconds: Int64 = 0
+        /// How long before the start that was asked for playback starts, because a keyframe is there.
+        var prerollMicroseconds: Int64 = 0
+        /// For an entry of a playlist: the list's first audio tracks, whose codecs its players expect.
+        var playlistAudio: [MediaTrack]?
     }
 
     let entries: [Entry]
@@ -75,6 +79,13 @@ final class MediaFormat: Sendable {
     /// For each track, the one of `earlier` that it continues.
     func predecessors(in earlier: [MediaTrack]) -> [Int?] {
         TrackIdentity.predecessors(of: tracks, in: earlier)
+    }
+
+    /// True when a video or audio track has another codec than the one of `earlier` that it continues.
+    func hasOtherCodec(than earlier: MediaFormat) -> Bool {
+        zip(tracks, predecessors(in: earlier.tracks)).contains { track, predecessor in
+            track.isPlayed && predecessor.map { earlier.tracks[$0].codec != track.codec } == true
+        }
     }
 
     /// What is different from `earlier`, in words; "" when nothing is.

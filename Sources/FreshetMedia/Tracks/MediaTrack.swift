@@ -108,6 +108,20 @@ final class MediaTrack: @unchecked Sendable {
     /// `ticks` of the track's time base, in microseconds.
     func microseconds(_ ticks: Int64) -> Int64 { ffmpeg.calls.av_rescale_q(ticks, timeBase, .microseconds) }
 
+    /// `time` in the track's time base, in ticks of 27 MHz.
+    func ticks(_ time: Int64) -> Int64 { ffmpeg.calls.av_rescale_q(time, timeBase, .ticks27M) }
+
+    /// True for audio codecs whose frames all have the same number of samples.
+    var hasEqualFrames: Bool {
+        codec == AV_CODEC_ID_AAC || codec == AV_CODEC_ID_AAC_LATM || AudioHeaders.reads(codec)
+    }
+
+    /// True for video and audio, but not for the text that FFmpeg shows as video.
+    var isMedia: Bool {
+        movesClock
+            && ![AV_CODEC_ID_ANSI, AV_CODEC_ID_BINTEXT, AV_CODEC_ID_XBIN, AV_CODEC_ID_IDF].contains(codec)
+    }
+
     /// The codec configuration that the container holds.
     var extradata: [UInt8] {
         Array(

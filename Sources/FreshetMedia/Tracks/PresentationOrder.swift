@@ -1,7 +1,7 @@
 import CFFmpeg
 
 /// Gives presentation times to H.264 and HEVC with B-frames where the input has none: raw streams, AVI, and files
-/// that were copied from those.
+/// that were copied from those. The same goes for MPEG-4 Part 2 that was unpacked.
 ///
 /// libavcodec's parser gives each picture's order count. As in a decoder, the first picture in that order is shown
 /// whenever more are waiting than the stream may reorder, at the decoding time of the one that has just come.
@@ -83,6 +83,12 @@ final class PresentationOrder {
 
     private func order(of frame: TrackFrame) -> (Int, Int32) {
         if frame.track !== track { openParser(for: frame.track) }
+        if frame.track.codec == AV_CODEC_ID_MPEG4 {
+            // B-frames are shown as they come, and before the picture that they follow.
+            if PackedPictures.isBidirectional(frame.sample) { return (period, 0) }
+            period += 1
+            return (period, 1)
+        }
         if headers?.read(frame.sample.bytes).restartsOrder == true { period += 1 }
         guard let parser, context != nil else { return (period, 0) }
         var (data, size): (UnsafeMutablePointer<UInt8>?, Int32) = (nil, 0)

@@ -9,8 +9,17 @@ struct TrackFrame {
 
     /// Its decoding time, in microseconds.
     var time: Int64 { track.microseconds(sample.packet.pointee.dts) }
+    /// Its presentation time, in microseconds.
+    var shownTime: Int64 { track.microseconds(sample.packet.pointee.pts) }
     /// How long it lasts, in microseconds.
     var span: Int64 { track.microseconds(max(0, sample.packet.pointee.duration)) }
+}
+
+extension TrackFrame {
+    /// `sample`, a frame of `format`.
+    init(_ sample: Sample, in format: MediaFormat) {
+        self.init(sample: sample, stream: sample.track, track: format.tracks[sample.track])
+    }
 }
 
 /// Follows the coding of one stream of an input, and labels each frame with the track that describes it.
@@ -189,7 +198,7 @@ final class StreamFollower {
         if next.codec == AV_CODEC_ID_TRUEHD { parser?.describe(next) }
         _ = describe(next, by: witnesses)
         if next.isKnown {
-            if isFramed(next.codec),
+            if next.hasEqualFrames,
                 next.parameters.pointee.sample_rate != track.parameters.pointee.sample_rate
             {
                 clock = clock ?? AudioClock()
@@ -209,7 +218,10 @@ final class StreamFollower {
     }
 
     private func adopt(_ next: MediaTrack) {
-        if !next.isCoded(like: track) { track = next }
+        // libavformat does not know how long the frames of AC-3 are.
+        let tellsFrameSize =
+            track.parameters.pointee.frame_size == 0 && next.parameters.pointee.frame_size > 0
+        if !next.isCoded(like: track) || tellsFrameSize { track = next }
         nextExtradata = nil
         (isDescribing, isSuspended) = (false, false)
     }
@@ -232,7 +244,7 @@ final class StreamFollower {
             _ = try? decoder.decode(sample) { frame in
                 sampleCount = max(sampleCount, frame.pointee.nb_samples)
                 // The length of a PCM frame is known only by decoding it.
-                if next.isAudio, !isFramed(next.codec), frame.pointee.sample_rate > 0,
+                if next.isAudio, !next.hasEqualFrames, frame.pointee.sample_rate > 0,
                     sample?.packet.pointee.duration == 0
                 {
                     let unit = AVRational(num: 1, den: frame.pointee.sample_rate)
@@ -283,15 +295,10 @@ final class StreamFollower {
             }
         }
         parameters.pointee.sample_rate = known.sample_rate
-        if isFramed(next.codec) {
+        if next.hasEqualFrames {
             parameters.pointee.frame_size = sampleCount
         }
         var layout = known.ch_layout
         return ffmpeg.calls.av_channel_layout_copy(&parameters.pointee.ch_layout, &layout) >= 0
-    }
-
-    /// True for codecs whose frames all have the same number of samples.
-    private func isFramed(_ codec: AVCodecID) -> Bool {
-        codec == AV_CODEC_ID_AAC || codec == AV_CODEC_ID_AAC_LATM || AudioHeaders.reads(codec)
     }
 }

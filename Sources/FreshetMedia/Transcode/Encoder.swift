@@ -23,6 +23,7 @@ final class Encoder {
     private var keyframeDeadline = Int64.min
     /// A source whose times count samples, and have lost their meaning since its sample rate has changed (chained Ogg).
     private var untimedSource: MediaTrack?
+    private var drift = SampleDrift()
 
     /// An encoder for the frames of `source`.
     init(_ encoding: Encoding, of source: MediaTrack) throws(StageError) {
@@ -96,11 +97,15 @@ final class Encoder {
             Int32(truncatingIfNeeded: known.ch_layout.u.mask), Int32(source.rotation),
         ]
         // The filters fill a short gap in the audio with silence; a long one stays a gap.
-        if input != graphInput || (!encoding.isVideo && abs(time - (expectedTime ?? time)) > 1_000_000) {
+        let hasDrifted = !encoding.isVideo && drift.isTooLarge(at: time, of: source, frame: known)
+        if input != graphInput || hasDrifted
+            || (!encoding.isVideo && abs(time - (expectedTime ?? time)) > 1_000_000)
+        {
             try filter(nil, ready: &ready)
             graph = try FilterGraph(
                 ffmpeg, encoding.isVideo ? videoFilters(known, source) : audioFilters(known, order: order))
             graphInput = input
+            drift.restart(at: time, frame: known)
         }
         expectedTime =
             time

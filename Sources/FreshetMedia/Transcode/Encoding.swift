@@ -4,6 +4,12 @@ import FreshetWire
 
 /// How one track is encoded: the encoder, what it is fed, and its settings, all chosen for low delay.
 struct Encoding: Equatable {
+    /// The audio that a track is to continue.
+    struct AudioMatch {
+        var encoder: String
+        var sampleRate: Int32
+    }
+
     /// libavcodec's name of the encoder.
     var encoder: String
     /// Bits per second; of video without ``hasTargetRate`` the most.
@@ -16,10 +22,13 @@ struct Encoding: Equatable {
     var pixelAspect = PixelAspect(AVRational())
     /// It has keyframes only where they are forced, and a smaller buffer.
     var isRendition = false
+    /// For a still picture: a fixed quantiser in place of the bit rate, from 0 to ``coarsenessLimit``.
+    var coarseness: Int?
     // Audio.
     var sampleRate: Int32 = 0
     var channelCount: Int32 = 0
 
+    static let coarsenessLimit = 5
     /// Video encoders, best first.
     static let videoEncoders = ["libx264", "libopenh264", "mpeg2video"]
     private static let webMVideoEncoders = ["libvpx-vp9", "libvpx"]
@@ -37,12 +46,12 @@ struct Encoding: Equatable {
     /// The encoding of `track` for `container`, by the first of the encoders that this FFmpeg has.
     init(
         for track: MediaTrack, in container: MediaContainer, _ options: TranscodeOptions,
-        videoEncoders: [String] = Encoding.videoEncoders
+        videoEncoders: [String] = Encoding.videoEncoders, matching match: AudioMatch? = nil
     ) throws(StageError) {
         let names =
             track.isVideo
             ? container.muxerName == "webm" ? Encoding.webMVideoEncoders : videoEncoders
-            : Encoding.audioEncoders[container.muxerName] ?? ["aac"]
+            : match.map { [$0.encoder] } ?? Encoding.audioEncoders[container.muxerName] ?? ["aac"]
         guard let name = names.first(where: { track.ffmpeg.calls.avcodec_find_encoder_by_name($0) != nil })
         else {
             throw .failure(
@@ -54,7 +63,7 @@ struct Encoding: Equatable {
         if track.isVideo {
             chooseVideo(track, rate: options.videoRate, size: options.size)
         } else {
-            chooseAudio(track, rate: options.audioRate)
+            chooseAudio(track, rate: options.audioRate, matching: match)
         }
     }
 
@@ -92,7 +101,7 @@ struct Encoding: Equatable {
         hasTargetRate = rate != nil || encoder != "libx264"
     }
 
-    private mutating func chooseAudio(_ track: MediaTrack, rate: Int?) {
+    private mutating func chooseAudio(_ track: MediaTrack, rate: Int?, matching match: AudioMatch?) {
         let source = track.parameters.pointee
         let rates: [Int32] =
             switch encoder {
@@ -100,13 +109,15 @@ struct Encoding: Equatable {
             case "aac": [8000, 11025, 12000, 16000, 22050, 24000, 32000, 44100]
             default: [32000, 44100]
             }
-        sampleRate = rates.contains(source.sample_rate) ? source.sample_rate : 48000
+        // A change of the rate makes players start their audio anew, but a low rate would cost quality.
+        let wanted = match.flatMap { $0.sampleRate >= 44100 ? $0.sampleRate : nil } ?? source.sample_rate
+        sampleRate = rates.contains(wanted) ? wanted : 48000
         // Layouts that every player knows: mono, stereo and 5.1.
         let count = source.ch_layout.nb_channels
         channelCount =
             count <= 2 ? max(1, count) : count > 8 || ["libmp3lame", "mp2"].contains(encoder) ? 2 : 6
         let perChannel =
-            ["mp2", "ac3", "libmp3lame"].contains(encoder) && channelCount <= 2 ? 96_000 : 64_000
+            ["mp2", "ac3", "eac3", "libmp3lame"].contains(encoder) && channelCount <= 2 ? 96_000 : 64_000
         bitRate = rate ?? min(perChannel, 4 * Int(sampleRate)) * Int(channelCount)
     }
 
@@ -147,6 +158,7 @@ struct Encoding: Equatable {
     /// The encoder's options. Video has no B-frames and a buffer of one second. ``Encoder`` forces keyframes by time, so
     /// the interval in frames is the longest that MPEG-2's encoder takes.
     var settings: NamedValues {
+        if let coarseness { return stillSettings(coarseness: coarseness) }
         var settings: NamedValues = hasTargetRate ? [("b", String(bitRate))] : []
         // FFmpeg's manual calls this coder worse only below that rate. It takes a fraction of the time.
         if encoder == "aac", bitRate >= 64_000 * Int(channelCount) { settings.append(("aac_coder", "fast")) }
@@ -162,6 +174,19 @@ struct Encoding: Equatable {
         case "libvpx", "libvpx-vp9":
             return settings + [("deadline", "realtime"), ("cpu-used", "8"), ("lag-in-frames", "0")]
         default: return settings
+        }
+    }
+
+    /// With a fixed quantiser, the frames behind the keyframe add nothing to it. Each step halves the precision.
+    private func stillSettings(coarseness: Int) -> NamedValues {
+        let common: NamedValues = [("g", "600"), ("bf", "0"), ("threads", "1")]
+        let quantiser = String(
+            encoder.hasPrefix("mpeg") ? min(31, 3 << coarseness) : min(51, 22 + 6 * coarseness))
+        let fast = [("qp", quantiser), ("preset", "superfast"), ("tune", "zerolatency")]
+        switch encoder {
+        case "libx264": return common + fast
+        case "libx265": return common + fast + [("x265-params", "log-level=none:pools=none:open-gop=0")]
+        default: return common + [("qmin", quantiser), ("qmax", quantiser)]
         }
     }
 }

@@ -23,6 +23,8 @@ final class Transcoder: FrameWriter {
     private var jobs: [Job?] = []
     /// Encoders need times that never go back.
     private var timeline = Timeline()
+    /// For each audio track of a playlist: where its last frame ends, in microseconds.
+    private var audioEnds: [Int64?] = []
     private var told: Set<String> = []
     private var isWanted = true
 
@@ -51,7 +53,7 @@ final class Transcoder: FrameWriter {
             if let job = jobs[sample.track] {
                 try run(job, sample, track: sample.track)
             } else {
-                try give(event)
+                try give(sample, of: format.tracks[sample.track])
             }
         }
         return isWanted
@@ -82,7 +84,9 @@ final class Transcoder: FrameWriter {
                 next[index] = old
                 continue
             }
-            let encoding = try Encoding(for: source, in: container, options, videoEncoders: videoEncoders)
+            let encoding = try Encoding(
+                for: source, in: container, options, videoEncoders: videoEncoders,
+                matching: options.playlistAudio(for: index, of: format, in: container))
             let encoder: Encoder
             if let old, old.encoder.encoding == encoding {
                 encoder = old.encoder
@@ -100,6 +104,7 @@ final class Transcoder: FrameWriter {
             try run(job, nil, track: index, endsEncoder: !next.contains { $0?.encoder === job.encoder })
         }
         (self.format, jobs) = (format, next)
+        audioEnds = predecessors.map { $0.flatMap { audioEnds[$0] } }
         let running = jobs.compactMap { $0 }
         if !running.isEmpty {
             let changes = running.map {
@@ -110,7 +115,10 @@ final class Transcoder: FrameWriter {
                 reason =
                     ": the input is cut between keyframes, and a copy would show the part that is cut off"
             } else if running.allSatisfy({ container.carries($0.source) }) {
-                reason = ": not every player decodes it"
+                reason =
+                    format.medium.playlistAudio == nil
+                    ? ": not every player decodes it"
+                    : ": players of a playlist follow only its first audio codec"
             }
             if options.mode != .auto { reason = "" }
             try tell("transcoding \(changes.joined(separator: " and "))\(reason)")
@@ -127,7 +135,7 @@ final class Transcoder: FrameWriter {
             else { continue }
             var ready: [Sample] = []
             try job.encoder.finish(ready: &ready)
-            try give(&ready, track: index)
+            try give(&ready, of: job.encoder, track: index)
             jobs[index]?.encoder = try Encoder(job.encoder.encoding, of: job.source)
         }
     }
@@ -150,7 +158,7 @@ final class Transcoder: FrameWriter {
             // The last frames of a decoder keep their encoder, which the next format may share.
             if sample != nil, let encoding = job.encoder.encoding.adapted(to: frame, of: job.source) {
                 try job.encoder.finish(ready: &ready)
-                try give(&ready, track: track)
+                try give(&ready, of: job.encoder, track: track)
                 job.encoder = try Encoder(encoding, of: job.source)
                 jobs[track] = job
                 try giveFormat()
@@ -160,15 +168,26 @@ final class Transcoder: FrameWriter {
         if endsEncoder { try job.encoder.finish(ready: &ready) }
         if !isIntact { try tell("\(job.source.name) frames that cannot be decoded are left out") }
         if let notice = job.encoder.notice { try tell(notice) }
-        try give(&ready, track: track)
+        try give(&ready, of: job.encoder, track: track)
     }
 
-    private func give(_ ready: inout [Sample], track: Int) throws(StageError) {
+    private func give(_ ready: inout [Sample], of encoder: Encoder, track: Int) throws(StageError) {
         defer { ready.removeAll() }
         for sample in ready {
             sample.track = track
-            try give(.frame(sample))
+            try give(sample, of: encoder.track)
         }
+    }
+
+    /// An encoder adds priming and padding to an entry of a playlist. The frames that then overlap are left out.
+    private func give(_ sample: Sample, of track: MediaTrack) throws(StageError) {
+        if track.isAudio, format.medium.playlistAudio != nil, track.hasEqualFrames {
+            let start = track.microseconds(sample.packet.pointee.pts)
+            let overlap = (audioEnds[sample.track] ?? start) - start
+            if overlap > track.frameMicroseconds / 2, overlap * 27 <= 2 * AudioJoiner.reach { return }
+            audioEnds[sample.track] = start + track.frameMicroseconds
+        }
+        try give(.frame(sample))
     }
 
     private func tell(_ notice: String) throws(StageError) {

@@ -9,7 +9,9 @@ struct Suggestions {
     private static let synonyms: [(theirs: [String], ours: [String])] = [
         (["o", "out", "output", "to", "dest", "destination", "url"], ["out", "to", "output"]),
         (["i", "in", "input", "source", "src", "from"], ["input", "source"]),
-        (["t", "time", "length"], ["duration", "for"]), (["f"], ["format"]), (["q", "silent"], ["quiet"]),
+        (["ss", "seek", "offset", "start-time"], ["start"]),
+        (["t", "time", "length", "run-time", "stop-time"], ["duration", "for"]), (["f"], ["format"]),
+        (["q", "silent"], ["quiet"]),
         (["v", "debug"], ["verbose"]), (["n", "no-clobber"], ["no-overwrite"]), (["re"], ["pace"]),
         (["l", "stream_loop", "repeat"], ["loop"]), (["map"], ["streams"]), (["segment_time"], ["segment"]),
         (["buffer", "delay", "jitter", "network-caching"], ["latency"]),

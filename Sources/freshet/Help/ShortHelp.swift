@@ -14,7 +14,7 @@ enum ShortHelp {
     private static let lineLimit = 23
     /// The options of the commands that have many, the most used first. Other commands show their first ones.
     private static let commonOptions = [
-        "send": ["to", "loop", "interface", "ttl", "name", "transcode", "video-rate", "fec"],
+        "send": ["to", "loop", "start", "interface", "ttl", "name", "transcode", "video-rate", "fec"],
         "watch": ["play", "out", "latency", "interface", "stay", "timeout"],
         "record": ["duration", "segment", "latency", "interface", "stay", "timeout"],
         "relay": ["to", "interface", "ttl", "stay", "latency", "children"],

@@ -22,8 +22,8 @@ import Testing
         var context = StageContext(pool: PacketPool(slotCount: 64), random: PRNG(seed: 1))
         var batch = PacketBatch(capacity: 64)
         try input.open(context: &context)
-        for _ in 0..<1000 where input.retryTime == nil { _ = try input.read(into: &batch, context: &context) }
-        let (byteCount, retryTime, now) = (context.counters[.bytesOut], input.retryTime, context.now)
+        for _ in 0..<1000 where input.deadline == nil { _ = try input.read(into: &batch, context: &context) }
+        let (byteCount, retryTime, now) = (context.counters[.bytesOut], input.deadline, context.now)
         batch.removeAll()
         #expect(byteCount == 18800)
         #expect(retryTime == now)

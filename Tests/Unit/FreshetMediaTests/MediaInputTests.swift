@@ -107,7 +107,6 @@ import Testing
         #expect(
             failure(try clips.write("cut.mp4", Array(whole.prefix(whole.count / 2)))).contains("cut short"))
         #expect(failure(clips.path("missing.mp4")).contains("No such file"))
-        #expect(failure(clips.folder).contains("is a folder"))
     }
 
     @Test func aFileThatIsCutShortIsPlayedUpToThere() throws {

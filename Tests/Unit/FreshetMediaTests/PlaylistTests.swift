@@ -90,7 +90,7 @@ import Testing
             bench.notices() == ["cannot open \(clips.path("gone.mp4")): No such file or directory; skipped"])
         #expect(bench.context.counters[.packetsOut] > 2 * 50)
         var options = MediaInput.Options(location: try clips.write("b.m3u", text: "gone.mp4\nlost.mp4\n"))
-        options.rounds = nil
+        options.rounds = 2
         #expect(Bench().failure(options).hasPrefix("2 of the 2 members"))
     }
 

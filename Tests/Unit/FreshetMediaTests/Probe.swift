@@ -22,6 +22,12 @@ enum Probe {
         try paths.reduce(0) { try $0 + lines($1, "frame=media_type", streams: kind).count }
     }
 
+    /// The steps between the sorted presentation times of the stream `kind` ("v" or "a") of `path`, in seconds.
+    static func steps(_ kind: String, _ path: String) throws -> [Double] {
+        let times = try lines(path, "packet=pts_time", streams: kind).compactMap { Double($0) }.sorted()
+        return zip(times, times.dropFirst()).map { $1 - $0 }
+    }
+
     /// A hash of each picture in `paths`, at its own size.
     static func pictures(_ paths: [String]) throws -> [String] {
         try paths.flatMap { path in
@@ -110,6 +116,11 @@ extension Clips {
             name,
             "-f lavfi -i testsrc2=s=\(size):r=25:d=\(seconds) -f lavfi -i sine=r=\(rate):d=\(seconds)"
                 + " \(Clips.h264) -g 25 -c:a aac -ac 2 \(more)")
+    }
+
+    /// Writes what `options` give as a transport stream, and returns its path.
+    func play(_ options: MediaInput.Options, on bench: Bench = Bench()) throws -> String {
+        try write("played.ts", bench.transportStream(options))
     }
 
     /// Joins the files at `paths` into the file `name`.

@@ -84,7 +84,7 @@ import Testing
         publisher.end()
         var options = MediaInput.Options(location: "publish:")
         options.publishPoint = point
-        let error = #expect(throws: StageError.self) { _ = try MediaOpener.open(options) }
+        let error = #expect(throws: StageError.self) { _ = try InputOpener(options).open() }
         #expect(error?.message == "the publisher has sent no MPEG-TS")
     }
 }
