@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetEngine
+import FreshetNet
 import FreshetWire
 
 /// A run's counters as text for people.
@@ -26,6 +27,20 @@ enum ProgressText {
         if counters[.late] != 0 { parts.append("late \(counters[.late])") }
         if counters[.queueDrops] != 0 { parts.append("dropped \(counters[.queueDrops])") }
         return parts.joined(separator: "  ")
+    }
+
+    /// What a sender is playing: the position, the entry's number, and as much of its name as fits in `width` columns.
+    static func text(of entry: PlayingEntry, width: Int) -> String {
+        let time = entry.position.clockText + (entry.length.map { "/\($0.clockText)" } ?? "")
+        let number = entry.count > 1 ? " #\(entry.number)" : ""
+        let name =
+            entry.location.contains("://") ? entry.location[...] : entry.location.split(separator: "/").last
+        var columnCount = 0
+        let text = "  at \(time)\(number) \(SafeText.line(String(name ?? "")))".prefix {
+            columnCount += $0.isASCII ? 1 : 2
+            return columnCount <= width
+        }
+        return String(text)
     }
 
     /// The path that feeds a member of a tree, and where multicast has had a part, the packets by path.

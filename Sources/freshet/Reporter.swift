@@ -42,7 +42,10 @@ struct Reporter {
         }
         if Terminal.hasPerson && !options.isQuiet {
             hasProgressLine = true
-            Terminal.progress(ProgressText.line(totals, elapsed: now - start, bitRate: rate))
+            let line = ProgressText.line(totals, elapsed: now - start, bitRate: rate)
+            // A line that wraps could not be replaced.
+            let width = Terminal.progressWidth - 1 - line.count
+            Terminal.progress(line + (totals.playing.map { ProgressText.text(of: $0, width: width) } ?? ""))
         } else if !options.isQuiet, let line = losses.line(totals.counters, now: now) {
             Terminal.error("freshet: \(line)")
         }
@@ -56,6 +59,7 @@ struct Reporter {
         writer.object { writer in
             totals.write(elapsed: elapsed, bitRate: bitRate, isFinal: isFinal, into: &writer)
             totals.health?.write(into: &writer)
+            if !isFinal { totals.playing?.write(showing: SafeText.line, into: &writer) }
         }
         statistics?.write(String(decoding: writer.bytes, as: UTF8.self))
     }

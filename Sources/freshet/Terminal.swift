@@ -34,6 +34,11 @@ enum Terminal {
     }
     /// Replaces the progress line on standard error, if that has room.
     static func progress(_ text: String) { offer(text, to: STDERR_FILENO, erasing: .line) }
+    /// How many columns the terminal of standard error has.
+    static var progressWidth: Int {
+        var size = winsize()
+        return ioctl(STDERR_FILENO, UInt(TIOCGWINSZ), &size) == 0 && size.ws_col > 0 ? Int(size.ws_col) : 80
+    }
     /// True when standard error is a terminal: progress is shown there.
     static var hasPerson: Bool { isatty(STDERR_FILENO) == 1 }
 

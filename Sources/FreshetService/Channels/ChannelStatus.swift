@@ -79,6 +79,7 @@ struct ChannelStatus: Sendable {
         writer.member("trouble", ChannelTrouble(self)?.sentence(of: self, showing: message) ?? "")
         writer.member(named: "loss", decimal: "\(recent.lossShare)")
         writer.member("source", definition.plan.sources.map(location).joined(separator: ", "))
+        if state == .running || state == .degraded { totals.playing?.write(showing: location, into: &writer) }
         writer.member("origin", definition.origin.rawValue)
         writer.member("access", (access.isClosed(channel: definition.name) ? Access.token : .open).rawValue)
         writer.member("onDemand", definition.linger != nil)

@@ -1,7 +1,7 @@
 // @ts-check
 // What the dashboard shows of a service's channels.
 import { channelPath, request, RequestError } from "./api.js";
-import { bitRate, count, counted, localTime, percent, size } from "./format.js";
+import { bitRate, clock, count, counted, localTime, percent, size } from "./format.js";
 import { overviewPath } from "./query.js";
 
 /** @import { Fact } from "./elements.js" */
@@ -20,6 +20,7 @@ import { overviewPath } from "./query.js";
  * @property {string} trouble
  * @property {string} error
  * @property {string} source
+ * @property {{ entry: string, number: number, count: number, position: number, length?: number }} [playing]
  * @property {string} origin
  * @property {string} access
  * @property {boolean} onDemand
@@ -52,6 +53,15 @@ function describePublisher(publish) {
   return protocol.toUpperCase() + (address ? ` from ${address}` : "") + (since ? ` since ${localTime(since)}` : "");
 }
 
+/** @param {Channel["playing"]} playing */
+function describePlaying(playing) {
+  if (!playing) return undefined;
+  const { entry, number, position, length } = playing;
+  const name = entry.includes("://") ? entry : entry.slice(entry.lastIndexOf("/") + 1);
+  const place = playing.count > 1 ? ` (${count(number)} of ${count(playing.count)})` : "";
+  return `${name}${place}, at ${clock(position)}${length === undefined ? "" : ` of ${clock(length)}`}`;
+}
+
 /**
  * @param {Channel} channel
  * @returns {Fact[]}
@@ -61,7 +71,7 @@ function facts(channel) {
   const paths = { parent: counts.receivedByTree, multicast: counts.receivedByGroup, island: counts.receivedByIsland };
   return [
     ["Name", channel.name], ["Group", channel.group], ["Number", channel.number],
-    ["Source", channel.source], ["Publisher", describePublisher(channel.publish)],
+    ["Source", channel.source], ["Playing", describePlaying(channel.playing)], ["Publisher", describePublisher(channel.publish)],
     ["Access", channel.access === "token" ? "viewers need a token" : undefined],
     ["Defined by", FIXED_ORIGINS[channel.origin]],
     ["Packets", `${count(lost)} lost, ${count(recovered)} recovered, ${count(repairsOut)} retransmitted`],

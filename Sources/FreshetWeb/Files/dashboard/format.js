@@ -15,6 +15,15 @@ export const counted = (value, noun) => `${count(value)} ${noun}${value === 1 ? 
 /** @param {number} bits */
 export const bitRate = (bits) => bits >= 1e9 ? `${(bits / 1e9).toFixed(2)} Gbit/s` : `${(bits / 1e6).toFixed(2)} Mbit/s`;
 
+/**
+ * Whole seconds as H:MM:SS.
+ * @param {number} seconds
+ */
+export function clock(seconds) {
+  const two = (/** @type {number} */ value) => `${Math.floor(value) % 60}`.padStart(2, "0");
+  return `${Math.floor(seconds / 3600)}:${two(seconds / 60)}:${two(seconds)}`;
+}
+
 /** @param {number} bytes */
 export function size(bytes) {
   const units = ["B", "kB", "MB", "GB", "TB"];
