@@ -124,7 +124,10 @@ step-sweep() { simulate_seeds 140 10; }
 step-sweep-core() { simulate_seeds 10 2; }
 step-office() { Tests/System/Office/sweep 1..40 "${office_seeds[@]}"; }
 step-office-core() { Tests/System/Office/sweep 1..10 "${office_seeds[@]}"; }
-step-media() { scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" 1..60 "${media_seeds[@]}"; }
+step-media() {
+    scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" 1..60 "${media_seeds[@]}" &&
+        Tests/System/Media/folder.py "$release_program"
+}
 step-media-core() { scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" 1..10 "${media_seeds[@]}"; }
 step-recording() {
     Tests/System/Recording/power_cut.py "$release_program" 1 100 && Tests/System/Recording/players.py "$release_program"

@@ -53,9 +53,9 @@ def bars(number, width):
     return b"".join(bytes([255 * (number >> bit & 1)]) * (width // BAR_COUNT) for bit in range(BAR_COUNT))
 
 
-def pictures(count):
+def pictures(count, first):
     noise = random.Random(0)
-    for number in range(count):
+    for number in range(first, first + count):
         # The noise gives the video a higher rate than its rendition.
         yield bars(number, WIDTH) * (HEIGHT - 8) + noise.randbytes(WIDTH * 8)
 
@@ -94,7 +94,7 @@ def make(recipe, folder):
             size = f"{2 * WIDTH}x{2 * HEIGHT}"
             quality = QUANTISERS.get(recipe.video, "-q:v 5")
         else:
-            frames = pictures(count)
+            frames = pictures(count, recipe.first_number)
             size = f"{WIDTH}x{HEIGHT}"
             quality = "-b:v 200k"
         (folder / "pictures").write_bytes(b"".join(frames))

@@ -73,6 +73,8 @@ class Recipe:
     # If these are set, the group's stream is repacked by them, and recorded again before it goes to the channel.
     habits: repacking.Habits | None = None
     seed: int = 0
+    # The number that the first picture shows.
+    first_number: int = 0
 
     @property
     def has_plain_timing(self):

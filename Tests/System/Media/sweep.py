@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The media sweep: makes an input from each seed, runs it to every output, and compares with FFmpeg's reading of it.
+Each seed also sends a list of further inputs.
 
 With --inputs, it takes the files of a folder instead: each as it is, and once more for each seed, repacked by it."""
 
@@ -16,6 +17,7 @@ import tempfile
 sys.dont_write_bytecode = True
 import files  # noqa: E402
 import inputs  # noqa: E402
+import playout  # noqa: E402
 import recipe  # noqa: E402
 from checks import Checks  # noqa: E402
 from processes import Processes  # noqa: E402
@@ -53,6 +55,8 @@ def check(program, seed, path, folder):
             checks = Checks(program, chosen, inputs.make(chosen, folder), processes)
         for output, sentence in checks.faults():
             print(f"  {output}: {sentence}", flush=True)
+        for sentence in [] if path else playout.faults(program, seed, processes):
+            print(f"  playout: {sentence}", flush=True)
         if not path and checks.skips_renditions:
             print(SKIP_LINE, end="")
 
