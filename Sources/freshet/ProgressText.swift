@@ -24,6 +24,7 @@ enum ProgressText {
         if let rendition = totals.rendition { parts.append("quality \(rendition)") }
         if switchCount != 0 { parts.append("switches \(switchCount)") }
         if counters[.skippedFrames] != 0 { parts.append("frames not scaled \(counters[.skippedFrames])") }
+        if counters[.onBackup] != 0 { parts.append("backup") }
         if counters[.late] != 0 { parts.append("late \(counters[.late])") }
         if counters[.queueDrops] != 0 { parts.append("dropped \(counters[.queueDrops])") }
         return parts.joined(separator: "  ")
@@ -32,15 +33,16 @@ enum ProgressText {
     /// What a sender is playing: the position, the entry's number, and as much of its name as fits in `width` columns.
     static func text(of entry: PlayingEntry, width: Int) -> String {
         let time = entry.position.clockText + (entry.length.map { "/\($0.clockText)" } ?? "")
-        let number = entry.count > 1 ? " #\(entry.number)" : ""
+        let number = entry.count > 1 ? " #\(entry.number)/\(entry.count)" : ""
         let name =
             entry.location.contains("://") ? entry.location[...] : entry.location.split(separator: "/").last
         var columnCount = 0
-        let text = "  at \(time)\(number) \(SafeText.line(String(name ?? "")))".prefix {
+        let text = "  at \(time)\(number) \(SafeText.line(String(name ?? "")))"
+        let fitting = text.prefix {
             columnCount += $0.isASCII ? 1 : 2
-            return columnCount <= width
+            return columnCount < width
         }
-        return String(text)
+        return fitting.isEmpty || fitting.count == text.count ? String(fitting) : fitting + "…"
     }
 
     /// The path that feeds a member of a tree, and where multicast has had a part, the packets by path.

@@ -32,6 +32,8 @@ package final class PlayoutPosition: Sendable {
 
     /// A source opens its next entry so long before that is sent.
     private static let lead = Nanoseconds.seconds(8)
+    /// The stages before the pacer keep up to this much of a stream that pauses.
+    private static let heldLimit = Nanoseconds.seconds(2)
     /// A source stops waiting for a pacer that has stood still for so long, with nothing to send or with something.
     private static let starvedTimeout = Nanoseconds.seconds(1)
     private static let blockedTimeout = Nanoseconds.seconds(5)
@@ -103,7 +105,10 @@ package final class PlayoutPosition: Sendable {
         guard speed.load(ordering: .relaxed) > 0 else { return nil }
         return state.withLock { state in
             let played = played(&state)
-            guard let first = state.entries.first, played != state.readEnd else { return nil }
+            let unsent = state.readEnd.map { $0 - played } ?? PlayoutPosition.lead
+            let isOver =
+                unsent == .zero || unsent < PlayoutPosition.heldLimit && isStarved.load(ordering: .relaxed)
+            guard let first = state.entries.first, !isOver else { return nil }
             var entry = first.entry
             let position = entry.position + max(.zero, played - first.start)
             entry.position = min(position, entry.length ?? position)

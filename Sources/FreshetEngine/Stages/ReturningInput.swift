@@ -24,6 +24,8 @@ struct ReturningInput: ~Copyable {
     private var retryTime: Instant?
     /// While a playlist waits: when it is read next.
     private var pauseEnd: Instant?
+    /// When the duration is over by the clock, which counts while the medium gives nothing.
+    private var endTime: Instant?
     private var wait = firstWait
     private var attemptStart = Instant.zero
     /// Somebody was told that the medium is not there.
@@ -86,6 +88,7 @@ struct ReturningInput: ~Copyable {
     ) throws(StageError) -> Bool {
         reportSRTNotices(context: &context)
         defer { listener?.report(to: &context) }
+        if isOverByClock(context: context) { return false }
         if let retryTime {
             if srtLog != nil || options.publishPoint != nil, !context.events.isEmpty {
                 // A listener may wait for ever, so the loop must take its notices first.
@@ -102,6 +105,18 @@ struct ReturningInput: ~Copyable {
             try miss(.failure("\(options.name) has ended"), wasOpen: true, context: &context)
         } catch { try miss(error, wasOpen: true, context: &context) }
         return true
+    }
+
+    /// Shortens the duration by the time that the medium is away; true when nothing is left of it.
+    private mutating func isOverByClock(context: borrowing StageContext) -> Bool {
+        guard let duration = options.duration, retryTime == nil || isMissed else { return false }
+        let endTime = endTime ?? context.now + duration
+        self.endTime = endTime
+        guard isMissed || context.problem != nil else { return false }
+        let left = min(duration, endTime - context.now)
+        options.duration = left
+        medium?.shorten(to: left)
+        return left <= .zero
     }
 
     private mutating func readMedium(

@@ -122,13 +122,18 @@ final class InputContainer {
         let duration = context.pointee.duration
         let whole =
             duration - (isEnd && (0..<max(0, duration)).contains(startMicroseconds) ? startMicroseconds : 0)
-        guard whole > 0, context.pointee.duration_estimation_method != AVFMT_DURATION_FROM_BITRATE else {
+        guard whole > 0, ffmpeg.isClockTime(whole, in: .microseconds),
+            context.pointee.duration_estimation_method != AVFMT_DURATION_FROM_BITRATE
+        else {
             return nil
         }
         let videos = (0..<Int(context.pointee.nb_streams)).compactMap { context.pointee.streams[$0]?.pointee }
-            .filter { $0.codecpar.pointee.codec_type == AVMEDIA_TYPE_VIDEO && $0.duration > 0 }
+            .filter {
+                $0.codecpar.pointee.codec_type == AVMEDIA_TYPE_VIDEO
+                    && ffmpeg.isClockTime($0.duration, in: $0.time_base)
+            }
             .map { ffmpeg.calls.av_rescale_q($0.duration, $0.time_base, .microseconds) }
-        return videos.first { abs(whole - $0) * 27 <= AudioJoiner.reach } ?? whole
+        return videos.first { $0 > 0 && abs(whole - $0) <= AudioJoiner.reach / 27 } ?? whole
     }
 
     /// When the first frame of stream number `index` is shown, where that is known.

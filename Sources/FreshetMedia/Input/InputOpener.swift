@@ -7,6 +7,8 @@ final class InputOpener {
     let options: MediaInput.Options
     /// What is to be told, until it is taken.
     var notices: ArraySlice<String> = []
+    /// True from the second pass of a loop on.
+    private(set) var isRepeating = false
     private var roots: [Playlist.Member] = []
     /// What was opened to see what it is, until its turn comes.
     private var early: [String: OpenedInput] = [:]
@@ -70,6 +72,7 @@ final class InputOpener {
     }
 
     func beginPass() {
+        isRepeating = true
         lists.beginPass()
         told.beginPass()
         early = [:]
@@ -153,7 +156,7 @@ final class InputOpener {
             case .picture: break
             case _ where options.rounds == 1: return opened
             case _ where !opened.isLocal:
-                if past.played > .zero { return play([member]) }
+                if isRepeating { return play([member]) }
                 throw .usage("\(name) cannot be played more than once: only files and playlists can")
             case .stream: return opened
             case .frames: break

@@ -66,6 +66,12 @@ final class InputReader {
         return (stream?.limit?.remaining ?? limit?.remaining).map { .microseconds($0) }
     }
 
+    /// Leaves no more than `microseconds` of the duration.
+    func shorten(to microseconds: Int64) {
+        stream?.limit?.shorten(to: microseconds)
+        limit?.shorten(to: microseconds)
+    }
+
     /// Shows `watch` what is read from now on, if that is one live input.
     func setWatch(_ watch: TrackWatch) {
         if isLive, frames?.isEndless != false { self.watch = watch }

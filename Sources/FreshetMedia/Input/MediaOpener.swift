@@ -122,7 +122,7 @@ struct MediaOpener {
         let (isLocal, path) = (localPath != nil, localPath ?? location)
         if isLocal, location != "-", FolderListing.isFolder(path) {
             let listing = try FolderListing(path: path)
-            let notices = listing.notice.map { ["\(name): \($0)"] } ?? []
+            let notices = listing.notices.map { "\(name): \($0)" }
             return OpenedInput(source: .list(listing.members), notices: notices, listState: .folder)
         }
         if !options.formatName.isEmpty, options.formatName != "concat" {

@@ -135,8 +135,9 @@ enum Playlist {
     static func state(ofListAt path: String, content: [UInt8], members: [Member]) -> State {
         guard MediaInput.isFile(path) else { return .readOnce }
         let activity = FileActivity(path: path)
+        let lastLines = TextFile.lines(content).reversed().prefix { $0.hasPrefix("#") }
         let awaitsLocation =
-            TextFile.lines(content).last.map { $0.hasPrefix("#EXT") && !$0.hasPrefix("#EXT-X-") } == true
+            lastLines.first?.hasPrefix("#EXT") == true && lastLines.contains { $0.hasPrefix("#EXTINF") }
         let endsLine = content.suffix(2).contains { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
         let isLastMissing = members.last.map {
             !$0.location.contains("://") && !FileBytes.exists($0.location)

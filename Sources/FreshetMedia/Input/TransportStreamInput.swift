@@ -58,7 +58,8 @@ struct TransportStreamInput {
         let start = index?.start(after: microseconds)
         if case .pastEnd(let length) = start { return length }
         guard case .at(let offset, let tables, let preroll) = start, raw.seek(to: offset) else {
-            throw .failure("cannot start \(name) later: it is not seekable")
+            throw .failure(
+                "cannot start \(name) later: " + (index == nil ? "it is not seekable" : "it broke off"))
         }
         bytes = ReplayedBytes(
             tables, then: distance.map { InnerPackets(of: raw, from: 0, distance: $0) } ?? raw)

@@ -39,7 +39,9 @@ struct EntryJoiner {
         while awaited?.isEmpty != true, early.count < lookaheadLimit, let event = try reader.next() {
             early.append(event)
             if case .format(let format) = event {
-                guard awaited == nil else { return }
+                if early.contains(where: \.isFrame) { return }
+                // The first frame may have changed a track.
+                early = early.filter { $0.format == nil } + [event]
                 let played = format.tracks.enumerated().filter { $1.movesClock && $1.isKnown }
                 awaited = Dictionary(uniqueKeysWithValues: played.map { ($0, $1.isVideo ? reorderCount : 1) })
             } else if case .frame(let sample) = event, let count = awaited?[sample.track] {

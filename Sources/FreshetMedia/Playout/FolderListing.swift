@@ -9,13 +9,16 @@ struct FolderListing {
     ]
     /// How browsers and copying programs end the name of a file until it is complete.
     private static let partialEndings = [".part", ".partial", ".filepart", ".crdownload", ".tmp"]
-    /// A notice names so many hidden files.
+    /// What music players take for an album's cover, and the endings of an album's files.
+    private static let coverNames = ["cover.", "folder.", "front.", "albumart"]
+    private static let musicEndings = [".mp3", ".flac", ".m4a", ".ogg", ".opus", ".wav"]
+    /// A notice names so many files.
     private static let namedLimit = 10
 
     /// In natural order.
     private(set) var members: [Playlist.Member] = []
-    /// Which hidden files are left out.
-    private(set) var notice: String?
+    /// Which files are left out by their names.
+    private(set) var notices: [String] = []
 
     init(path: String) throws(StageError) {
         guard let folder = opendir(path) else {
@@ -35,19 +38,28 @@ struct FolderListing {
         }
         names.sort { $0.key.lexicographicallyPrecedes($1.key) }
         let prefix = path.hasSuffix("/") ? path : path + "/"
+        let isAlbum = names.contains { FolderListing.musicEndings.contains(where: $0.name.hasSuffix) }
         var hidden: [String] = []
+        var covers: [String] = []
         for (_, name) in names {
             if name.utf8.first == UInt8(ascii: ".") || FolderListing.systemNames.contains(name) {
                 hidden.append(name)
+            } else if isAlbum, FolderListing.isCover(name.lowercased()) {
+                covers.append(name)
             } else {
                 members.append(Playlist.Member(location: prefix + name, origin: .folder))
             }
         }
-        if hidden.isEmpty { return }
-        let more = hidden.count - FolderListing.namedLimit
-        notice =
-            "hidden files are left out: " + hidden.prefix(FolderListing.namedLimit).joined(separator: ", ")
-            + (more > 0 ? " and \(more) more" : "")
+        for (kind, names) in [("hidden files", hidden), ("album covers", covers)] where !names.isEmpty {
+            let named = names.prefix(FolderListing.namedLimit).joined(separator: ", ")
+            let more = names.count - FolderListing.namedLimit
+            notices.append("\(kind) are left out: \(named)" + (more > 0 ? " and \(more) more" : ""))
+        }
+    }
+
+    private static func isCover(_ name: String) -> Bool {
+        coverNames.contains(where: name.hasPrefix)
+            && [".jpg", ".jpeg", ".png"].contains(where: name.hasSuffix)
     }
 
     /// True when there is a folder at `path`.

@@ -34,6 +34,13 @@ final class FrameLimit: FrameReader {
     override var usedOptions: Set<String>? { reader.usedOptions }
     override var isEndless: Bool { reader.isEndless }
 
+    /// Leaves no more than `microseconds` of the duration.
+    func shorten(to microseconds: Int64) {
+        let cut = max(0, remaining - microseconds)
+        remaining -= cut
+        end = end.map { $0 - cut }
+    }
+
     override func next() throws(StageError) -> FrameEvent? {
         if let sample = held.take() { return .frame(sample) }
         while !isReached, let event = try reader.next() {

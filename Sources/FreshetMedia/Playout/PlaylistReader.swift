@@ -28,6 +28,8 @@ final class PlaylistReader: FrameReader {
     private let playedBefore: Nanoseconds
     private var joiner: EntryJoiner
     private var reader: FrameReader?
+    /// What has ended the list; thrown when the events before it are given.
+    private var failure: StageError?
     /// `nil` is for ever.
     private var passesLeft: Int?
     private var passHasFrames = false
@@ -56,12 +58,14 @@ final class PlaylistReader: FrameReader {
             if let event = joiner.events.popFirst() {
                 guard case .notice(let text) = event else { return event }
                 opener.tell(text)
-            } else if reader != nil {
-                try read()
-            } else if MediaInterrupt.isRequested || pause != nil {
+            } else if let failure {
+                throw failure
+            } else if reader == nil, MediaInterrupt.isRequested || pause != nil {
                 return nil
-            } else if try !advance() {
-                return nil
+            } else {
+                do throws(StageError) {
+                    if reader != nil { try read() } else if try !advance() { return nil }
+                } catch { failure = error }
             }
         }
     }

@@ -23,6 +23,13 @@ final class PlaylistWalk {
         var takenCount = 0
     }
 
+    /// A file that has not opened. It is tried again after a minute, since the cause may have been the disk or the host.
+    private struct Rejection {
+        let version: FileVersion
+        let notice: String
+        let end = SilenceTimeout.now() + Nanoseconds.seconds(60).count
+    }
+
     /// How long a picture is shown unless its list says so.
     private static let pictureMicroseconds: Int64 = 10_000_000
     /// A preview looks at so many members, and opens so many that are no pictures.
@@ -36,12 +43,11 @@ final class PlaylistWalk {
     private let roots: [Playlist.Member]
     private var levels: [Level]
     private var current: Playlist.Member?
-    private var isFirstPass = true
     /// How much is still to be skipped before the start, and how much was.
     private var toSkip: Int64
     private var skipped: Int64 = 0
     /// The files of folders that are no media.
-    private var rejected = PassMemory<String, (version: FileVersion, notice: String)>()
+    private var rejected = PassMemory<String, Rejection>()
     /// The entries of this pass, and how many of them have failed; the same of the last pass with a failure.
     private var counts = (failed: 0, all: 0)
     private var failedPass: (failed: Int, all: Int)?
@@ -60,7 +66,6 @@ final class PlaylistWalk {
         if counts.failed > 0 { failedPass = counts }
         counts = (0, 0)
         levels = [Level(members: roots)]
-        isFirstPass = false
         rejected.beginPass()
         opener.beginPass()
     }
@@ -78,7 +83,7 @@ final class PlaylistWalk {
         while !MediaInterrupt.isRequested, let member = takeMember() {
             current = member
             counts.all += 1
-            guard isPlayable(member, mayWait: isFirstPass) else { continue }
+            guard isPlayable(member, mayWait: !opener.isRepeating) else { continue }
             do throws(StageError) {
                 if let entry = try open(member) { return entry }
             } catch { try noteFailure(error, isAtOpening: true) }
@@ -96,12 +101,13 @@ final class PlaylistWalk {
         if isInFolder, isAtOpening, version == nil || access(current.location, R_OK) == 0 {
             let notice = "\(error.message); left out"
             if let version, error.kind == .failure {
-                rejected.remember((version, notice), for: current.location)
+                rejected.remember(Rejection(version: version, notice: notice), for: current.location)
             }
             return opener.tell(notice)
         }
-        // The only input's failure is that of the command.
-        if levels.count == 1, roots.count == 1, !opener.waitsForMedia || isFirstPass && isAtOpening {
+        // The only input's failure is that of the command. A loop waits, unless its file has never played.
+        let hasNeverPlayed = isAtOpening && !opener.isRepeating && !Playlist.isNamedList(current.location)
+        if levels.count == 1, roots.count == 1, !opener.waitsForMedia || hasNeverPlayed {
             throw error
         }
         counts.failed += 1
@@ -143,10 +149,11 @@ final class PlaylistWalk {
         let path = member.location
         guard member.origin == .folder, !FolderListing.isFolder(path) else { return true }
         guard let version = FileVersion(path: path) else {
-            opener.tell("\(path) is \(FileBytes.exists(path) ? "no regular file" : "gone"); left out")
+            let absence = path.contains("\u{FFFD}") ? "has a name that is not UTF-8" : "is gone"
+            opener.tell("\(path) \(FileBytes.exists(path) ? "is no regular file" : absence); left out")
             return false
         }
-        if let known = rejected.recall(path), known.version == version {
+        if let known = rejected.recall(path), known.version == version, SilenceTimeout.now() < known.end {
             opener.tell(known.notice)
             return false
         }
@@ -210,7 +217,7 @@ final class PlaylistWalk {
         guard let level = levels.last, level.takenCount < level.members.count else { return nil }
         let member = level.members[level.takenCount]
         guard !member.hasRange, MediaInput.isMediaFile(member.location),
-            isPlayable(member, mayWait: isFirstPass),
+            isPlayable(member, mayWait: !opener.isRepeating),
             case .stream(let input)? = try? opener.open(member, as: .packets).source,
             input.index?.continues(index) == true
         else { return nil }

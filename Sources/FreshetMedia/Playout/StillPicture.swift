@@ -24,6 +24,10 @@ struct StillPicture {
             codec = AV_CODEC_ID_PNG
         } else if head.starts(with: "RIFF".utf8), head.dropFirst(8).starts(with: "WEBP".utf8) {
             codec = AV_CODEC_ID_WEBP
+        } else if head.starts(with: "BM".utf8), path.lowercased().hasSuffix(".bmp") {
+            codec = AV_CODEC_ID_BMP
+        } else if head.starts(with: "II*\0".utf8) || head.starts(with: "MM\0*".utf8) {
+            codec = AV_CODEC_ID_TIFF
         } else {
             return nil
         }

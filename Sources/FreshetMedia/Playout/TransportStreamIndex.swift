@@ -21,6 +21,8 @@ struct TransportStreamIndex {
     }
 
     private static let second = PlayedTime.second
+    /// A longer step from one frame to the next is a jump.
+    private static let longestStep = 10 * second
     private static let probeCount: Int64 = 16
     /// A frame is looked for in so many bytes.
     private static let searchByteCount: Int64 = 8 << 20
@@ -51,9 +53,27 @@ struct TransportStreamIndex {
             if let former = marks.last { mark.played = former.played + Self.step(from: former, to: mark) }
             marks.append(mark)
         }
-        let steps = zip(marks, marks.dropFirst()).map { $1.played - $0.played }.sorted()
-        guard let least = steps.first, let most = steps.last else { return }
-        isSteady = least > -Self.second && most <= max(10 * Self.second, 8 * steps[steps.count / 2])
+        let intervals = Array(zip(marks, marks.dropFirst()))
+        let rates = intervals.map { Double($1.played - $0.played) / Double($1.offset - $0.offset) }.sorted()
+        isSteady = !intervals.contains { hasJump(from: $0, to: $1, ticksPerByte: rates[rates.count / 2]) }
+    }
+
+    /// True when the clock jumps between two frames. Bisection follows the part whose time fits its bytes worst.
+    private func hasJump(from: Mark, to: Mark, ticksPerByte: Double) -> Bool {
+        func excess(_ low: Mark, _ high: Mark) -> Double {
+            abs(Double(Self.step(from: low, to: high)) - ticksPerByte * Double(high.offset - low.offset))
+        }
+        var (low, high) = (from, to)
+        while Self.step(from: low, to: high) > -Self.second {
+            if excess(low, high) <= Double(Self.longestStep) { return false }
+            // No frame begins in the second half, so the step is that of a few frames.
+            guard let middle = mark(after: (low.offset + high.offset + 1) / 2), middle.offset < high.offset
+            else {
+                return Self.step(from: low, to: high) > Self.longestStep
+            }
+            if excess(low, middle) > excess(middle, high) { high = middle } else { low = middle }
+        }
+        return true
     }
 
     /// How long the stream plays; `nil` where its clock jumps.
@@ -65,8 +85,8 @@ struct TransportStreamIndex {
         return scanner.leadingStream == earlier.scanner.leadingStream && (1...Self.second).contains(step)
     }
 
-    /// Where to begin for a start after `microseconds`. Moves the position of the bytes.
-    func start(after microseconds: Int64) -> Start {
+    /// Where to begin for a start after `microseconds`; `nil` if reading fails. Moves the position of the bytes.
+    func start(after microseconds: Int64) -> Start? {
         if let length = lengthMicroseconds, microseconds >= length {
             return .pastEnd(lengthMicroseconds: length)
         }
@@ -78,7 +98,7 @@ struct TransportStreamIndex {
         let from =
             isSteady
             ? mark(before: target - Self.lookBacks[Self.lookBacks.count - 1] * Self.second) : marks[0]
-        return search(from: from, to: target, isLastTry: true) ?? .pastEnd(lengthMicroseconds: 0)
+        return search(from: from, to: target, isLastTry: true)
     }
 
     /// The last keyframe between `from` and `target` that follows tables. The last try takes any keyframe, or any frame.
@@ -89,7 +109,7 @@ struct TransportStreamIndex {
         scanner.scan(from: from.offset == marks[0].offset ? 0 : from.offset, byteCount: .max) { frame in
             var mark = Mark(offset: frame.offset, time: frame.time)
             let step = Self.step(from: last, to: mark)
-            let isJump = !isSteady && !(-Self.second...10 * Self.second).contains(step)
+            let isJump = !isSteady && !(-Self.second...Self.longestStep).contains(step)
             mark.played = last.played + (isJump ? lastSpan : step)
             last = mark
             hasArrived = mark.played > target + Self.second / 1000
@@ -104,6 +124,7 @@ struct TransportStreamIndex {
             return !hasArrived
         }
         let length = last.played + lastSpan
+        guard hasArrived || last.offset >= marks[marks.count - 1].offset else { return nil }
         return hasArrived || target < length ? found : .pastEnd(lengthMicroseconds: length * 100 / 9)
     }
 

@@ -11,7 +11,7 @@ struct TransportStreamLimit {
 
     /// True once all streams have ended.
     private(set) var isReached = false
-    private let microseconds: Int64
+    private var microseconds: Int64
     private var cutter = StreamCutter(lengthMicroseconds: nil)
     /// The presentation time of the first frame that is left out, in ticks of 90 kHz.
     private var endTime: Int64?
@@ -22,6 +22,9 @@ struct TransportStreamLimit {
 
     /// How much of the duration is left.
     var remaining: Int64 { max(1, microseconds - (cutter.playedMicroseconds ?? 0)) }
+
+    /// Leaves no more than `span` of the duration.
+    mutating func shorten(to span: Int64) { microseconds -= max(0, remaining - span) }
 
     /// Moves the packets of `bytes` that belong to the duration to the front, and returns their byte count.
     mutating func keep(_ bytes: UnsafeMutableRawBufferPointer) -> Int {

@@ -76,6 +76,13 @@ def begins_with_keyframe(path):
     return subprocess.run([*command, path], capture_output=True, timeout=300).stdout.startswith(b"K")
 
 
+def keyframes(path):
+    """The index of each keyframe among the pictures in `path`."""
+    command = "ffprobe -v quiet -select_streams v:0 -show_entries frame=key_frame -of default=nw=1:nk=1".split()
+    flags = subprocess.run([*command, path], capture_output=True, timeout=300).stdout.split()
+    return [index for index, flag in enumerate(flags) if flag == b"1"]
+
+
 def find_beeps(frames, sample_seconds):
     """The beeps in the decoded `frames` of a track, and their pitch."""
     starts = [0]

@@ -34,6 +34,7 @@ class Entry:
     stop_time: int = 0
     name: str = ""
     reading: decoding.Reading | None = None
+    keyframes: list[int] | None = None
 
     @property
     def frame_span(self):
@@ -101,6 +102,7 @@ def make(entry, folder):
     if entry.recipe:
         path = inputs.make(entry.recipe, scratch)
         entry.reading = decoding.read(path)
+        entry.keyframes = decoding.keyframes(path)
     else:
         (scratch / "picture").write_bytes(inputs.bars(entry.number, inputs.WIDTH) * inputs.HEIGHT)
         path = scratch / ("in.png" if entry.number % 400 == 1 else "in.jpg")
@@ -143,7 +145,7 @@ def parts(plan):
         start = entry.start_time + plan.offset * (index == plan.first)
         first = int(start / entry.frame_span + 0.01)
         if entry.recipe:
-            first -= first % round(1 / entry.frame_span)
+            first = max(index for index in entry.keyframes if index <= first)
         end = round(entry.stop_time / entry.frame_span) if entry.stop_time else len(entry.reading.pictures)
         yield entry, first, min(end, len(entry.reading.pictures)) - first, start - first * entry.frame_span
 
@@ -184,9 +186,15 @@ def differences(plan, reading):
         goal = goal or rest[0][1] + preroll + (plan.duration or 1e9)
         if not rest:
             break
+        if not entry.recipe and first:
+            # The lengths of the entries before are not known to the frame.
+            first = max(0, first - 2)
+            count -= 2
+            most = count + 4
+        else:
+            # A stop-time lets the B-frames around it play.
+            most = count + 3 if entry.stop_time else count
         expected = entry.reading.pictures[first:]
-        # A stop-time lets the B-frames around it play.
-        most = count + 3 if entry.stop_time else count
         pairs = list(itertools.takewhile(lambda pair: pair[0][0] == pair[1][0], zip(rest, expected[:most], strict=False)))
         # A transport stream that is not demuxed ends in the order of decoding.
         if len(pairs) < min(count, len(rest) - 2) or not pairs:

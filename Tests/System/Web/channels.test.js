@@ -18,6 +18,14 @@ Deno.test("tracks are listed with what is known of them", () => {
   deepEqual(detail.tracks, [["256", "1", "h264", "1280×720"], ["257", "1", "unknown", ""]]);
 });
 
+Deno.test("the entry that is playing is shown with its position", () => {
+  const playing = (entry) => describe({ playing: entry }).facts.find(([name]) => name === "Playing")[1];
+  const photo = { entry: "lobby/2.jpg", number: 2, count: 5, position: 3.9, length: 5400 };
+  equal(playing(photo), "2.jpg (2 of 5), at 0:00:03 of 1:30:00");
+  equal(playing({ entry: "http://a/b", number: 1, count: 1, position: 61 }), "http://a/b, at 0:01:01");
+  equal(playing(undefined), undefined);
+});
+
 Deno.test("an error is shown once", () => {
   equal(describe({ trouble: "cannot open a.ts", error: "cannot open a.ts" }).trouble, "cannot open a.ts");
   equal(describe({ trouble: "no packets", error: "refused" }).trouble, "no packets\nrefused");

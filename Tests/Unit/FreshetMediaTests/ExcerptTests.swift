@@ -66,6 +66,21 @@ import Testing
         #expect(refusal(options(both, start: 4500)).contains("(4.0 s)"))
     }
 
+    @Test func `a jump that is short beside a long transport stream is found too`() throws {
+        let slow = "-f lavfi -i testsrc2=s=32x32:r=2:d=100 \(Clips.h264)"
+        let both = try clips.join(
+            "c.ts", clips.make("a.ts", slow), clips.make("b.ts", "\(slow) -output_ts_offset 140"))
+        #expect(refusal(options(both, start: 220_000)).contains("whose length is 0:03:2"))
+    }
+
+    @Test func `a duration that no clock shows is not believed`() throws {
+        var bytes = try Clips.read(clips.make("a.mkv", "\(Clips.video) \(Clips.h264)"))
+        let duration = try #require(bytes.firstRange(of: [0x44, 0x89, 0x88]))
+        bytes.replaceSubrange(duration.upperBound..<duration.upperBound + 2, with: [0x43, 0x30])
+        #expect(
+            try Probe.frameCount("v", [clips.play(options(clips.write("b.mkv", bytes), start: 500))]) == 18)
+    }
+
     @Test func `start and duration count across entries and passes`() throws {
         let paths = [try clips.show("a.mp4", "-bf 0"), try clips.show("b.ts", "-bf 0 -vf negate")]
         let all = try Probe.pictures(paths + paths)

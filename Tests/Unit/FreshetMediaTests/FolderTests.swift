@@ -117,6 +117,14 @@ private final class LoopBench {
         #expect(error?.message.hasSuffix("(1.0 s)") == true)
     }
 
+    @Test func `an album's cover is left out, and another picture is not`() throws {
+        for name in ["1.mp3", "Folder.jpg", "news.jpg", "5/cover.jpg"] { try write("media/" + name, "") }
+        let album = try FolderListing(path: folder)
+        #expect(album.members.map(\.location) == ["1.mp3", "5", "news.jpg"].map { "\(folder)/\($0)" })
+        #expect(album.notices == ["album covers are left out: Folder.jpg"])
+        #expect(try FolderListing(path: folder + "/5").members.count == 1)
+    }
+
     @Test func `a file that was just finished is awaited`() throws {
         let path = try clips.show("media/1.mp4", seconds: 0.4)
         #expect(try Probe.pictures([clips.play(.init(location: folder))]) == Probe.pictures([path]))
@@ -132,6 +140,15 @@ private final class LoopBench {
             loop.bench.notices() == [
                 "\(folder) has nothing that can be played; waiting", "\(folder) plays again",
             ])
+    }
+
+    @Test(arguments: ["", "#EXTM3U\n", "gone.mp4\n"])
+    func `a loop waits for a list that has nothing yet`(text: String) throws {
+        try write("a.m3u", text)
+        let loop = try LoopBench(clips.path("a.m3u"))
+        try loop.read { loop.isWaiting }
+        try write("a.m3u", put("a.mp4", width: 32) + "\n#EXTGRP:Last\n")
+        #expect(try loop.widths(in: clips) == ["32"])
     }
 
     @Test func `the API cannot follow a link out of its folders`() throws {

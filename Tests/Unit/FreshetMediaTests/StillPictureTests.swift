@@ -21,7 +21,7 @@ import Testing
         return levels.map { $0 == "1" }
     }
 
-    @Test(arguments: ["a.jpg", "a.png"])
+    @Test(arguments: ["a.jpg", "a.png", "a.webp", "a.bmp", "a.tiff"])
     func `a picture is shown for ten seconds, with silence and a keyframe each second`(name: String) throws {
         let played = try clips.play(.init(location: picture(name)))
         #expect(try Probe.lines(played, "stream=codec_name") == ["h264", "aac"])
