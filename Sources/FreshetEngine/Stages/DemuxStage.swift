@@ -14,7 +14,7 @@ public struct DemuxStage: Stage, ~Copyable {
             parameters: [
                 StageParameter(
                     list: "input", default: nil,
-                    "a path, - for standard input, a URL, a folder or a playlist (.m3u, .pls, concat); several are played in turn"
+                    "a path, - for standard input, a URL, a folder or a playlist (.m3u, .pls, concat); several play in turn"
                 ),
                 StageParameter(
                     "format", .text, default: "",

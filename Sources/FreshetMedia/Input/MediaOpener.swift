@@ -37,8 +37,8 @@ struct MediaOpener {
         self.location = scheme.map { $0 + location.dropFirst($0.count) } ?? location
     }
 
-    /// Opens `member` at the keyframe at or before `start`, in microseconds. A local transport stream that is demuxed goes on
-    /// into the files that `openNextSegment` gives.
+    /// Opens `member` at the keyframe at or before `start`, in microseconds. A local transport stream that is demuxed
+    /// goes on into the files that `openNextSegment` gives.
     static func open(
         _ member: Playlist.Member, _ options: MediaInput.Options, as form: Form, start: Int64,
         openNextSegment: SegmentChain.Opener?

@@ -19,8 +19,8 @@ struct TransportStreamInput {
     private let raw: MediaBytes
     private let distance: Int?
 
-    /// The transport stream in `raw`, whose `head` was read; `nil` when it is none. `isHeadWhole` says that nothing follows.
-    /// It gets an index only with `indexing`.
+    /// The transport stream in `raw`, whose `head` was read; `nil` when it is none. `isHeadWhole` says that nothing
+    /// follows. It gets an index only with `indexing`.
     init?(_ raw: MediaBytes, head: [UInt8], isHeadWhole: Bool, name: String, indexing: Indexing?) {
         let first = TransportStreamProbe.firstPacket(in: head, isWhole: isHeadWhole)
         let spacing = first == nil ? TransportStreamProbe.spacedPackets(in: head) : nil

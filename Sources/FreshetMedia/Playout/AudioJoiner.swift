@@ -3,9 +3,9 @@ import FreshetCore
 
 /// Lets the audio frames of a playlist follow each other without a gap or an overlap, whatever their entry.
 ///
-/// An entry's audio is seldom as long as its video: it has whole frames, and an encoder's priming in front. So at a join the
-/// first frames are left out where they overlap, a short gap gets silence, and the rest is moved by at most half a frame.
-/// Nothing adds up from join to join. Times are ticks of 27 MHz on the list's clock.
+/// An entry's audio is seldom as long as its video: it has whole frames, and an encoder's priming in front. So at a
+/// join the first frames are left out where they overlap, a short gap gets silence, and the rest is moved by at most
+/// half a frame. Nothing adds up from join to join. Times are ticks of 27 MHz on the list's clock.
 struct AudioJoiner {
     private struct Track {
         let track: MediaTrack

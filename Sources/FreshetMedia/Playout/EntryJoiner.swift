@@ -32,8 +32,8 @@ struct EntryJoiner {
     /// How long the entries so far last.
     var played: Nanoseconds { Nanoseconds(((clock.end ?? 0) - (origin ?? clock.end ?? 0)) / 27 &* 1000) }
 
-    /// Reads the first events of an entry, until each of its tracks has shown where it starts. They are appended to `early`,
-    /// also before a failure.
+    /// Reads the first events of an entry, until each of its tracks has shown where it starts. They are appended to
+    /// `early`, also before a failure.
     static func lookAhead(in reader: FrameReader, into early: inout [FrameEvent]) throws(StageError) {
         var awaited: [Int: Int]?
         while awaited?.isEmpty != true, early.count < lookaheadLimit, let event = try reader.next() {

@@ -46,7 +46,8 @@ final class FrameSeek: FrameReader {
     override var usedOptions: Set<String>? { reader.usedOptions }
     override var isEndless: Bool { reader.isEndless }
 
-    /// Reads up to `target`. After ``Outcome/noKeyframe`` the input can still be read, with video from its next keyframe on.
+    /// Reads up to `target`. After ``Outcome/noKeyframe`` the input can still be read, with video from its next
+    /// keyframe on.
     func find(_ target: Target) throws(StageError) -> Outcome {
         var origin: Int64?
         var time: Int64?

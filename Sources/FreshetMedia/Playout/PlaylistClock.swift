@@ -67,8 +67,8 @@ struct PlaylistClock {
         return Int64((Double(least) / Double(start.videoTick) - 0.1).rounded(.up)) * start.videoTick
     }
 
-    /// Video with B-frames is decoded earlier than video without. After such video, its first pictures are decoded later and
-    /// faster, so that decoding times rise by more than a tick.
+    /// Video with B-frames is decoded earlier than video without. After such video, its first pictures are decoded
+    /// later and faster, so that decoding times rise by more than a tick.
     mutating func spread(_ picture: Sample, of track: MediaTrack) {
         let packet = picture.packet
         if !isPastJoin, let pictureDecode {

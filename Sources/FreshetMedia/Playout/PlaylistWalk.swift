@@ -144,7 +144,8 @@ final class PlaylistWalk {
         return level.members[level.takenCount].inheriting(from: level.list)
     }
 
-    /// False for what a folder has that is not to be opened now. If it `mayWait`, a file that has just been written is watched.
+    /// False for what a folder has that is not to be opened now. If it `mayWait`, a file that has just been written is
+    /// watched.
     private func isPlayable(_ member: Playlist.Member, mayWait: Bool) -> Bool {
         let path = member.location
         guard member.origin == .folder, !FolderListing.isFolder(path) else { return true }

@@ -24,8 +24,8 @@ struct StreamRestamper: ~Copyable {
     /// How long the current pass has played, in ticks of 27 MHz.
     var playedTicks: Int64 { times.playedTicks }
 
-    /// Begins a pass that starts with `head`, or with `nil` one that has the same bytes as the last. If the file `isReplaced`,
-    /// its tables get a new version. Returns how long the last pass has lasted, in ticks of 27 MHz.
+    /// Begins a pass that starts with `head`, or with `nil` one that has the same bytes as the last. If the file
+    /// `isReplaced`, its tables get a new version. Returns how long the last pass has lasted, in ticks of 27 MHz.
     mutating func beginPass(head: PassTimes?, isReplaced: Bool) -> Int64 {
         let next = head ?? times
         let seam = times.seam(to: next)

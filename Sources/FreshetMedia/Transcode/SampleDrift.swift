@@ -13,8 +13,8 @@ struct SampleDrift {
     /// When the next frame begins by the count of samples, in seconds.
     private var counted = 0.0
 
-    /// Takes `frame` of `source`, which begins at `microseconds`. True when it is the first of a new source, and the count of
-    /// samples is too far from its time.
+    /// Takes `frame` of `source`, which begins at `microseconds`. True when it is the first of a new source, and the
+    /// count of samples is too far from its time.
     mutating func isTooLarge(at microseconds: Int64, of source: MediaTrack, frame: AVFrame) -> Bool {
         let difference = abs(Double(microseconds) / 1e6 - counted)
         let isJoin = self.source !== source

@@ -87,8 +87,8 @@ package struct TranscodeOptions: Sendable {
         }
     }
 
-    /// What gives audio track number `index` the codec that its playlist has begun with, and so that track's PID. `nil` if it
-    /// has that codec, or there is no such encoder.
+    /// What gives audio track number `index` the codec that its playlist has begun with, and so that track's PID. `nil`
+    /// if it has that codec, or there is no such encoder.
     func playlistAudio(for index: Int, of format: MediaFormat, in container: MediaContainer) -> Encoding
         .AudioMatch?
     {

@@ -12,11 +12,11 @@ import time
 sys.dont_write_bytecode = True
 sys.path += [str(pathlib.Path(__file__).parent.parent / name) for name in ("Browser", "Protection")]
 from browsers import Chromium  # noqa: E402
-from live import URL, main  # noqa: E402
+from live import URL, main  # type: ignore[import]  # noqa: E402
 
 GROUP = "239.77.1.1:5004"
 # By whether they have red, green and blue.
-COLOURS = {(1, 0, 0): "red", (0, 1, 0): "lime", (0, 0, 1): "blue", (1, 1, 0): "yellow", (1, 0, 1): "magenta", (0, 1, 1): "cyan"}
+COLOURS = {"100": "red", "010": "lime", "001": "blue", "110": "yellow", "101": "magenta", "011": "cyan"}
 PHOTOS = ("lime", "cyan")
 EXPECTED = ["lime", "blue", "yellow", "magenta", "lime", "cyan", "yellow", "magenta"]
 LOOK = """(() => {
@@ -41,13 +41,16 @@ class VLC:
     def __init__(self, live):
         self.live = live
         socket = live.folder / "sound"
-        live.environment |= {"HOME": str(live.folder), "XDG_RUNTIME_DIR": str(live.folder), "PULSE_SERVER": f"unix:{socket}"}
+        live.environment |= {"HOME": str(live.folder), "XDG_RUNTIME_DIR": str(live.folder)}
+        live.environment["PULSE_SERVER"] = f"unix:{socket}"
         live.start(
             "pulseaudio", "-n", "--exit-idle-time=-1", "--use-pid-file=no", "--disable-shm",
             "--load=module-null-sink norewinds=1", f"--load=module-native-protocol-unix auth-anonymous=1 socket={socket}")
         live.wait("the sound server", socket.exists)
-        live.start(*"parec -d null.monitor --format=s16le --rate=8000 --channels=1 --latency-msec=50".split(), output="heard")
-        scenes = "--video-filter=scene --scene-format=ppm --scene-ratio=5 --scene-replace --scene-width=16 --scene-height=16"
+        recorder = "parec -d null.monitor --format=s16le --rate=8000 --channels=1 --latency-msec=50"
+        live.start(*recorder.split(), output="heard")
+        scenes = "--video-filter=scene --scene-format=ppm --scene-ratio=5 --scene-replace"
+        scenes += " --scene-width=16 --scene-height=16"
         # VLC does not run as root.
         player = "unshare --map-user=1 --map-group=1 cvlc -q --no-dbus --no-osd -V dummy -A pulse"
         live.start(*f"{player} {scenes} --scene-path=. rtp://@{GROUP}".split())
@@ -61,7 +64,7 @@ class VLC:
 
 def note(shown, look):
     """Adds a look at a player to `shown`, which has each colour in turn, and for each look whether it had sound."""
-    colour = look and COLOURS.get(tuple(int(level > 127) for level in look[0]))
+    colour = look and COLOURS.get("".join(str(int(level > 127)) for level in look[0]))
     if not colour:
         return
     if not shown or shown[-1][0] != colour:

@@ -80,7 +80,8 @@ def choose(seed):
 
 
 def choose_recipe(entry, container, video, chance):
-    container = container or chance.choice([name for name in ("mp4", "fmp4", "mkv", "ts", "m2ts", "flv") if video in VIDEO[name]])
+    possible = [name for name in ("mp4", "fmp4", "mkv", "ts", "m2ts", "flv") if video in VIDEO[name]]
+    container = container or chance.choice(possible)
     recipe = Recipe(container=container, seconds=entry.seconds, video=video, gop=1, first_number=entry.number)
     recipe.frame_rate = chance.choice(["24", "25", "30000/1001"])
     recipe.b_frames = chance.choice([0, 2])
@@ -198,7 +199,7 @@ def differences(plan, reading):
         pairs = list(itertools.takewhile(lambda pair: pair[0][0] == pair[1][0], zip(rest, expected[:most], strict=False)))
         # A transport stream that is not demuxed ends in the order of decoding.
         if len(pairs) < min(count, len(rest) - 2) or not pairs:
-            yield f"{entry.name} has {len(pairs)} pictures from {expected[0][0]} on, then {rest[len(pairs)][0]}; right is {count}"
+            yield f"{entry.name} has {len(pairs)} of {count} pictures from {expected[0][0]} on, then {rest[len(pairs)][0]}"
             return
         shift = rest[0][1] - expected[0][1]
         if (error := max(abs(shown[1] - own[1] - shift) for shown, own in pairs)) > PICTURE_TOLERANCE:

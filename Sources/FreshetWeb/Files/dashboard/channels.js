@@ -71,7 +71,8 @@ function facts(channel) {
   const paths = { parent: counts.receivedByTree, multicast: counts.receivedByGroup, island: counts.receivedByIsland };
   return [
     ["Name", channel.name], ["Group", channel.group], ["Number", channel.number],
-    ["Source", channel.source], ["Playing", describePlaying(channel.playing)], ["Publisher", describePublisher(channel.publish)],
+    ["Source", channel.source], ["Playing", describePlaying(channel.playing)],
+    ["Publisher", describePublisher(channel.publish)],
     ["Access", channel.access === "token" ? "viewers need a token" : undefined],
     ["Defined by", FIXED_ORIGINS[channel.origin]],
     ["Packets", `${count(lost)} lost, ${count(recovered)} recovered, ${count(repairsOut)} retransmitted`],

@@ -3,7 +3,7 @@ import Testing
 
 @testable import FreshetMedia
 
-@Suite struct ExcerptTests {
+@Suite struct FrameSeekTests {
     let clips: Clips
 
     init() throws { clips = try Clips() }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import FreshetMedia
 
-@Suite struct JoinTests {
+@Suite struct EntryJoinerTests {
     let clips: Clips
 
     init() throws { clips = try Clips() }
@@ -123,7 +123,8 @@ import Testing
     @Test func `each program of a looped multiplex keeps its clock`() throws {
         let parts = try [0, 1].map { index in
             let own =
-                "-mpegts_start_pid \(256 + 16 * index) -mpegts_pmt_start_pid \(4096 + index) -output_ts_offset \(3600 * index)"
+                "-mpegts_start_pid \(256 + 16 * index) -mpegts_pmt_start_pid \(4096 + index)"
+                + " -output_ts_offset \(3600 * index)"
             return try Clips.read(clips.show("\(index).ts", own))
         }
         let mixed = stride(from: 0, to: parts[0].count, by: 188).flatMap { place in

@@ -48,7 +48,7 @@ private final class LoopBench {
     var isWaiting: Bool { bench.context.problem != nil }
 }
 
-@Suite struct FolderTests {
+@Suite struct PlaylistWalkTests {
     let clips: Clips
     let folder: String
 
