@@ -232,7 +232,8 @@ struct MediaOpener {
             FFmpeg.load(), reading, bytes: chain ?? stream.bytes, interleaves: interleaves)
         return OpenedInput(
             source: .frames(reader), lengthMicroseconds: stream.index?.lengthMicroseconds,
-            prerollMicroseconds: stream.isWhole ? nil : stream.prerollMicroseconds)
+            prerollMicroseconds: stream.isWhole
+                ? nil : stream.prerollMicroseconds + (stream.index?.delayMicroseconds ?? 0))
     }
 
     private static func isManifest(_ line: Substring) -> Bool {

@@ -27,7 +27,7 @@ struct OpenedInput {
     var listState = Playlist.State.whole
     /// How long all of it plays, where that is known.
     var lengthMicroseconds: Int64?
-    /// For the frames of a transport stream that begins at a keyframe: how long before the start that is.
+    /// For the frames of a transport stream that begins at a keyframe: how long before the start that is decoded.
     var prerollMicroseconds: Int64?
     /// The location that has led to it, past any playlists of one entry.
     var location = ""

@@ -9,6 +9,8 @@ struct FrameScanner {
         var offset: Int64
         /// Its decoding time, in ticks of 90 kHz.
         var time: Int64
+        /// How much later it is shown.
+        var delay: Int64
         var isKeyframe: Bool
         /// True when this scan has passed a PMT, so that the tables of `finder` are the current ones.
         var followsTables: Bool
@@ -16,6 +18,8 @@ struct FrameScanner {
     }
 
     let bytes: MediaBytes
+    /// How long after its decoding the first frame is shown, in ticks of 90 kHz.
+    private(set) var firstDelay: Int64 = 0
     /// How far the packets are apart.
     private let distance: Int
     private let makeFilter: (() -> any TransportStreamFilter)?
@@ -39,6 +43,7 @@ struct FrameScanner {
             return false
         }
         finder = first?.finder ?? finder
+        firstDelay = first?.delay ?? 0
         return first != nil
     }
 
@@ -55,6 +60,8 @@ struct FrameScanner {
             goesOn = body(
                 Frame(
                     offset: offset, time: time,
+                    delay: ClockReference.step(from: time * 300, to: (header.presentationTime ?? time) * 300)
+                        / 300,
                     isKeyframe: finder.isKeyframe(packet, bytes: bytes, header: header),
                     followsTables: finder.reader.mapCount > self.finder.reader.mapCount, finder: finder))
         }

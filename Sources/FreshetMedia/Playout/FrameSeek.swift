@@ -9,7 +9,7 @@ final class FrameSeek: FrameReader {
     enum Target {
         /// So long after the medium's start.
         case offset(Int64)
-        /// So long after the first keyframe.
+        /// So long after the first keyframe is decoded.
         case afterKeyframe(Int64)
     }
 
@@ -59,7 +59,8 @@ final class FrameSeek: FrameReader {
             origin = origin ?? format.medium.startMicroseconds
             switch target {
             case .offset(let span): time = origin.map { $0 + span }
-            case .afterKeyframe(let span): if time == nil, isKeyframe || video == nil { time = shown + span }
+            case .afterKeyframe(let span):
+                if time == nil, isKeyframe || video == nil { time = frame.time + span }
             }
             keep(frame, isKeyframe: isKeyframe, target: time)
             guard frame.track.movesClock, let time else { continue }

@@ -8,7 +8,8 @@ import FreshetWire
 struct TransportStreamIndex {
     /// Where playing begins.
     enum Start {
-        /// At this byte, with `tables` in front. The keyframe there is `prerollMicroseconds` before the time.
+        /// At this byte, with `tables` in front. The keyframe there is `prerollMicroseconds` before the time, by
+        /// decoding times.
         case at(offset: Int64, tables: [UInt8], prerollMicroseconds: Int64)
         case pastEnd(lengthMicroseconds: Int64)
     }
@@ -79,6 +80,9 @@ struct TransportStreamIndex {
     /// How long the stream plays; `nil` where its clock jumps.
     var lengthMicroseconds: Int64? { isSteady ? (marks[marks.count - 1].played + lastSpan) * 100 / 9 : nil }
 
+    /// How much later than its decoding times the stream is shown.
+    var delayMicroseconds: Int64 { scanner.firstDelay * 100 / 9 }
+
     /// True when this stream goes on where `earlier` has ended, as the next segment of a recording does.
     func continues(_ earlier: TransportStreamIndex) -> Bool {
         let step = Self.step(from: earlier.marks[earlier.marks.count - 1], to: marks[0])
@@ -113,9 +117,10 @@ struct TransportStreamIndex {
             mark.played = last.played + (isJump ? lastSpan : step)
             last = mark
             hasArrived = mark.played > target + Self.second / 1000
-            let isStart =
-                hasArrived
-                ? isLastTry && found == nil : frame.isKeyframe && (frame.followsTables || isLastTry)
+            // The keyframe of an open GOP is shown after the B-frames that follow it.
+            let isShownInTime = mark.played + frame.delay - scanner.firstDelay <= target + Self.second / 1000
+            let isUsable = frame.isKeyframe && isShownInTime && (frame.followsTables || isLastTry)
+            let isStart = hasArrived ? isLastTry && found == nil : isUsable
             if isStart {
                 let preroll = max(0, target - mark.played) * 100 / 9
                 found = .at(

@@ -49,6 +49,17 @@ import Testing
         #expect((-0.05...0.4).contains(ends[1] - ends[0]), "\(ends)")
     }
 
+    @Test func `the keyframe of an open GOP counts from when it is shown`() throws {
+        let path = try clips.make(
+            "a.ts", "\(Clips.video) -c:v mpeg2video -bf 2 -g 12 -sc_threshold 1000000000")
+        let all = try Probe.pictures([path])
+        for (start, first) in [(920, 12), (960, 24)] as [(Int64, Int)] {
+            var demuxed = options(path, start: start)
+            demuxed.isDemuxed = true
+            #expect(try Probe.pictures([clips.play(demuxed)]) == Array(all[first...]))
+        }
+    }
+
     @Test func `a transport stream stays bit for bit behind its tables`() throws {
         let path = try clips.show("a.ts", seconds: 4)
         let played = try Bench().transportStream(options(path, start: 2000))
