@@ -74,7 +74,7 @@ private final class HLSSegmenter: FrameWriter {
         case .notice(let text): report(text)
         case .format(let next): try begin(next)
         case .frame(let sample):
-            try cut(TrackFrame(sample: sample, stream: sample.track, track: format.tracks[sample.track]))
+            try cut(TrackFrame(sample, in: format))
         }
     }
 

@@ -255,7 +255,8 @@ struct MediaOpener {
             return OpenedInput(
                 source: .list(members), notices: notices.sorted().map { "\(name): \($0)" },
                 listState: localPath == nil
-                    ? .whole : Playlist.state(ofListAt: path, content: content, members: members))
+                    ? .whole
+                    : Playlist.state(ofListAt: path, content: content, lines: lines, members: members))
         }
         let isRemote = scheme != nil && scheme != "file"
         // A session description leads to the network, and an HLS playlist may do so or may still grow.

@@ -131,11 +131,12 @@ enum Playlist {
             && MediaInput.isFile(location)
     }
 
-    /// The state of the local list at `path`, which has `content` and `members`.
-    static func state(ofListAt path: String, content: [UInt8], members: [Member]) -> State {
+    /// The state of the local list at `path`, whose `content` has `lines` and `members`.
+    static func state(ofListAt path: String, content: [UInt8], lines: [Substring], members: [Member]) -> State
+    {
         guard MediaInput.isFile(path) else { return .readOnce }
         let activity = FileActivity(path: path)
-        let lastLines = TextFile.lines(content).reversed().prefix { $0.hasPrefix("#") }
+        let lastLines = lines.reversed().prefix { $0.hasPrefix("#") }
         let awaitsLocation =
             lastLines.first?.hasPrefix("#EXT") == true && lastLines.contains { $0.hasPrefix("#EXTINF") }
         let endsLine = content.suffix(2).contains { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }

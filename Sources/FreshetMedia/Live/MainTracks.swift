@@ -43,7 +43,7 @@ struct MainTracks {
             format = MediaFormat(next.entries, medium)
             choose()
         case .frame(let sample):
-            let frame = TrackFrame(sample: sample, stream: sample.track, track: format.tracks[sample.track])
+            let frame = TrackFrame(sample, in: format)
             if chosen.contains(where: \.isStopped) { countStop(by: frame) }
             if frame.track === substitute {
                 substituteMicroseconds += max(frame.span, 5_000)

@@ -60,8 +60,7 @@ struct FrameScanner {
             goesOn = body(
                 Frame(
                     offset: offset, time: time,
-                    delay: ClockReference.step(from: time * 300, to: (header.presentationTime ?? time) * 300)
-                        / 300,
+                    delay: PlayedTime.step(from: time, to: header.presentationTime ?? time),
                     isKeyframe: finder.isKeyframe(packet, bytes: bytes, header: header),
                     followsTables: finder.reader.mapCount > self.finder.reader.mapCount, finder: finder))
         }

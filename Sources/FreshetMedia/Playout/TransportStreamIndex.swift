@@ -22,8 +22,6 @@ struct TransportStreamIndex {
     }
 
     private static let second = PlayedTime.second
-    /// A longer step from one frame to the next is a jump.
-    private static let longestStep = 10 * second
     private static let probeCount: Int64 = 16
     /// A frame is looked for in so many bytes.
     private static let searchByteCount: Int64 = 8 << 20
@@ -66,11 +64,11 @@ struct TransportStreamIndex {
         }
         var (low, high) = (from, to)
         while Self.step(from: low, to: high) > -Self.second {
-            if excess(low, high) <= Double(Self.longestStep) { return false }
+            if excess(low, high) <= Double(PlayedTime.longestStep) { return false }
             // No frame begins in the second half, so the step is that of a few frames.
             guard let middle = mark(after: (low.offset + high.offset + 1) / 2), middle.offset < high.offset
             else {
-                return Self.step(from: low, to: high) > Self.longestStep
+                return Self.step(from: low, to: high) > PlayedTime.longestStep
             }
             if excess(low, middle) > excess(middle, high) { high = middle } else { low = middle }
         }
@@ -95,14 +93,13 @@ struct TransportStreamIndex {
             return .pastEnd(lengthMicroseconds: length)
         }
         let target = microseconds * 9 / 100
-        for seconds in Self.lookBacks.dropLast() where isSteady {
+        guard isSteady else { return search(from: marks[0], to: target, isLastTry: true) }
+        for seconds in Self.lookBacks {
             let from = mark(before: target - seconds * Self.second)
-            if let found = search(from: from, to: target, isLastTry: false) { return found }
+            let isLastTry = seconds == Self.lookBacks.last
+            if let found = search(from: from, to: target, isLastTry: isLastTry) { return found }
         }
-        let from =
-            isSteady
-            ? mark(before: target - Self.lookBacks[Self.lookBacks.count - 1] * Self.second) : marks[0]
-        return search(from: from, to: target, isLastTry: true)
+        return nil
     }
 
     /// The last keyframe between `from` and `target` that follows tables. The last try takes any keyframe, or any frame.
@@ -113,7 +110,7 @@ struct TransportStreamIndex {
         scanner.scan(from: from.offset == marks[0].offset ? 0 : from.offset, byteCount: .max) { frame in
             var mark = Mark(offset: frame.offset, time: frame.time)
             let step = Self.step(from: last, to: mark)
-            let isJump = !isSteady && !(-Self.second...Self.longestStep).contains(step)
+            let isJump = !isSteady && !(-Self.second...PlayedTime.longestStep).contains(step)
             mark.played = last.played + (isJump ? lastSpan : step)
             last = mark
             hasArrived = mark.played > target + Self.second / 1000
@@ -171,6 +168,6 @@ struct TransportStreamIndex {
     }
 
     private static func step(from earlier: Mark, to later: Mark) -> Int64 {
-        ClockReference.step(from: earlier.time * 300, to: later.time * 300) / 300
+        PlayedTime.step(from: earlier.time, to: later.time)
     }
 }

@@ -147,7 +147,7 @@ final class FrameRecording: FrameWriter {
 
     /// False for a picture that is left out, since it cannot be decoded.
     private func isDecodable(_ sample: Sample) -> Bool {
-        let frame = TrackFrame(sample: sample, stream: sample.track, track: format.tracks[sample.track])
+        let frame = TrackFrame(sample, in: format)
         guard frame.track.isVideo, !options.container.isAudioOnly else { return true }
         let isAdmitted = tracks[sample.track].start.admits(frame)
         if !isAdmitted { tell("pictures that need an earlier keyframe than the file has are left out") }

@@ -47,7 +47,7 @@ final class KeyframeStart: FrameWriter {
             joined = nil
             return held != nil && video != nil ? true : try giveFormat()
         case .frame(let sample):
-            let frame = TrackFrame(sample: sample, stream: sample.track, track: format.tracks[sample.track])
+            let frame = TrackFrame(sample, in: format)
             guard held != nil else { return try give(frame) }
             if let video, frame.stream == video, sample.isKeyframe, firstTimes[video] != nil {
                 return try begin(at: frame)

@@ -15,7 +15,7 @@ struct PlayedTime {
 
     static let second: Int64 = 90_000
     /// A longer step than one of these, forwards or backwards, is a jump of the clock.
-    private static let longestStep = 10 * second
+    static let longestStep = 10 * second
     private static let longestStepBack = second
     /// Tracks may be stored so far apart, so a shorter silence of the leading stream says nothing.
     private static let shortestSilence = 2 * second
@@ -92,7 +92,8 @@ struct PlayedTime {
         if silence >= PlayedTime.shortestSilence { ticks = max(ticks ?? 0, ticksAtFrame + silence) }
     }
 
-    private static func step(from earlier: Int64, to later: Int64) -> Int64 {
+    /// From one timestamp to another, the shorter way round.
+    static func step(from earlier: Int64, to later: Int64) -> Int64 {
         ClockReference.step(from: earlier * 300, to: later * 300) / 300
     }
 }

@@ -109,7 +109,7 @@ struct Encoding: Equatable {
             case "aac": [8000, 11025, 12000, 16000, 22050, 24000, 32000, 44100]
             default: [32000, 44100]
             }
-        // A change of the rate makes players start their audio anew, but a low rate would cost quality.
+        // A change of the rate makes players restart their audio, but a low rate would cost quality.
         let wanted = match.flatMap { $0.sampleRate >= 44100 ? $0.sampleRate : nil } ?? source.sample_rate
         sampleRate = rates.contains(wanted) ? wanted : 48000
         // Layouts that every player knows: mono, stereo and 5.1.

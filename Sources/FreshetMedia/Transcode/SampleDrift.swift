@@ -24,7 +24,7 @@ struct SampleDrift {
         return isJoin && difference > SampleDrift.joinLimit
     }
 
-    /// The count begins anew with `frame`, at `microseconds`.
+    /// The count restarts with `frame`, at `microseconds`.
     mutating func restart(at microseconds: Int64, frame: AVFrame) {
         counted = Double(microseconds) / 1e6 + SampleDrift.seconds(of: frame)
     }
