@@ -70,7 +70,7 @@ package final class PlayoutPosition: Sendable {
         }
     }
 
-    /// The source begins anew, at the pacer's present time.
+    /// The source restarts, at the pacer's present time.
     package func restart() {
         state.withLock { $0 = State(surplus: Nanoseconds(elapsed.load(ordering: .relaxed))) }
     }
