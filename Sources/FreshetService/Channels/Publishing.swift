@@ -29,7 +29,9 @@ final class Publishing {
             }
             if let address = settings.srt {
                 servers.append(
-                    try SRTServer(at: address, channels: channels, points: directory, gateway: gateway))
+                    try SRTServer(
+                        at: address, channels: SRTDirectory(channels: channels), points: directory,
+                        gateway: gateway))
                 log.write(.info, "accepting SRT publishers and readers at \(address)")
             }
         } catch { throw PipelineError(error, at: nil) }

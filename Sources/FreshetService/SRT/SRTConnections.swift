@@ -13,7 +13,7 @@ final class SRTConnections {
 
     private let listener: SRTListener
     private let handshakes: SRTHandshakes
-    private let channels: ChannelDirectory
+    private let channels: any SRTChannels
     private let points: PublishDirectory
     private let buffer = UnsafeMutableRawBufferPointer.allocate(
         byteCount: 32 * SRTSocket.messageByteCount, alignment: 16)
@@ -24,7 +24,7 @@ final class SRTConnections {
     private var reviewDeadline = Instant.zero
 
     init(
-        _ listener: SRTListener, _ handshakes: SRTHandshakes, channels: ChannelDirectory,
+        _ listener: SRTListener, _ handshakes: SRTHandshakes, channels: any SRTChannels,
         points: PublishDirectory
     ) {
         self.listener = listener
@@ -48,8 +48,8 @@ final class SRTConnections {
         receive(at: now)
         var isBusy = !publishers.isEmpty || handshakes.hasPending
         for (socket, reader) in readers {
-            if let refusal = reader.permit.check() {
-                disconnect(reader, at: socket, because: refusal.logText)
+            if let refusal = reader.permit() {
+                disconnect(reader, at: socket, because: refusal)
                 continue
             }
             switch reader.send(through: buffer, at: now) {
@@ -101,15 +101,14 @@ final class SRTConnections {
     }
 
     private func addReader(_ socket: SRTSocket, _ admission: SRTAdmission) {
-        guard let channel = channels[admission.id.channel] else { return socket.close() }
-        let routes = channel.status.routes
+        guard let routes = channels.srtChannel(admission.id.channel)?.routes else { return socket.close() }
         // Callers that were admitted together may be too many.
         if let refusal = routes.refusal(of: admission.address) {
             handshakes.refuse(admission, refusal)
             return socket.close()
         }
         readers[socket] = SRTReader(socket, admission, routes: routes, permit: admission.permit(in: channels))
-        channels.demand(channel)
+        channels.demand(channel: admission.id.channel)
         listener.watch(socket, true)
         if !socket.isConnected { close(socket) }
     }
@@ -153,25 +152,24 @@ final class SRTConnections {
     /// Disconnects those whose passphrase is no longer their channel's, and readers that wait for a stream in vain.
     private func review() {
         func isOutdated(_ admission: SRTAdmission) -> Bool {
-            channels[admission.id.channel] != nil
+            channels.srtChannel(admission.id.channel) != nil
                 && admission.passphrase != handshakes.passphrase(of: admission.id.channel)
         }
         for connection in publishers.values where isOutdated(connection.admission) {
             connection.publisher.end("the passphrase has changed")
         }
         for (socket, reader) in readers {
-            let name = reader.admission.id.channel
+            let channel = channels.srtChannel(reader.admission.id.channel)
             var problem = isOutdated(reader.admission) ? "the passphrase has changed" : nil
             if reader.admission.passphrase == nil,
-                channels[name]?.status.definition.plan.isConfidential == true
+                channel?.isConfidential == true
             {
                 problem = "the channel has a secret now"
             }
             if problem == nil, !reader.hasBegun {
-                let status = channels[name]?.status
                 problem =
-                    status?.routes === reader.routes
-                    ? status?.streamProblem : "the channel was changed or removed"
+                    channel?.routes === reader.routes
+                    ? channel?.streamProblem : "the channel was changed or removed"
             }
             if let problem { disconnect(reader, at: socket, because: problem) }
         }

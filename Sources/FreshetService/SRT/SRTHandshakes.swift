@@ -21,8 +21,8 @@ struct SRTAdmission: Sendable {
     }
 
     /// The caller's permit as a reader of one of the `channels`.
-    func permit(in channels: ChannelDirectory) -> AccessPermit {
-        AccessPermit(id.secret.isEmpty ? [] : [id.secret], to: .outputs(id.channel), in: channels)
+    func permit(in channels: any SRTChannels) -> SRTPermit {
+        channels.permit(forReaderOf: id.channel, tokens: id.secret.isEmpty ? [] : [id.secret])
     }
 
     /// What the log calls it.
@@ -49,13 +49,13 @@ final class SRTHandshakes: SRTAccessControl {
     /// A reader sends no stream. This is the least that libsrt allows.
     private static let readerPacketCount = 32
 
-    private let channels: ChannelDirectory
+    private let channels: any SRTChannels
     private let points: PublishDirectory
     private let wake: @Sendable () -> Void
     private let state = Mutex(State())
 
     /// Admits to `channels` and their `points`, and calls `wake` after each admission.
-    init(channels: ChannelDirectory, points: PublishDirectory, wake: @escaping @Sendable () -> Void) {
+    init(channels: any SRTChannels, points: PublishDirectory, wake: @escaping @Sendable () -> Void) {
         self.channels = channels
         self.points = points
         self.wake = wake
@@ -84,20 +84,16 @@ final class SRTHandshakes: SRTAccessControl {
 
     /// The passphrase of `channel` now.
     func passphrase(of channel: String) -> String? {
-        channels[channel]?.status.definition.srtPassphrase ?? options.passphrase
-    }
-
-    private var options: SRTOptions {
-        channels.contents.withLock { $0.configuration.fixed.publish.srtOptions }
+        channels.srtChannel(channel)?.passphrase ?? channels.srtOptions.passphrase
     }
 
     func rejection(of socket: SRTSocket, at peer: MappedAddress, streamID: String) -> SRTListener.Rejection? {
         state.withLock { $0.current[pthread_self()] = nil }
-        if channels.contents.withLock({ $0.lastTurn == nil }) { return .unavailable }
+        if channels.isStopping { return .unavailable }
         let address = SocketAddress(mapped: peer.high, peer.low, port: peer.port)
         let id: SRTStreamID
         do { id = try SRTStreamID.parse(streamID) } catch { return refuse(address, error) }
-        let options = options
+        let options = channels.srtOptions
         let packetCount = id.mode == .publish ? options.publisherPacketCount : SRTHandshakes.readerPacketCount
         let admission = SRTAdmission(
             id: id, address: address, passphrase: passphrase(of: id.channel), packetCount: packetCount)
@@ -141,27 +137,26 @@ final class SRTHandshakes: SRTAccessControl {
 
     private func rejection(ofReader admission: SRTAdmission) -> Rejection? {
         // This comes first, so that a closed service does not tell which channels it has.
-        if let refusal = admission.permit(in: channels).check() {
-            return refuse(admission, refusal.logText, as: .forbidden)
-        }
+        let permit = admission.permit(in: channels)
+        if let refusal = permit() { return refuse(admission, refusal, as: .forbidden) }
         // The name is not logged: it may be a key in the wrong place.
-        guard let status = channels[admission.id.channel]?.status else {
+        guard let channel = channels.srtChannel(admission.id.channel) else {
             return refuse(admission, "its stream ID names no channel", as: .notFound)
         }
-        guard status.definition.plan.servesHTTP else {
+        guard channel.servesReaders else {
             return refuse(admission, "the channel has no HTTP output, so it has no readers", as: .notFound)
         }
-        if status.definition.plan.isConfidential, admission.passphrase == nil {
+        if channel.isConfidential, admission.passphrase == nil {
             return refuse(
                 admission, "the channel has a secret, so its readers need an srt-passphrase", as: .forbidden)
         }
-        if let problem = status.streamProblem { return refuse(admission, problem, as: .unavailable) }
-        return status.routes.refusal(of: admission.address).map { refuse(admission, $0, as: .overload) }
+        if let problem = channel.streamProblem { return refuse(admission, problem, as: .unavailable) }
+        return channel.routes.refusal(of: admission.address).map { refuse(admission, $0, as: .overload) }
     }
 
     /// Logs that the caller of `admission` is refused.
     func refuse(_ admission: SRTAdmission, _ reason: String) {
-        let channel = channels[admission.id.channel] == nil ? nil : admission.id.channel
+        let channel = channels.srtChannel(admission.id.channel) == nil ? nil : admission.id.channel
         if admission.id.mode == .publish {
             return points.refuse(admission.peer, of: admission.id.channel, reason)
         }

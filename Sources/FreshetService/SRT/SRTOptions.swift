@@ -1,49 +1,18 @@
-import FreshetCore
-import FreshetEngine
-import FreshetNet
+package import FreshetCore
 
 /// The settings of the connections to the service's SRT port. A reload may change them.
-struct SRTOptions: Equatable {
-    private static let latencyRange = Nanoseconds.milliseconds(20)...Nanoseconds.seconds(8)
-
+package struct SRTOptions: Equatable, Sendable {
     /// The passphrase of the channels that have none of their own.
-    private(set) var passphrase: String?
+    package var passphrase: String?
     /// How long a lost packet can be retransmitted. A caller may ask for more.
-    private(set) var latency = Nanoseconds.milliseconds(120)
+    package var latency = Nanoseconds.milliseconds(120)
 
     /// The defaults.
-    init() {}
-
-    /// Takes its members of `publish`, which `hasPort` for SRT or not.
-    init(_ settings: inout Settings, hasPort: Bool) throws(PipelineError) {
-        if !hasPort, let member = settings.members.first(where: { $0.name.hasPrefix("srt-") }) {
-            throw .usage("\(member.name) needs an SRT port; add srt: \"*:8890\"", at: member.location)
-        }
-        passphrase = try SRTOptions.passphrase(&settings)
-        latency = try settings.value("srt-latency", SRTOptions.latency) ?? latency
-    }
-
-    /// Takes `srt-passphrase`, of the service or of a channel.
-    static func passphrase(_ settings: inout Settings) throws(PipelineError) -> String? {
-        try settings.value("srt-passphrase") { text throws(StageError) in
-            guard (10...79).contains(text.utf8.count) else {
-                throw .usage("srt-passphrase must have 10 to 79 characters, not \(text.utf8.count)")
-            }
-            SafeText.learn(secret: text)
-            return text
-        }
-    }
-
-    private static func latency(_ text: String) throws(StageError) -> Nanoseconds {
-        guard let latency = ParameterReader.duration(text), latencyRange.contains(latency) else {
-            throw .usage("srt-latency must be from 20ms to 8s, not '\(text)'")
-        }
-        return latency
-    }
+    package init() {}
 
     /// The packets that a publisher's receive buffer can hold: 50 Mbit/s for 7 s more than the latency.
     ///
     /// libsrt fixes this before it tells which latency and MSS a caller has negotiated, so it has room for those. Only its
     /// index is allocated at once, with 32 bytes a packet. The packets take memory while they wait.
-    var publisherPacketCount: Int { Int((latency + .seconds(7)).count / 200_000) }
+    package var publisherPacketCount: Int { Int((latency + .seconds(7)).count / 200_000) }
 }

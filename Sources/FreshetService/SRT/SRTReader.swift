@@ -35,7 +35,7 @@ final class SRTReader {
 
     let admission: SRTAdmission
     let routes: StreamRoutes
-    let permit: AccessPermit
+    let permit: SRTPermit
     private let socket: SRTSocket
     private let client: StreamClient
     private let latency: Nanoseconds
@@ -46,7 +46,7 @@ final class SRTReader {
     private var stallEnd = Instant.zero
     private var closeDeadline: Instant?
 
-    init(_ socket: SRTSocket, _ admission: SRTAdmission, routes: StreamRoutes, permit: AccessPermit) {
+    init(_ socket: SRTSocket, _ admission: SRTAdmission, routes: StreamRoutes, permit: @escaping SRTPermit) {
         self.permit = permit
         self.socket = socket
         self.admission = admission

@@ -1,6 +1,6 @@
-import FreshetCore
-import FreshetEngine
-import FreshetGateway
+package import FreshetCore
+package import FreshetEngine
+package import FreshetGateway
 import FreshetMedia
 import FreshetNet
 import Glibc
@@ -9,7 +9,7 @@ import Synchronization
 /// The service's SRT port, for the publishers and readers of all channels. It stops when it is released.
 ///
 /// One thread serves all connections, in turns. Without publishers it sleeps until a stream grows or a caller comes.
-final class SRTServer {
+package final class SRTServer {
     /// The least time between turns. A turn costs about as much whatever it moves, and SRT's latency is much longer.
     private static let turnInterval = Nanoseconds.milliseconds(20)
     /// How long readers may take to get the end of their streams.
@@ -42,8 +42,8 @@ final class SRTServer {
     private let thread: LoopThread
 
     /// Listens at `address`. `gateway` reports that the stream of one of the `channels` has grown.
-    init(
-        at address: PublishAddress, channels: ChannelDirectory, points: PublishDirectory,
+    package init(
+        at address: PublishAddress, channels: any SRTChannels, points: PublishDirectory,
         gateway: ServerHandle
     ) throws(StageError) {
         let signal = Signal()
