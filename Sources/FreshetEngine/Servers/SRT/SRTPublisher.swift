@@ -1,7 +1,6 @@
-import FreshetCore
-import FreshetEngine
-import FreshetMedia
-import FreshetNet
+internal import FreshetCore
+internal import FreshetMedia
+internal import FreshetNet
 
 /// Passes what one SRT publisher sends to its channel, and counts the packets that libsrt could not recover.
 final class SRTPublisher {

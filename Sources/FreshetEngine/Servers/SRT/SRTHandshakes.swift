@@ -1,10 +1,9 @@
-import FreshetCore
-import FreshetEngine
-import FreshetGateway
-import FreshetMedia
-import FreshetNet
-import Glibc
-import Synchronization
+internal import FreshetCore
+internal import FreshetGateway
+internal import FreshetMedia
+internal import FreshetNet
+internal import Glibc
+internal import Synchronization
 
 /// An SRT caller whose stream ID was accepted.
 struct SRTAdmission: Sendable {

@@ -1,4 +1,4 @@
-import FreshetCore
+internal import FreshetCore
 
 /// What an SRT caller asks for: `publish:NAME:KEY`, `read:NAME[:TOKEN]`, or the same in the syntax of SRT's access
 /// control guidelines, `#!::r=NAME,m=publish,s=KEY`.

@@ -1,8 +1,7 @@
-import FreshetCore
-import FreshetEngine
-import FreshetGateway
-import FreshetMedia
-import FreshetNet
+internal import FreshetCore
+internal import FreshetGateway
+internal import FreshetMedia
+internal import FreshetNet
 
 /// The publishers and readers of the SRT port. Only the server's thread uses it.
 final class SRTConnections {

@@ -1,7 +1,7 @@
-import FreshetCore
-import FreshetMedia
-import FreshetNet
-import FreshetWire
+internal import FreshetCore
+internal import FreshetMedia
+internal import FreshetNet
+internal import FreshetWire
 
 /// The latency and MSS that a caller has negotiated, and the limits on them.
 struct SRTTerms {

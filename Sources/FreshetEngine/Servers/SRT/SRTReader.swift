@@ -1,7 +1,7 @@
-import FreshetCore
-import FreshetGateway
-import FreshetMedia
-import FreshetNet
+internal import FreshetCore
+internal import FreshetGateway
+internal import FreshetMedia
+internal import FreshetNet
 
 /// Sends a channel's stream to one SRT reader, from the ring of the channel's HTTP clients.
 ///

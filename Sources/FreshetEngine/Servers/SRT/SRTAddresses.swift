@@ -1,7 +1,6 @@
-import FreshetCore
-import FreshetEngine
-import FreshetMedia
-import FreshetNet
+internal import FreshetCore
+internal import FreshetMedia
+internal import FreshetNet
 
 /// Gives an SRT port on all addresses a socket for each address of the host, as those come and go.
 ///

@@ -1,10 +1,9 @@
 package import FreshetCore
-package import FreshetEngine
 package import FreshetGateway
-import FreshetMedia
-import FreshetNet
-import Glibc
-import Synchronization
+internal import FreshetMedia
+internal import FreshetNet
+internal import Glibc
+internal import Synchronization
 
 /// The service's SRT port, for the publishers and readers of all channels. It stops when it is released.
 ///

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import FreshetService
+@testable import FreshetEngine
 
 @Suite struct SRTStreamIDTests {
     @Test(arguments: [
