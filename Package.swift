@@ -96,6 +96,12 @@ let package = Package(
             ],
             swiftSettings: common, plugins: ["EmbedFiles"]),
 
+        // Bad links between real sockets, for `freshet emulate`.
+        .target(
+            name: "FreshetEmulator",
+            dependencies: ["FreshetCore", "FreshetWire", "FreshetStages", "FreshetNet"],
+            swiftSettings: common),
+
         // A stream on its way to players and browsers over HTTP.
         .target(
             name: "FreshetGateway",
@@ -110,7 +116,8 @@ let package = Package(
             dependencies: [
                 "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay",
                 "FreshetNet", "FreshetMedia", "FreshetTrust", "FreshetGateway", "FreshetPipelines",
-                "FreshetThreads", "FreshetRTMP", "FreshetCoordinator", "FreshetGossip", "CLinux",
+                "FreshetThreads", "FreshetRTMP", "FreshetCoordinator", "FreshetGossip", "FreshetEmulator",
+                "CLinux",
             ],
             swiftSettings: common),
         .target(
@@ -223,6 +230,9 @@ package.targets += [
         "FreshetServiceTests", "FreshetCore", "FreshetNet", "FreshetEngine", "FreshetService",
         "FreshetPipelines",
         "FreshetTrust", "FreshetWire", "TestSupport"),
+    unit(
+        "FreshetEmulatorTests", "FreshetCore", "FreshetStages", "FreshetNet", "FreshetEmulator", "TestSupport"
+    ),
     unit("FreshetGatewayTests", "FreshetGateway", "TestSupport"),
     unit("FreshetToolsTests", "FreshetTools"),
     unit("CommandLineTests", "TestSupport", "freshet"),

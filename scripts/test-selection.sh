@@ -2,7 +2,7 @@
 # Which suites there are, and which steps and suites a change needs. scripts/test uses this, from the top folder.
 
 # The unit tests of the modules with threads. Tests/System/Scripts/races runs them.
-race_targets=(Freshet{Threads,Net,Engine,Media,Service,Gateway}Tests)
+race_targets=(Freshet{Threads,Net,Engine,Media,Service,Gateway,Emulator}Tests)
 
 # Prints the lines of a table of Tests/System without its comments.
 table() { grep -vE '^(#|$)' "Tests/System/$1.txt"; }

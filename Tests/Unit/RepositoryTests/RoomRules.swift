@@ -23,6 +23,7 @@ enum RoomRules {
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
             "FreshetCoordinator", "FreshetGossip",
         ],
+        "FreshetEmulator": ["FreshetCore", "FreshetWire", "FreshetStages", "FreshetNet"],
         "FreshetPipelines": [],
         "FreshetWeb": [],
         "EmbedFiles": [],
@@ -38,7 +39,7 @@ enum RoomRules {
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
             "FreshetCoordinator", "FreshetGossip",
             "FreshetThreads", "FreshetNet", "FreshetMedia", "FreshetPipelines", "FreshetGateway", "CLinux",
-            "FreshetRTMP",
+            "FreshetRTMP", "FreshetEmulator",
         ],
         "FreshetService": [
             "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetNet", "FreshetMedia",

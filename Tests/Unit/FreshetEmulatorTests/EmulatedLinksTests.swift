@@ -2,7 +2,7 @@ import FreshetCore
 import FreshetStages
 import Testing
 
-@testable import FreshetEngine
+@testable import FreshetEmulator
 
 @Suite struct EmulatedLinksTests {
     /// What came out of a link: which packet, when, where.

@@ -3,7 +3,7 @@ import FreshetNet
 import TestSupport
 import Testing
 
-@testable import FreshetEngine
+@testable import FreshetEmulator
 
 @Suite struct DatagramProxyTests {
     /// Lets `proxy` work until a datagram has come to `socket`; who sent it, `nil` when none comes.

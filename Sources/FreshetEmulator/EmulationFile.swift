@@ -1,4 +1,4 @@
-internal import FreshetCore
+public import FreshetCore
 internal import FreshetStages
 
 /// Reads the file of a ``LinkEmulator``:
@@ -24,7 +24,7 @@ public enum EmulationFile {
 
     private struct Link {
         var words: Words
-        var location: SourceLocation?
+        var location: TextLocation?
     }
 
     private static let descriptor = StageDescriptor(
@@ -82,7 +82,7 @@ public enum EmulationFile {
     // MARK: Links
 
     /// The words of a link written as text, `loss=5% delay=25ms`.
-    static func words(_ text: String, at location: SourceLocation?) throws(PipelineError) -> Words {
+    static func words(_ text: String, at location: TextLocation?) throws(PipelineError) -> Words {
         var words: Words = []
         for piece in text.split(separator: " ") {
             guard let sign = piece.firstIndex(of: "="), sign != piece.startIndex else {

@@ -1,5 +1,5 @@
 import FreshetCore
-import FreshetEngine
+import FreshetEmulator
 import FreshetStages
 import Testing
 

@@ -1,3 +1,4 @@
+public import FreshetCore
 public import FreshetStages
 
 /// What a ``LinkEmulator`` is: switches between TAP devices, datagram proxies, and the links in front of
