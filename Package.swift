@@ -26,6 +26,7 @@ let package = Package(
     products: [
         .executable(name: "freshet", targets: ["freshet"]),
         .library(name: "FreshetEngine", targets: ["FreshetEngine", "FreshetCore"]),
+        .library(name: "FreshetProgram", targets: ["FreshetProgram"]),
     ],
     targets: [
         // System: C shims. They know Linux and FFmpeg, and nothing of Freshet.
@@ -140,14 +141,16 @@ let package = Package(
             name: "FreshetPipelines",
             path: "Pipelines",
             swiftSettings: common, plugins: ["EmbedFiles"]),
-        .executableTarget(
-            name: "freshet",
+        .target(
+            name: "FreshetProgram",
             dependencies: [
                 "FreshetEngine", "FreshetService", "FreshetPipelines", "FreshetSimulator", "FreshetNet",
                 "FreshetOverlay", "FreshetWire", "FreshetTrust", "FreshetCore", "FreshetMedia",
                 "FreshetStages", "FreshetCoordinator", "FreshetGossip", "FreshetGateway", "FreshetTools",
             ],
-            swiftSettings: common,
+            swiftSettings: common),
+        .executableTarget(
+            name: "freshet", dependencies: ["FreshetProgram"], swiftSettings: common,
             // One file that runs where Swift is not installed, in 5 MB less memory.
             linkerSettings: [.unsafeFlags(["-static-stdlib"], .when(configuration: .release))]),
     ]
@@ -236,7 +239,7 @@ package.targets += [
     unit("FreshetGatewayTests", "FreshetGateway", "TestSupport"),
     unit("FreshetToolsTests", "FreshetTools"),
     unit("CommandLineTests", "TestSupport", "freshet"),
-    unit("ReferenceTests", "TestSupport", "FreshetService", "freshet"),
+    unit("ReferenceTests", "TestSupport", "FreshetService", "FreshetProgram", "freshet"),
     unit("RepositoryTests", "TestSupport"),
 ]
 

@@ -1,6 +1,6 @@
 import FreshetCore
 
-@testable import freshet
+@testable import FreshetProgram
 
 /// Every command with its options.
 enum CommandsPage {

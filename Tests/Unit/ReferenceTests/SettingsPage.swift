@@ -2,7 +2,7 @@ import FreshetCore
 import FreshetEngine
 
 @testable import FreshetService
-@testable import freshet
+@testable import FreshetProgram
 
 /// Every setting of the service file.
 enum SettingsPage {

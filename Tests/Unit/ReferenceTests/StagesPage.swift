@@ -1,7 +1,7 @@
 import FreshetCore
 import FreshetEngine
 
-@testable import freshet
+@testable import FreshetProgram
 
 /// Every stage with its ports and parameters.
 enum StagesPage {

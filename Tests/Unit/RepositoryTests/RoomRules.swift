@@ -45,7 +45,8 @@ enum RoomRules {
             "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetNet", "FreshetMedia",
             "FreshetCoordinator", "FreshetTrust", "FreshetEngine", "FreshetWeb", "FreshetGateway", "CLinux",
         ],
-        "freshet": [
+        "freshet": ["FreshetProgram"],
+        "FreshetProgram": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
             "FreshetCoordinator", "FreshetGossip",
             "FreshetNet",
