@@ -66,6 +66,12 @@ public struct StageArguments: Sendable {
         }
     }
 
+    /// The values, given or by default, of all parameters that have one of `traits`. Empty ones are left out.
+    package func texts(declared traits: StageParameter.Traits) -> [String] {
+        descriptor.parameters.filter { !$0.traits.isDisjoint(with: traits) }
+            .flatMap { given[$0.name] ?? [$0.defaultText ?? ""] }.filter { !$0.isEmpty }
+    }
+
     /// The values of a list parameter in order, or its default; empty when left out.
     public func list(_ name: String) -> [String] {
         guard case .text(let first)? = value(name) else { return [] }

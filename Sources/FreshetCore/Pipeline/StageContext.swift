@@ -115,6 +115,9 @@ public struct StageContext: ~Copyable {
         return nil
     }
 
+    /// The new arguments, once after a reload has changed parameters that are declared `changeable`; otherwise `nil`.
+    public mutating func takeChangedArguments() -> StageArguments? { changedArguments.take() }
+
     /// Reports `event` to the control plane.
     public mutating func report(_ event: StageEvent) {
         if !events.isFull { events.append(event) }

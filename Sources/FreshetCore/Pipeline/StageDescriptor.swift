@@ -1,4 +1,4 @@
-/// What a stage is called, takes, gives and can be told: the page that `freshet stages NAME` prints.
+/// A stage's name, ports, parameters and role. `freshet stages NAME` prints it.
 public struct StageDescriptor: Sendable {
     /// The name in pipelines: lower case, words joined by "-".
     public var name: String
@@ -8,10 +8,9 @@ public struct StageDescriptor: Sendable {
     public var takes: PortKinds
     /// What it gives; `.none` for a sink.
     public var gives: PortKinds
-    /// What it can be told.
+    /// Its parameters.
     public var parameters: [StageParameter]
-    /// Calls that may wait for a disk, a server or a program; such a stage is given its own thread by
-    /// `--threads split`.
+    /// Its calls may wait for a disk, a server or a program. The engine then runs it on a separate thread.
     public var mayBlock: Bool
     /// How long packets may wait in front of the stage's thread so that one wake-up serves many; zero for at
     /// once. A recorder loses nothing by it and saves a wake-up per packet.
@@ -21,6 +20,10 @@ public struct StageDescriptor: Sendable {
     public var mayRunLate: Bool
     /// A pipeline in text form that shows the stage at work.
     public var example: String
+    /// The role that the stage has declared, if any.
+    package private(set) var declaredRole: StageRole?
+    package private(set) var traits: StageTraits = []
+    package private(set) var rules: StageRules?
 
     /// A descriptor; see the properties.
     public init(
@@ -39,6 +42,42 @@ public struct StageDescriptor: Sendable {
         self.example = example
     }
 
+    /// The declared role. Without one, a stage that takes nothing is a source. One that gives nothing, or has a destination
+    /// or a parameter called `to`, is a network output. Any other is a filter.
+    public var role: StageRole {
+        if let declaredRole { return declaredRole }
+        if takes.isEmpty { return .source }
+        let hasDestination = parameters.contains { $0.traits.contains(.destination) || $0.name == "to" }
+        return gives.isEmpty || hasDestination ? .networkOutput : .filter
+    }
+
+    /// This descriptor with `role`.
+    public func declaring(_ role: StageRole) -> StageDescriptor {
+        var descriptor = self
+        descriptor.declaredRole = role
+        return descriptor
+    }
+
+    /// This descriptor of a built-in stage with `traits` and `rules`.
+    package func with(_ traits: StageTraits = [], rules: StageRules? = nil) -> StageDescriptor {
+        var descriptor = self
+        descriptor.traits = traits
+        descriptor.rules = rules
+        return descriptor
+    }
+
+    /// This descriptor with `traits` for the parameters called `names`, which other stages have too.
+    package func declaring(_ traits: StageParameter.Traits, for names: String...) -> StageDescriptor {
+        var descriptor = self
+        for name in names {
+            guard let index = parameters.firstIndex(where: { $0.name == name }) else {
+                preconditionFailure("\(self.name) has no parameter \(name)")
+            }
+            descriptor.parameters[index].traits.formUnion(traits)
+        }
+        return descriptor
+    }
+
     /// The parameter called `name`.
     public func parameter(_ name: String) -> StageParameter? { parameters.first { $0.name == name } }
 }
@@ -53,7 +92,7 @@ public enum StageWaiting: Sendable {
     case long
 }
 
-/// One thing a stage, or a pipeline file, can be told.
+/// A parameter of a stage or of a pipeline file.
 public struct StageParameter: Sendable {
     /// How a parameter's text is read.
     public enum Kind: Sendable, Equatable {
@@ -87,6 +126,8 @@ public struct StageParameter: Sendable {
     public var help: String
     /// It may be given several times; ``StageArguments/list(_:)`` returns the values in order.
     public var isList = false
+    /// What the engine needs to know of it.
+    public var traits: Traits = []
     /// The booleans that mean something to a text parameter. Any other is refused, so that it is not taken for a name.
     package private(set) var acceptedBooleans: [Bool] = []
     /// For each value that narrows the stage's input, what the stage then takes.
@@ -104,6 +145,13 @@ public struct StageParameter: Sendable {
     public init(list name: String, default defaultText: String?, _ help: String) {
         self.init(name, .text, default: defaultText, help)
         isList = true
+    }
+
+    /// This parameter with further ``traits``, such as `.destination` or `[.secret, .changeable]`.
+    public func declaring(_ traits: Traits) -> StageParameter {
+        var parameter = self
+        parameter.traits.formUnion(traits)
+        return parameter
     }
 
     /// This parameter with ``acceptedBooleans``.

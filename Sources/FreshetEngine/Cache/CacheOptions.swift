@@ -54,13 +54,13 @@ struct CacheOptions {
         fileRule = arguments.fileRule
         let stage = arguments.descriptor
         folder = arguments.text("cache")
-        if let host = arguments.host, ["cache", "tree-send"].contains(stage.name) {
+        if let host = arguments.host, stage.role.isOutput {
             let tokens = ["token", "token-file"].filter { stage.parameter($0) != nil }.map(arguments.text)
             let requiresToken = stage.parameter("require-token") != nil && arguments.flag("require-token")
             isClosed = host.closedChannel != nil || requiresToken || tokens.contains { !$0.isEmpty }
         }
         health =
-            stage.name == "cache"
+            stage.traits.contains(.storesPackets)
             ? arguments.health : folder.isEmpty ? nil : arguments.host?.treeCacheHealth
         if stage.parameter("serve") != nil, !arguments.text("serve").isEmpty {
             address = try TreeOptions.address(arguments.text("serve"), "serve", of: stage.name)

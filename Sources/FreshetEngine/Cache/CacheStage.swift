@@ -11,7 +11,11 @@ struct CacheStage: Stage, ~Copyable {
                     StageParameter("pass", .flag, default: "true", "pass the packets to the next stage too")
                 ],
             mayRunLate: true,
-            example: "multicast-receive group=239.77.1.1:5004 ! cache cache=show.cache pass=false")
+            example: "multicast-receive group=239.77.1.1:5004 ! cache cache=show.cache pass=false"
+        )
+        .declaring(.localOutput)
+        .declaring([.destination, .cacheFolder], for: "cache")
+        .with([.storesPackets, .countsBytes], rules: StageRules(outputName: .fixed("cache")))
     }
 
     static func output(of input: PortKinds, arguments: StageArguments) -> PortKinds {

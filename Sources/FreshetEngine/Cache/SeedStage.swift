@@ -23,7 +23,13 @@ struct SeedStage: Stage, ~Copyable {
                 StageParameter("token", .text, default: "", "the token that viewers need"),
                 Token.fileParameter,
             ],
-            example: "seed cache=show.cache serve=:7410")
+            example: "seed cache=show.cache serve=:7410"
+        )
+        .declaring(.source, for: "url")
+        .declaring(.cacheFolder, for: "cache")
+        .declaring(.cachePort, for: "serve")
+        .declaring(.secret, for: "token")
+        .with(.seeds)
     }
 
     private let arguments: StageArguments

@@ -11,7 +11,8 @@ package enum Token {
     /// The parameter of the tree stages that names a token file.
     static let fileParameter = StageParameter(
         "token-file", .text, default: "",
-        "read the token from this file; without a token or a file, FRESHET_TOKEN is used if it is set")
+        "read the token from this file; without a token or a file, FRESHET_TOKEN is used if it is set"
+    ).declaring(.tokenFile)
 
     /// The token called `name` ("token", "source-token" or "etcd-password"); empty when there is none.
     /// - Parameters:

@@ -31,6 +31,10 @@ struct AnnounceStage: Stage, ~Copyable {
                 "demux input=media/clip.ts ! packetize ! pace ! announce title=News to=rtp://239.77.1.1:5004 "
                 + "! udp-send to=rtp://239.77.1.1:5004"
         )
+        .declaring(.localOutput)
+        .declaring(.signingKeyFile, for: "key-file")
+        .declaring(.streamSecretFile, for: "secret-file")
+        .with([.announces, .countsBytes])
     }
 
     static func output(of input: PortKinds, arguments: StageArguments) -> PortKinds {

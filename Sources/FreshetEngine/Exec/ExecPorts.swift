@@ -22,10 +22,8 @@ enum ExecPorts {
     }
 
     /// The warning for an exec stage that may get RTP and does not declare it.
-    static func warning(for stage: PlannedStage) -> String? {
-        guard ["exec", "exec-sink"].contains(stage.name), stage.input.contains(.rtp),
-            stage.arguments.text("takes") == "any"
-        else { return nil }
-        return "\(stage.name): \(rtpWarning)"
+    static func warnings(_ arguments: StageArguments, input: PortKinds) -> [String] {
+        input.contains(.rtp) && arguments.text("takes") == "any"
+            ? ["\(arguments.descriptor.name): \(rtpWarning)"] : []
     }
 }

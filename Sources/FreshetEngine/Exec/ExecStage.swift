@@ -78,7 +78,9 @@ public struct ExecStage: Stage, ~Copyable {
             name: "exec", summary: "filters the stream through a program",
             takes: [.transportStream, .rtp, .bytes], gives: [.transportStream, .bytes],
             parameters: ExecCommand.parameters + [ExecPorts.takesParameter, ExecPorts.givesParameter],
-            example: "demux input=media/clip.ts ! exec command='cat' ! record output=copy.ts")
+            example: "demux input=media/clip.ts ! exec command='cat' ! record output=copy.ts"
+        )
+        .with(rules: StageRules(warnings: ExecPorts.warnings))
     }
 
     /// What the program is declared to write.
@@ -174,7 +176,10 @@ public struct ExecSinkStage: Stage, ~Copyable {
             name: "exec-sink", summary: "writes to a program's standard input",
             takes: [.transportStream, .rtp, .bytes], gives: .none,
             parameters: ExecCommand.parameters + [ExecPorts.takesParameter],
-            example: "demux input=media/clip.ts ! exec-sink command='ffprobe -i -'")
+            example: "demux input=media/clip.ts ! exec-sink command='ffprobe -i -'"
+        )
+        .declaring(.localOutput)
+        .with(rules: StageRules(outputName: .fixed("program"), warnings: ExecPorts.warnings))
     }
 
     /// Starts the program.

@@ -95,9 +95,8 @@ package final class HostedRun {
         func check(_ stages: [PlannedStage]) throws(PipelineError) {
             for stage in stages {
                 do throws(StageError) {
-                    // The disk of a recording may not answer.
-                    if stage.name == RecordStage.descriptor.name {
-                        try RecordStage.check(stage.arguments)
+                    if let check = stage.kind.descriptor.rules?.check {
+                        try check(stage.arguments)
                         continue
                     }
                     _ = try AssumedAddress.check { () throws(StageError) in
@@ -138,6 +137,19 @@ package final class HostedRun {
             stop(isRestarting: true)
         }
         advanceUpdate()
+    }
+
+    /// Gives its stages the values that `pipeline` has for their changeable parameters. Returns false, and changes nothing,
+    /// if `pipeline` differs in more than those.
+    package func changeParameters(to pipeline: Pipeline) -> Bool {
+        let next = Supervision(pipeline).channelStages
+        guard building == nil, next.map(\.planned).canContinue(stages.map(\.planned)) else { return false }
+        let changes = zip(stages, next).filter { $0.0.isChangeable }.map {
+            (stage: $0, arguments: $1.planned.arguments)
+        }
+        for loop in loops { loop.change(changes) }
+        network?.thread.noteTask()
+        return true
     }
 
     private func advanceUpdate() {
@@ -200,8 +212,8 @@ package final class HostedRun {
         let reports = loops.flatMap { $0.report.counters() }
         return (
             counters.totals(of: reports),
-            reports.lazy.filter { $0.name != "failover" }.compactMap(\.problem).first,
-            reports.first { $0.name == "failover" }?.problem
+            reports.lazy.filter { !$0.traits.contains(.playsBackup) }.compactMap(\.problem).first,
+            reports.first { $0.traits.contains(.playsBackup) }?.problem
         )
     }
 

@@ -39,22 +39,7 @@ final class RunUpdate {
         self.network = network
         self.threads = threads
         handover = Handover(builder)
-        for loop in threads.loops + [network.loop] {
-            loop.perform { loop in
-                for step in loop.lines.flatMap(\.steps) where step.link == nil {
-                    guard
-                        let (_, arguments) = changes.changedArguments.first(where: {
-                            $0.stage === step.channelStage
-                        })
-                    else { continue }
-                    if let supervisor = step.supervisor {
-                        supervisor.change(to: arguments)
-                    } else {
-                        step.stage.context.changedArguments = arguments
-                    }
-                }
-            }
-        }
+        for loop in threads.loops + [network.loop] { loop.change(changes.changedArguments) }
         for output in removedOutputs {
             output.loop.requestStop()
             output.noteStop(at: MonotonicClock.now)

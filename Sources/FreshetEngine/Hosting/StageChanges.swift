@@ -5,13 +5,6 @@ internal import FreshetNet
 ///
 /// An output stays if it has the same parameters and gets the same stream. Any other stage stays while an output needs it.
 struct StageChanges {
-    /// The parameters that a stage can change while it runs. Most of them follow from which outputs there are.
-    private static let changeable: [String: Set<String>] = [
-        "demux": ["reconnect"], "multicast-receive": ["batch", "batch-max"], "packetize": ["immediate"],
-        "smooth": ["tree", "bypass"], "pace": ["smooth", "gentle"],
-        "failover": ["backup", "after", "ca-file", "insecure"],
-    ]
-
     /// All stages afterwards, with the outputs in the order of the new pipeline.
     private(set) var stages: [ChannelStage] = []
     /// One that `isReplaced` has a successor with the same destination.
@@ -30,22 +23,25 @@ struct StageChanges {
         usable = current.filter { !$0.isOutput }.map { ($0, Self.key(of: $0.planned)) }
         guard let source = counterpart(of: wanted[0]) else { return nil }
         stages = [source]
-        for stage in wanted where Self.changeable[stage.planned.name] != nil {
+        for stage in wanted where stage.isChangeable {
             if let own = counterpart(of: stage) { changedArguments.append((own, stage.planned.arguments)) }
         }
         let outputs = wanted.filter(\.isOutput).map { (stage: $0, key: Self.streamKey(of: $0)) }
         var kept = Dictionary(grouping: current.filter(\.isOutput), by: Self.streamKey)
         // Announcements and the trees of renditions depend on the coordinator of the source's tree.
         let hasNewTree = outputs.contains { stage, key in
-            stage.planned.hostsTree && stage.planned.text(ifAny: "rendition").isEmpty && kept[key] == nil
+            stage.planned.hostsMainTree && kept[key] == nil
         }
         for (output, key) in outputs {
-            let isDependent = hasNewTree && (output.planned.hostsTree || output.planned.name == "announce")
+            let isDependent = hasNewTree && (output.planned.hostsTree || output.planned.has(.announces))
             let own = (isDependent ? nil : kept[key]?.popLast()) ?? add(output)
+            if own.isChangeable { changedArguments.append((own, output.planned.arguments)) }
             stages += own.path.filter { stage in !stages.contains { $0 === stage } }
         }
         // Coded frames cannot be joined in the middle, since their format comes only once.
         guard !added.joined().contains(where: { $0.planned.input.contains(.samples) }) else { return nil }
+        // An output that always passes the stream on cannot end a branch.
+        guard added.allSatisfy({ $0.last?.planned.output.isEmpty == true }) else { return nil }
         let destinations = Set(added.joined().flatMap(Self.destinations))
         removed = running.filter { stage in !stages.contains { $0 === stage } }.map {
             ($0, !destinations.isDisjoint(with: Self.destinations(of: $0)))
@@ -98,14 +94,12 @@ struct StageChanges {
 
     /// Equal for two stages if one can go on as the other.
     private static func key(of stage: PlannedStage) -> [String] {
-        let texts = stage.arguments.givenTexts.compactMap { name, text -> String? in
-            switch (stage.name, name) {
-            case (_, "pass"): nil
-            case ("tree-send", "renditions") where stage.text(ifAny: "rendition").isEmpty: nil
-            case ("tree-send", "destinations"), ("rendition-send", "to"):
-                AnnouncedGroups.group(among: text).map { "\(name)=\($0)" }
-            default: changeable[stage.name]?.contains(name) == true ? nil : "\(name)=\(text)"
-            }
+        let significantText = stage.kind.descriptor.rules?.significantText ?? { _, text, _ in text }
+        let texts = stage.fixedTexts(changingBy: [.changeable, .followsOutputs]).compactMap {
+            name, text -> String? in
+            // An output passes the stream on, or not, by where it stands.
+            if name == "pass", stage.role.isOutput { return nil }
+            return significantText(name, text, stage.arguments).map { "\(name)=\($0)" }
         }
         return [stage.name] + texts
     }
@@ -113,11 +107,10 @@ struct StageChanges {
     /// Equal for two outputs that are alike and get the same bytes.
     private static func streamKey(of output: ChannelStage) -> [[String]] {
         output.path.compactMap { stage in
-            switch stage.planned.name {
-            case "depacketize", "health": nil
-            case "reorder", "jitter": Array(key(of: stage.planned).dropFirst())
-            default: key(of: stage.planned)
-            }
+            if stage.planned.has(.keepsPayload) { return nil }
+            let key = Self.key(of: stage.planned)
+            // Reorder and jitter buffers with one latency give the same bytes.
+            return stage.planned.has(.reorders) ? Array(key.dropFirst()) : key
         }
     }
 }

@@ -14,7 +14,12 @@ struct ChannelServeStage: Stage, ~Copyable {
                 StageParameter(
                     "rendition", .text, default: "", "the entry of scale's renditions that the stream is")
             ], mayRunLate: true,
-            example: "multicast-receive url=rtp://239.77.1.1:5004 ! reorder ! depacketize ! channel-serve")
+            example: "multicast-receive url=rtp://239.77.1.1:5004 ! reorder ! depacketize ! channel-serve"
+        )
+        .declaring(.localOutput)
+        .with(
+            [.servesHTTP, .servesChannel, .countsBytes, .neverFails],
+            rules: StageRules(outputName: .fixed("http"), destination: { SentRendition.tree(of: "", $0) }))
     }
 
     private let board: StreamBoard

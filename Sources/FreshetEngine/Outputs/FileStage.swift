@@ -15,7 +15,10 @@ public struct FileStage: Stage, ~Copyable {
                     "no-overwrite", .flag, default: "false", "fail instead of replacing an existing file"),
             ],
             mayBlock: true, batchInterval: .milliseconds(50),
-            example: "demux input=clip.ts ! file path=copy.ts")
+            example: "demux input=clip.ts ! file path=copy.ts"
+        )
+        .declaring(.localOutput)
+        .declaring(.destination, for: "path")
     }
 
     private let reservation: OutputReservation

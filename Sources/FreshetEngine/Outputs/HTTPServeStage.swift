@@ -33,6 +33,12 @@ public struct HTTPServeStage: Stage, ~Copyable {
             example:
                 "multicast-receive url=rtp://239.77.1.1:5004 ! jitter ! depacketize ! http-serve listen=http://*:8080"
         )
+        .declaring(.localOutput)
+        .declaring([.destination, .tcpPort], for: "listen")
+        .with(
+            [.servesHTTP, .countsBytes],
+            rules: StageRules(
+                outputName: .fixed("http"), warnings: { arguments, _ in TLSFiles.problems(arguments) }))
     }
 
     /// Clients are woken when so many bytes are new, or the first of them is so old.

@@ -23,7 +23,11 @@ struct PushStage: Stage, ~Copyable {
                     "whether tracks that RTMP cannot carry are re-encoded"),
             ] + TLSTrust.parameters,
             example:
-                "demux input=media/clip.ts ! packetize ! pace ! push to=srt://192.0.2.7:9000")
+                "demux input=media/clip.ts ! packetize ! pace ! push to=srt://192.0.2.7:9000"
+        )
+        .declaring(.networkOutput)
+        .declaring(.destination, for: "to")
+        .with([.queuesBytes, .countsBytes], rules: StageRules(outputName: .scheme))
     }
 
     static func output(of input: PortKinds, arguments: StageArguments) -> PortKinds {

@@ -43,6 +43,11 @@ public struct RecordStage: Stage, ~Copyable {
             example:
                 "multicast-receive url=rtp://239.77.1.1:5004 ! reorder ! depacketize ! record output=show.mkv"
         )
+        .declaring(.localOutput)
+        .declaring(.destination, for: "output")
+        .with(
+            [.records, .countsBytes],
+            rules: StageRules(warnings: { arguments, _ in warnings(of: arguments) }, check: check))
     }
 
     private let recorder: Recorder

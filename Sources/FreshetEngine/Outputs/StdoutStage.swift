@@ -9,7 +9,9 @@ public struct StdoutStage: Stage, ~Copyable {
         StageDescriptor(
             name: "stdout", summary: "writes bytes to standard output", takes: [.bytes, .transportStream],
             gives: .none,
-            mayBlock: true, example: "demux input=clip.mp4 ! remux format=mkv ! stdout")
+            mayBlock: true, example: "demux input=clip.mp4 ! remux format=mkv ! stdout"
+        )
+        .declaring(.localOutput)
     }
 
     private var sink: ByteSink?

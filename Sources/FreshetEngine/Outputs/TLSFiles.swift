@@ -18,11 +18,11 @@ struct TLSFiles {
         }
     }
 
-    /// Why the files of `stage` cannot be used, if it has any.
-    static func problem(of stage: PlannedStage) -> String? {
-        guard !stage.text(ifAny: "tls-certificate").isEmpty else { return nil }
-        do { _ = try TLSFiles(stage.arguments, isSecure: true)?.read() } catch { return error.message }
-        return nil
+    /// Why the files in `arguments` cannot be used, if there are any.
+    static func problems(_ arguments: StageArguments) -> [String] {
+        guard !arguments.text("tls-certificate").isEmpty else { return [] }
+        do { _ = try TLSFiles(arguments, isSecure: true)?.read() } catch { return [error.message] }
+        return []
     }
 
     func read() throws(StageError) -> TLSIdentity {

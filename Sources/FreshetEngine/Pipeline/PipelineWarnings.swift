@@ -38,22 +38,17 @@ package struct PipelineWarnings {
         var found: [String] = []
         for stage in stages {
             for claim in PortClaim.all(of: stage) { add(claim, of: owner) }
-            found +=
-                missingFiles(of: stage) + unknownNames(of: stage)
-                + (stage.name == "record" ? RecordStage.warnings(of: stage.arguments) : [])
-                + [ExecPorts.warning(for: stage), TLSFiles.problem(of: stage)]
-                .compactMap { $0 }
+            found += missingFiles(of: stage) + unknownNames(of: stage)
+            found += stage.kind.descriptor.rules?.warnings?(stage.arguments, stage.input) ?? []
             found += sharedGroups(of: stage, owner: owner)
-            let folder = stage.text(ifAny: "cache")
-            if !folder.isEmpty,
-                let other = caches.updateValue(owner, forKey: RealPath.of(folder))
-            {
+            for folder in stage.arguments.texts(declared: .cacheFolder) {
+                guard let other = caches.updateValue(owner, forKey: RealPath.of(folder)) else { continue }
                 found.append("the cache \(folder) is also that of \(other); give each its own folder")
             }
         }
-        let sources = PipelineWarnings.sources(of: stages[0])
+        let sources = stages[0].sources
         for stage in stages {
-            for target in OutputKind(of: stage)?.targets(of: stage) ?? []
+            for target in StageOutput(stage)?.targets ?? []
             where sources.contains(where: { isLoop(from: $0, stages[0], to: target, stage) }) {
                 found.append("the destination '\(target)' is its own source")
             }
@@ -76,7 +71,7 @@ package struct PipelineWarnings {
     }
 
     private mutating func sharedGroups(of stage: PlannedStage, owner: String) -> [String] {
-        (OutputKind(of: stage)?.groups(of: stage) ?? []).compactMap { text in
+        (StageOutput(stage)?.groups ?? []).compactMap { text in
             guard let url = try? StreamURL(text, defaultScheme: .rtp),
                 let other = groups.updateValue(
                     owner, forKey: "\(url.address) \(url.interface ?? stage.text(ifAny: "interface"))"),
@@ -87,22 +82,13 @@ package struct PipelineWarnings {
         }
     }
 
-    private static func sources(of stage: PlannedStage) -> [String] {
-        if stage.name == "demux" { return stage.arguments.list("input") }
-        let url = stage.text(ifAny: "url")
-        return stage.name == "tree-receive" ? [url] : StreamURL.split(list: url)
-    }
-
     private func missingFiles(of stage: PlannedStage) -> [String] {
         var paths = [stage.text(ifAny: "ca-file")]
-        // With a format, an input may be a device's name or a filter graph. A colon may end a protocol.
-        if stage.name == "demux", stage.text(ifAny: "format").isEmpty {
-            paths += stage.arguments.list("input").filter {
-                $0 != "-" && !$0.contains(":") && !$0.contains("%")
-            }
-        }
-        if stage.name == "failover" {
-            paths += [stage.arguments.text("backup")].filter { !$0.contains("://") }
+        if stage.has(.playsBackup) {
+            paths += stage.sources.filter { !$0.contains("://") }
+        } else if stage.text(ifAny: "format").isEmpty {
+            // With a format, an input may be a device's name or a filter graph. A colon may end a protocol.
+            paths += stage.sources.filter { $0 != "-" && !$0.contains(":") && !$0.contains("%") }
         }
         return KeyFiles.problems(of: stage)
             + paths.compactMap { path in
@@ -112,9 +98,7 @@ package struct PipelineWarnings {
     }
 
     private func unknownNames(of stage: PlannedStage) -> [String] {
-        let urls =
-            stage.input.isEmpty
-            ? PipelineWarnings.sources(of: stage) : OutputKind(of: stage)?.targets(of: stage) ?? []
+        let urls = stage.input.isEmpty ? stage.sources : StageOutput(stage)?.targets ?? []
         let parts = urls.filter(URLParts.Schemes.datagram.contains).compactMap { try? URLParts($0) }
         let hosts = parts.map(\.host).filter {
             !["", "*"].contains($0) && SocketAddress.resolve($0, port: 0) == nil
@@ -129,7 +113,7 @@ package struct PipelineWarnings {
         from source: String, _ receiver: PlannedStage, to target: String, _ sender: PlannedStage
     ) -> Bool {
         guard URLParts.scheme(of: source) != nil, URLParts.scheme(of: target) != nil else {
-            return ["record", "file"].contains(sender.name)
+            return sender.role == .localOutput && !target.isEmpty
                 && RealPath.of(source) == RealPath.of(target)
         }
         guard let from = try? URLParts(source), let to = try? URLParts(target),

@@ -20,44 +20,46 @@ struct PortClaim {
 
     /// The ports of `stage`.
     static func all(of stage: PlannedStage) -> [PortClaim] {
-        var claims = [PortClaim(.tcp, url: stage.text(ifAny: "serve"), use: "cache")]
-        let listen = stage.text(ifAny: "listen")
-        switch stage.name {
-        case "http-serve": claims.append(PortClaim(.tcp, url: listen, use: "HTTP server"))
-        case "tree-send" where stage.text(ifAny: "coordinator").isEmpty:
-            // A scaled rendition uses the source's coordinator.
-            guard stage.text(ifAny: "rendition").isEmpty else { break }
-            claims += [Transport.tcp, .udp].map {
-                PortClaim($0, url: TreeOptions.listen(listen), use: "tree")
+        func claims(_ transport: Transport, declared traits: StageParameter.Traits, use: String)
+            -> [PortClaim]
+        {
+            stage.arguments.texts(declared: traits).compactMap {
+                PortClaim(transport, url: UInt16($0) == nil ? $0 : ":" + $0, use: use)
             }
-            // The coordinator shows members their public addresses at the next two.
-            for offset: UInt16 in 1...2 {
-                var claim = PortClaim(.udp, url: TreeOptions.listen(listen), use: "tree")
-                claim?.port &+= offset
-                claims.append(claim)
-            }
-        case "demux", "push", "failover":
-            let urls =
-                stage.name == "demux"
-                ? stage.arguments.list("input") : ["to", "backup"].map(stage.text(ifAny:))
-            for url in Set(urls) where URLParts.isListener(url) {
-                claims.append(
-                    PortClaim(URLParts.scheme(of: url) == "srt" ? .udp : .tcp, url: url, use: "listener"))
-            }
-        case "multicast-receive", "udp-receive":
-            for url in StreamURL.split(list: stage.text(ifAny: "url")) {
-                // Any number of receivers may join a group.
-                guard var claim = PortClaim(.udp, url: url, use: "source"),
-                    SocketAddress(claim.host, port: 0)?.isMulticast != true
-                else { continue }
-                claims.append(claim)
-                // RTCP has the next port.
-                claim.port &+= 1
-                if URLParts.Schemes.rtp.contains(url) { claims.append(claim) }
-            }
-        default: break
         }
-        return claims.compactMap { $0 }
+        let listeners = Set(stage.urls(declared: [.source, .destination]).filter(URLParts.isListener))
+        var all = claims(.tcp, declared: .cachePort, use: "cache")
+        all += claims(.tcp, declared: .tcpPort, use: stage.has(.servesHTTP) ? "HTTP server" : stage.name)
+        all += claims(.udp, declared: .udpPort, use: stage.name)
+        all += listeners.compactMap {
+            PortClaim(URLParts.scheme(of: $0) == "srt" ? .udp : .tcp, url: $0, use: "listener")
+        }
+        if stage.hostsMainTree { all += ofTree(at: TreeOptions.listen(stage.text(ifAny: "listen"))) }
+        if stage.has(.receivesDatagrams), !stage.has(.treeMember) { all += stage.sources.flatMap(ofReceiver) }
+        return all
+    }
+
+    private static func ofTree(at url: String) -> [PortClaim] {
+        guard let control = PortClaim(.tcp, url: url, use: "tree"),
+            let media = PortClaim(.udp, url: url, use: "tree")
+        else { return [] }
+        // The coordinator shows members their public addresses at the next two.
+        return [control, media, media.advanced(by: 1), media.advanced(by: 2)]
+    }
+
+    private static func ofReceiver(at url: String) -> [PortClaim] {
+        // Any number of receivers may join a group.
+        guard let media = PortClaim(.udp, url: url, use: "source"),
+            SocketAddress(media.host, port: 0)?.isMulticast != true
+        else { return [] }
+        // RTCP has the next port.
+        return URLParts.Schemes.rtp.contains(url) ? [media, media.advanced(by: 1)] : [media]
+    }
+
+    private func advanced(by offset: UInt16) -> PortClaim {
+        var claim = self
+        claim.port &+= offset
+        return claim
     }
 
     /// True when both cannot be bound at once.

@@ -11,6 +11,9 @@ struct MulticastReceivePlace: DirectPlace {
             example:
                 "multicast-receive group=239.77.1.1:5004 interface=eth0 ! reorder ! depacketize ! record output=show.ts"
         )
+        .declaring(.source, for: "url")
+        .declaring(.followsOutputs, for: "batch", "batch-max")
+        .with([.receivesDatagrams, .hasURLList])
     }
 
     static func urls(_ arguments: StageArguments) throws(StageError) -> [StreamURL] {

@@ -79,7 +79,7 @@ struct ReceiveStage<Place: ReceivePlace>: Stage, ~Copyable {
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         takeReadiness(&context)
-        if let changed = context.changedArguments.take() {
+        if let changed = context.takeChangedArguments() {
             sockets?.driver?.changeBatch(
                 to: changed.duration("batch") ?? .zero, mayGrow: changed.isGiven("batch-max"))
         }

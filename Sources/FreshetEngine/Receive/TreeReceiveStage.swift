@@ -42,6 +42,10 @@ struct TreeReceivePlace: ReceivePlace {
             example:
                 "tree-receive url=freshet://192.0.2.7:7400/show ! reorder latency=500 ! depacketize ! record output=show.ts"
         )
+        .declaring(.source, for: "url")
+        .declaring(.cacheFolder, for: "cache")
+        .declaring(.cachePort, for: "serve")
+        .with([.receivesDatagrams, .treeMember])
     }
 
     static func output(_ arguments: StageArguments) -> PortKinds { arguments.flag("give") ? .rtp : .none }

@@ -13,7 +13,10 @@ struct UDPReceivePlace: DirectPlace {
                     "rtp://ADDRESS:PORT or udp://ADDRESS:PORT to listen on; several paths of one stream joined by commas"
                 )
             ] + ReceiveOptions.parameters,
-            example: "udp-receive url=rtp://0.0.0.0:5004 ! reorder ! depacketize ! record output=show.ts")
+            example: "udp-receive url=rtp://0.0.0.0:5004 ! reorder ! depacketize ! record output=show.ts"
+        )
+        .declaring(.source, for: "url")
+        .with([.receivesDatagrams, .hasURLList])
     }
 
     static func urls(_ arguments: StageArguments) throws(StageError) -> [StreamURL] {

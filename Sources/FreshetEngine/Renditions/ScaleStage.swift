@@ -15,6 +15,7 @@ struct ScaleStage: Stage, ~Copyable {
             ],
             example: "demux input=a.ts ! packetize ! pace ! depacketize ! scale renditions=360p:600k ! stdout"
         )
+        .with(.scales)
     }
 
     private let plans: [RenditionPlan]

@@ -14,6 +14,11 @@ struct SentRendition {
         StageParameter("renditions", .text, default: "", "all renditions of the stream, as for scale"),
     ]
 
+    /// The name of the tree for the rendition that `arguments` name, of the stream `name`; `nil` if they name none.
+    static func tree(of name: String, _ arguments: StageArguments) -> String? {
+        (try? RenditionPlan(arguments.text("rendition")))?.rendition.tree(of: name)
+    }
+
     let plan: RenditionPlan
     private let all: [RenditionPlan]
 
@@ -90,8 +95,18 @@ struct RenditionSendPlace: SendPlace {
             ] + SentRendition.parameters + SendParameters.all,
             example:
                 "demux input=a.ts ! packetize ! pace ! depacketize ! scale renditions=90p:90k ! packetize ! rendition-send "
-                + "to=rtp://239.77.1.1:5004 rendition=90p:90k renditions=90p:90k")
+                + "to=rtp://239.77.1.1:5004 rendition=90p:90k renditions=90p:90k"
+        )
+        .declaring(.networkOutput)
+        .with([.sendsDatagrams, .countsBytes], rules: rules)
     }
+
+    private static let rules = StageRules(
+        outputName: .scheme,
+        destination: { arguments in (try? url(arguments)).map { "\($0)" } },
+        significantText: { name, text, _ in
+            name == "to" ? AnnouncedGroups.group(among: text).map { "\($0)" } : text
+        })
 
     /// Where a stage with `arguments` sends.
     static func url(_ arguments: StageArguments) throws(StageError) -> StreamURL {

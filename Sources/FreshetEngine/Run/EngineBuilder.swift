@@ -188,7 +188,7 @@ struct EngineBuilder {
 
     private mutating func make(_ planned: PlannedStage, _ pool: PacketPool) throws(PipelineError) -> LineStep
     {
-        if planned.kind.descriptor.name == TeeStage.descriptor.name { return try makeTee(planned, pool) }
+        if planned.has(.hasBranches) { return try makeTee(planned, pool) }
         let channelStage = channelStages.popFirst()
         let step = try make(planned, health: channelStage?.health, pool)
         step.channelStage = channelStage

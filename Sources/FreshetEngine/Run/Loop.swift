@@ -113,6 +113,22 @@ final class Loop: Napper, @unchecked Sendable {
         }
     }
 
+    /// Gives new arguments to those of the stages that run here, as a task.
+    func change(_ changes: [(stage: ChannelStage, arguments: StageArguments)]) {
+        perform { loop in
+            for step in loop.steps where step.link == nil {
+                guard let (_, arguments) = changes.first(where: { $0.stage === step.channelStage }) else {
+                    continue
+                }
+                if let supervisor = step.supervisor {
+                    supervisor.change(to: arguments)
+                } else {
+                    step.stage.context.changedArguments = arguments
+                }
+            }
+        }
+    }
+
     /// True when a task waits for the next turn.
     var isTaskDue: Bool { hasTasks.load(ordering: .acquiring) }
 

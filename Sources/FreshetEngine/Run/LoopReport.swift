@@ -17,6 +17,8 @@ public struct StageReport: Sendable {
     var position: PlayoutPosition?
     /// That of its ``LineStep``.
     var id = 0
+    /// Those of its descriptor.
+    var traits: StageTraits = []
 }
 
 /// Something a stage reported, and which.
@@ -49,7 +51,7 @@ final class LoopReport: Sendable {
             StageReport(
                 name: $0.descriptor.name, branch: $0.branch, counters: $0.stage.context.counters,
                 health: $0.stage.context.health, problem: $0.stage.context.problem,
-                position: $0.stage.context.position, id: $0.id)
+                position: $0.stage.context.position, id: $0.id, traits: $0.descriptor.traits)
         }
         board.withLock { $0.stages = stages }
     }

@@ -29,15 +29,17 @@ package struct RunTotals: Sendable {
 
     /// The totals of `stages`.
     package init(_ stages: [StageReport]) {
-        let receivers = stages.filter { $0.name.hasSuffix("-receive") }
-        let senders = stages.filter { $0.name.hasSuffix("-send") }
+        let receivers = stages.filter { $0.traits.contains(.receivesDatagrams) }
+        let senders = stages.filter { $0.traits.contains(.sendsDatagrams) }
         isSender = receivers.isEmpty && !senders.isEmpty
-        inputByteCount = stages.first { $0.name == "demux" }?.counters[.bytesOut] ?? 0
-        failoverByteCount = stages.first { $0.name == "failover" }?.counters[.bytesOut] ?? 0
+        inputByteCount = stages.first { $0.traits.contains(.readsAhead) }?.counters[.bytesOut] ?? 0
+        failoverByteCount = stages.first { $0.traits.contains(.playsBackup) }?.counters[.bytesOut] ?? 0
         health = stages.lazy.compactMap(\.health).first
         counters = Counters(totalOf: stages)
-        let isPaced = stages.contains { $0.name == "pace" }
-        let sinks = stages.filter { isPaced && ["channel-serve", "push", "record"].contains($0.name) }
+        let isPaced = stages.contains { $0.traits.contains(.paces) }
+        let sinks = stages.filter {
+            isPaced && !$0.traits.isDisjoint(with: [.servesChannel, .queuesBytes, .records])
+        }
         for stage in [receivers, senders, sinks].first(where: { !$0.isEmpty }) ?? stages {
             byteCount = max(byteCount, stage.counters[.bytesIn], stage.counters[.bytesOut])
         }

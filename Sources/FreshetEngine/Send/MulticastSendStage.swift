@@ -10,7 +10,11 @@ struct MulticastSendPlace: SendPlace {
             gives: .none,
             parameters: GroupParameters.all + SendParameters.all,
             example:
-                "demux input=media/clip.ts ! packetize ! pace ! multicast-send group=239.77.1.1:5004 ttl=4")
+                "demux input=media/clip.ts ! packetize ! pace ! multicast-send group=239.77.1.1:5004 ttl=4"
+        )
+        .declaring(.networkOutput)
+        .declaring(.destination, for: "url", "group")
+        .with([.sendsDatagrams, .countsBytes], rules: StageRules(outputName: .fixed("multicast")))
     }
 
     static func requests(_ arguments: StageArguments) throws(StageError) -> [DestinationRequest] {

@@ -44,12 +44,34 @@ struct TreeSendStage: Stage, ~Copyable {
             ] + MulticastOptions.sending + SentRendition.parameters + TreeOptions.parameters
                 + CacheOptions.parameters,
             example:
-                "demux input=media/clip.ts ! packetize ! pace ! tree-send name=show listen=:7400 pass=false")
+                "demux input=media/clip.ts ! packetize ! pace ! tree-send name=show listen=:7400 pass=false"
+        )
+        .declaring(.networkOutput)
+        .declaring(.secret, for: "token")
+        .declaring(.signingKeyFile, for: "key-file")
+        .declaring(.cacheFolder, for: "cache")
+        .declaring(.cachePort, for: "serve")
+        .with([.sendsDatagrams, .treeSource, .countsBytes], rules: rules)
     }
 
     static func output(of input: PortKinds, arguments: StageArguments) -> PortKinds {
         arguments.flag("pass") ? .rtp : .none
     }
+
+    private static let rules = StageRules(
+        outputName: .fixed("tree"),
+        destination: { arguments in
+            let coordinator = arguments.text("coordinator")
+            let text = coordinator.isEmpty ? arguments.text("name") : coordinator
+            return URLParts.scheme(of: text) == nil ? SentRendition.tree(of: text, arguments) ?? text : text
+        },
+        significantText: { name, text, arguments in
+            switch name {
+            case "renditions" where arguments.text("rendition").isEmpty: nil
+            case "destinations": AnnouncedGroups.group(among: text).map { "\($0)" }
+            default: text
+            }
+        })
 
     /// How often it is looked whether enough viewers have come.
     private static let waitInterval = Nanoseconds.milliseconds(50)

@@ -17,6 +17,9 @@ struct UDPSendPlace: SendPlace {
             example:
                 "demux input=media/clip.ts ! packetize ! pace ! udp-send to=rtp://192.0.2.7:5004,udp://192.0.2.8:5000"
         )
+        .declaring(.networkOutput)
+        .declaring(.destination, for: "to")
+        .with([.sendsDatagrams, .hasURLList, .countsBytes], rules: StageRules(outputName: .scheme))
     }
 
     static func requests(_ arguments: StageArguments) throws(StageError) -> [DestinationRequest] {

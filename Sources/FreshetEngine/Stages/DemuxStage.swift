@@ -55,7 +55,12 @@ public struct DemuxStage: Stage, ~Copyable {
                 )
             ],
             mayBlock: true,
-            example: "demux input=media/clip.mp4 loop=forever ! packetize ! stats ! pace ! udp-send to=…")
+            example: "demux input=media/clip.mp4 loop=forever ! packetize ! stats ! pace ! udp-send to=…"
+        )
+        .declaring(.source, for: "input")
+        .declaring(.headers, for: "header")
+        .declaring(.followsOutputs, for: "reconnect")
+        .with([.opensMedia, .readsAhead])
     }
 
     private var medium: ReturningInput
@@ -157,7 +162,7 @@ public struct DemuxStage: Stage, ~Copyable {
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         if isAtEnd { return }
-        if let changed = context.changedArguments.take() { medium.returns = changed.flag("reconnect") }
+        if let changed = context.takeChangedArguments() { medium.returns = changed.flag("reconnect") }
         // They would stay here while a read waits, which after a publisher's last frame may be for ever.
         hasPendingOutput = mayWait && !output.isEmpty
         if hasPendingOutput { return }

@@ -17,7 +17,11 @@ struct FailoverStage: Stage, ~Copyable {
             ] + TLSTrust.parameters,
             example:
                 "demux input=rtsp://192.0.2.7/ reconnect=true ! failover backup=slate.mp4 ! packetize ! pace "
-                + "! udp-send to=rtp://239.77.1.1:5004")
+                + "! udp-send to=rtp://239.77.1.1:5004"
+        )
+        .declaring(.source, for: "backup")
+        .declaring(.changeable, for: "backup", "after", "ca-file", "insecure")
+        .with([.opensMedia, .playsBackup])
     }
 
     private struct Backup {
@@ -116,7 +120,7 @@ struct FailoverStage: Stage, ~Copyable {
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        if let changed = context.changedArguments.take() {
+        if let changed = context.takeChangedArguments() {
             let next =
                 changed.text("backup").isEmpty
                 ? nil : try Backup(changed, rule: host?.fileRule ?? .unrestricted)

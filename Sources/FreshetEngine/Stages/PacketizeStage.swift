@@ -38,7 +38,9 @@ public struct PacketizeStage: Stage, ~Copyable {
                 StageParameter(
                     "ssrc", .integer(0...Int(UInt32.max)), default: "", "RTP SSRC, even; left out: random"),
             ],
-            example: "demux input=media/clip.mp4 ! packetize ! pace ! multicast-send group=239.77.1.1:5004")
+            example: "demux input=media/clip.mp4 ! packetize ! pace ! multicast-send group=239.77.1.1:5004"
+        )
+        .declaring(.followsOutputs, for: "immediate")
     }
 
     private let arguments: StageArguments
@@ -90,7 +92,7 @@ public struct PacketizeStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        if let changed = context.changedArguments.take() { isImmediate = changed.flag("immediate") }
+        if let changed = context.takeChangedArguments() { isImmediate = changed.flag("immediate") }
         if !input.isEmpty {
             delivery = input[0].info.flags.delivery
             isRemuxed = input[0].unsafeAttachment != nil || input[0].info.isRemuxed

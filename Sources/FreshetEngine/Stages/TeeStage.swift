@@ -33,6 +33,8 @@ public struct TeeStage: Stage, ~Copyable {
                 "multicast-receive group=239.77.1.1:5004 ! tee [ reorder ! depacketize ! record output=show.ts ] "
                 + "[ udp-send to=rtp://192.0.2.7:5004 ]"
         )
+        .declaring(.filter)
+        .with(.hasBranches)
     }
 
     /// What may wait in front of each branch.

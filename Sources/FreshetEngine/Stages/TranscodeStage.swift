@@ -14,7 +14,9 @@ package struct TranscodeStage: Stage, ~Copyable {
                     "the container that the tracks are for: ts, mkv, mp4, webm, mp3 …")
             ],
             example:
-                "demux input=talk.webm ! transcode ! packetize ! pace ! udp-send to=rtp://239.77.1.1:5004")
+                "demux input=talk.webm ! transcode ! packetize ! pace ! udp-send to=rtp://239.77.1.1:5004"
+        )
+        .with(.transcodes)
     }
 
     /// The parameters of every stage that transcodes; `mode` is the name of the one that says which tracks.

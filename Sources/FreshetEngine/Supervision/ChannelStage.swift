@@ -17,15 +17,19 @@ final class ChannelStage: Sendable {
     init(_ planned: PlannedStage, input: ChannelStage?, isIsolated: Bool) {
         self.planned = planned
         self.input = input
-        let output = OutputKind(of: planned)
-        targets =
-            output.map { kind in kind.targets(of: planned).map { (kind.name(of: planned, to: $0), $0) } }
-            ?? []
-        let canFail = !["channel-serve", "health"].contains(planned.name)
-        health = canFail && (isIsolated || output != nil) ? StageHealth() : nil
+        let output = StageOutput(planned)
+        targets = output.map { output in output.targets.map { (output.kind(for: $0), $0) } } ?? []
+        health = !planned.has(.neverFails) && (isIsolated || output != nil) ? StageHealth() : nil
     }
 
     var isOutput: Bool { !targets.isEmpty }
+
+    /// True when it has parameters that can change while it runs.
+    var isChangeable: Bool {
+        planned.kind.descriptor.parameters.contains {
+            !$0.traits.isDisjoint(with: [.changeable, .followsOutputs])
+        }
+    }
 
     /// The stages from the source to this one.
     var path: [ChannelStage] { (input?.path ?? []) + [self] }
@@ -41,9 +45,8 @@ final class ChannelStage: Sendable {
         }
         for stage in stages {
             for (kind, target) in stage.targets { add(kind, to: target, stage.health, of: stage) }
-            if stage.planned.name.hasPrefix("tree-"), case let cache = stage.planned.text(ifAny: "cache"),
-                !cache.isEmpty
-            {
+            guard stage.planned.has([.treeSource, .treeMember]) else { continue }
+            for cache in stage.planned.arguments.texts(declared: .cacheFolder) {
                 add("cache", to: cache, host?.treeCacheHealth, of: stage)
             }
         }

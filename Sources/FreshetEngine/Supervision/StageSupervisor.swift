@@ -41,6 +41,8 @@ final class StageSupervisor {
     private let environment: Environment
     private let isOutput: Bool
     private let isSource: Bool
+    /// The stage is an output that does not count its own bytes.
+    private let countsInput: Bool
     /// It runs on a thread of its own.
     private let isBlocking: Bool
     // Unchecked exclusivity: only the loop's thread uses these.
@@ -55,6 +57,7 @@ final class StageSupervisor {
     /// The counts of the stages that have failed, and the bytes that came while there was none.
     private var earlier = Counters()
     private var missedByteCount = 0
+    @exclusivity(unchecked) private var takenByteCount = 0
     private var reportedByteCount = 0
     private var notices: [StageEvent] = []
 
@@ -62,7 +65,8 @@ final class StageSupervisor {
         self.planned = planned
         self.health = health
         self.environment = environment
-        isOutput = OutputKind(of: planned) != nil
+        isOutput = planned.role.isOutput
+        countsInput = isOutput && !planned.has(.countsBytes)
         isSource = planned.input.isEmpty
         isBlocking = planned.kind.waiting(planned.arguments) != .never
     }
@@ -157,9 +161,11 @@ final class StageSupervisor {
     func process(_ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext) {
         if stage == nil, let nextDeadline, nextDeadline <= context.now { retry(context: &context) }
         if isFailing, stage != nil, isSource || !input.isEmpty { followProbation(now: context.now) }
+        let waitingByteCount = countsInput ? StageSupervisor.byteCount(of: input) : 0
         let failure = call(context: &context) { stage throws(StageError) in
             nextDeadline = try stage.run(&input, into: &output, deadline: nextDeadline)
         }
+        if countsInput { takenByteCount &+= waitingByteCount &- StageSupervisor.byteCount(of: input) }
         if let failure { fail(failure, context: &context) }
         guard stage == nil else { return }
         let passes = isOutput && !planned.output.isEmpty
@@ -168,6 +174,14 @@ final class StageSupervisor {
             if passes { output.append(packet) }
         }
         (context.isReadable, context.isControlReadable) = (false, false)
+    }
+
+    private static func byteCount(of packets: borrowing PacketBatch) -> Int {
+        var sum = 0
+        for index in 0..<packets.count {
+            sum &+= packets[index].byteCount &- Int(packets[index].info.headerByteCount)
+        }
+        return sum
     }
 
     private func followProbation(now: Instant) {
@@ -223,9 +237,9 @@ final class StageSupervisor {
         context.counters = stage?.context.counters ?? Counters()
         context.counters.addCounts(of: earlier)
         context.problem = stage == nil && isSource ? health.failure : stage?.context.problem
-        let (taken, given) = (context.counters[.bytesIn], context.counters[.bytesOut])
-        // What a connection takes waits in its ring, also while it is not connected.
-        let byteCount = planned.name == "push" ? given : max(taken, given)
+        let taken = max(context.counters[.bytesIn], takenByteCount)
+        let given = context.counters[.bytesOut]
+        let byteCount = planned.has(.queuesBytes) ? given : max(taken, given)
         health.add(byteCount: byteCount - reportedByteCount)
         reportedByteCount = byteCount
         // The channel's statistics count the stream, also while an output fails.

@@ -18,7 +18,7 @@ package final class Supervision: Sendable {
 
     /// The supervision of a run of `pipeline`.
     package init(_ pipeline: Pipeline) {
-        let hasBackup = pipeline.stages.flattened.contains { $0.name == "failover" }
+        let hasBackup = pipeline.stages.flattened.contains { $0.has(.playsBackup) }
         isUnpaced = pipeline.stages.isUnpaced
         stages = Supervision.separated(Supervision.withFailover(pipeline.stages), waits: isUnpaced)
         var all: [ChannelStage] = []
@@ -33,7 +33,7 @@ package final class Supervision: Sendable {
                     isIsolated: isIsolated || input == nil && hasBackup)
                 all.append(stage)
                 if !stage.isOutput { input = stage }
-                if stage.isOutput || planned.name == "tree-receive" { isIsolated = true }
+                if stage.isOutput || planned.has(.treeMember) { isIsolated = true }
             }
         }
         visit(stages, input: nil, isIsolated: false)
@@ -45,7 +45,8 @@ package final class Supervision: Sendable {
 
     /// `line` with a `failover` that has no backup yet, so that the channel can get one while it runs.
     private static func withFailover(_ line: [PlannedStage]) -> [PlannedStage] {
-        guard line.map(\.name).starts(with: ["demux", "transcode", "packetize"]),
+        guard line.count > 2, line[0].has(.opensMedia), line[1].has(.transcodes),
+            line[2].kind.descriptor.makesRTP,
             let arguments = try? StageArguments(descriptor: FailoverStage.descriptor, texts: [("backup", "")])
         else { return line }
         let failover = PlannedStage(
@@ -59,8 +60,8 @@ package final class Supervision: Sendable {
         line.map { stage in
             var stage = stage
             stage.branches = stage.branches.map { separated($0, waits: waits) }
-            guard stage.name == UDPSendPlace.descriptor.name else { return stage }
-            var urls = StreamURL.split(list: stage.arguments.text("to")).map { [$0] }
+            guard stage.has(.sendsDatagrams), stage.has(.hasURLList) else { return stage }
+            var urls = stage.urls(declared: .destination).map { [$0] }
             if urls.count > separateLimit {
                 let (named, all) = (urls.filter { hasName($0[0]) }, urls.joined())
                 urls = [Array(all.filter { !hasName($0) })].filter { !$0.isEmpty } + named

@@ -21,6 +21,8 @@ struct DecryptStage: Stage, ~Copyable {
             example:
                 "udp-receive url=rtp://0.0.0.0:5004 ! reorder ! decrypt secret-file=show.secret ! depacketize ! stdout"
         )
+        .declaring(.streamSecretFile, for: "secret-file")
+        .with([.decrypts, .needsSignatures])
     }
 
     /// So many packets in a row that cannot be read show a wrong secret. Fewer may be damage.

@@ -12,9 +12,6 @@ package enum KeyFiles {
         var label: String { "freshet-\(rawValue)-v1" }
     }
 
-    /// The stage parameters that name a key, secret or token file.
-    package static let parameters = ["key-file", "secret-file", "token-file"]
-
     /// A pipe can be read only once, and several stages need the signing key.
     private static let pipes = Mutex<[String: String]>([:])
 
@@ -35,19 +32,27 @@ package enum KeyFiles {
 
     /// Why the key, secret and token files of `stage` cannot be used. Pipes are left unread.
     package static func problems(of stage: PlannedStage) -> [String] {
-        parameters.compactMap { name in
-            let path = stage.text(ifAny: name)
-            var status = stat()
-            if path.isEmpty || stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFREG { return nil }
-            do throws(StageError) {
-                if name == "token-file" {
-                    _ = try Token.find(given: [], file: path)
-                } else {
-                    _ = try read(name == "key-file" ? .key : .secret, at: path, .unrestricted)
-                }
-            } catch { return error.message }
-            return nil
+        let kinds: [StageParameter.Traits] = [.signingKeyFile, .streamSecretFile, .tokenFile, .secretFile]
+        return kinds.flatMap { kind in
+            stage.arguments.texts(declared: kind).compactMap { problem(of: kind, at: $0) }
         }
+    }
+
+    private static func problem(of kind: StageParameter.Traits, at path: String) -> String? {
+        var status = stat()
+        if stat(path, &status) == 0, status.st_mode & S_IFMT != S_IFREG { return nil }
+        do throws(StageError) {
+            switch kind {
+            case .tokenFile: _ = try Token.find(given: [], file: path)
+            case .signingKeyFile: _ = try read(.key, at: path, .unrestricted)
+            case .streamSecretFile: _ = try read(.secret, at: path, .unrestricted)
+            default:
+                if access(path, R_OK) != 0 {
+                    return "cannot read \(path): \(String(cString: strerror(errno)))"
+                }
+            }
+        } catch { return error.message }
+        return nil
     }
 
     /// Writes `name.key` and `name.secret`, readable by this user alone: both or neither, and never over a file.

@@ -9,14 +9,14 @@ package enum ProtectionCheck {
 
     /// Throws for the first output of `stages` that would leak, unless the user has asked for `plain`.
     static func check(_ stages: [PlannedStage], allowsPlain: Bool) throws(PipelineError) {
-        let holders = stages.flattened.filter(hasSecret)
+        let holders = stages.flattened.filter(\.hasStreamSecret)
         if holders.isEmpty || allowsPlain { return }
         // What is decrypted has entered encrypted. What is encrypted here is plain until then.
-        let hasEnteredEncrypted = holders[0].name == "decrypt"
+        let hasEnteredEncrypted = holders[0].has(.decrypts)
         let maySend = hasEnteredEncrypted || holders.allSatisfy { $0.arguments.flag("plain") }
         guard let (target, stage) = leak(in: stages, maySend: maySend) else { return }
         let scheme = URLParts.scheme(of: target)
-        let output = stage.name == "tree-send" ? "the relay tree" : scheme == nil ? stage.name : "'\(target)'"
+        let output = stage.has(.treeSource) ? "the relay tree" : scheme == nil ? stage.name : "'\(target)'"
         // A place in a file is in the user's own pipeline.
         let isBuiltIn = holders[0].location.file.isEmpty
         let cause =
@@ -34,11 +34,7 @@ package enum ProtectionCheck {
 
     /// True when `stages` encrypt or decrypt a stream, and do not themselves allow plain outputs.
     package static func isConfidential(_ stages: [PlannedStage]) -> Bool {
-        stages.flattened.contains { hasSecret($0) && !$0.arguments.flag("plain") }
-    }
-
-    private static func hasSecret(_ stage: PlannedStage) -> Bool {
-        ["sign", "decrypt"].contains(stage.name) && !stage.text(ifAny: "secret-file").isEmpty
+        stages.flattened.contains { $0.hasStreamSecret && !$0.arguments.flag("plain") }
     }
 
     /// The first destination in `line` that would get the plain stream unasked, and its stage. What enters `line`
@@ -46,9 +42,9 @@ package enum ProtectionCheck {
     private static func leak(in line: [PlannedStage], maySend: Bool) -> (String, PlannedStage)? {
         var maySend = maySend
         for stage in line {
-            if hasSecret(stage) { maySend = stage.name == "sign" || stage.arguments.flag("plain") }
-            if !maySend, let output = OutputKind(of: stage), !output.isLocal,
-                let target = output.targets(of: stage).first(where: { !hasPassphrase($0) })
+            if stage.hasStreamSecret { maySend = stage.has(.encrypts) || stage.arguments.flag("plain") }
+            if !maySend, stage.role == .networkOutput,
+                let target = StageOutput(stage)?.targets.first(where: { !hasPassphrase($0) })
             {
                 return (target, stage)
             }

@@ -16,6 +16,8 @@ struct SignEndStage: Stage, ~Copyable {
                 "demux input=a.ts ! packetize ! sign key-file=a.key ! pace ! sign-end key-file=a.key ! "
                 + "udp-send to=rtp://239.77.1.1:5004"
         )
+        .declaring(.signingKeyFile, for: "key-file")
+        .with(.needsSignatures)
     }
 
     private let path: String

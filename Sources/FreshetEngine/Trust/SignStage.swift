@@ -24,6 +24,9 @@ struct SignStage: Stage, ~Copyable {
                 "demux input=media/clip.ts ! packetize payload=6 ! sign key-file=show.key ! pace ! "
                 + "udp-send to=rtp://239.77.1.1:5004"
         )
+        .declaring(.signingKeyFile, for: "key-file")
+        .declaring(.streamSecretFile, for: "secret-file")
+        .with(.encrypts)
     }
 
     /// A run takes a millisecond, which would disturb a pacer on the same thread.

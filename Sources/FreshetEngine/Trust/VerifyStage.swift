@@ -21,6 +21,7 @@ struct VerifyStage: Stage, ~Copyable {
                 "udp-receive url=rtp://0.0.0.0:5004 ! verify signer=11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo ! "
                 + "reorder ! depacketize ! stdout"
         )
+        .with(.needsSignatures)
     }
 
     private let authenticator: Authenticator

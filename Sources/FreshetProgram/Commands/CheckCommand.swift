@@ -56,7 +56,7 @@ enum CheckCommand {
             pipeline = try check(given + [example(name)])
         }
         if options.showsPipeline { Terminal.write(command.text, to: 1) }
-        if !options.isQuiet { Terminal.print(PipelineDiagram.draw(pipeline)) }
+        if !options.isQuiet { Terminal.print(PipelineDiagram.draw(pipeline, masksSecrets: true)) }
         // An example's file is not missed.
         if examples.isEmpty {
             var warnings = PipelineWarnings()

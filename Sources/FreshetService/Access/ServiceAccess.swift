@@ -19,7 +19,7 @@ extension ServiceConfiguration {
     var serviceAccessWarnings: [String] {
         let closed = Set(channels.filter { ($0.access ?? access) == .token }.map(\.name))
         var warnings = channels.filter { !closed.contains($0.name) }.flatMap { channel in
-            channel.plan.allStages.filter { $0.name == "tree-send" }.map { $0.text(ifAny: "name") }
+            channel.plan.allStages.filter { $0.has(.treeSource) }.map { $0.text(ifAny: "name") }
                 .filter(closed.contains)
                 .map {
                     "the tokens for the tree of channel \(channel.name) also open channel \($0); rename the tree"

@@ -1,3 +1,4 @@
+import FreshetCore
 import FreshetEngine
 import FreshetNet
 
@@ -6,18 +7,14 @@ enum UnguardedOutputs {
     /// One warning for each such output of `plan`.
     static func warnings(of plan: ChannelPlan) -> [String] {
         // What a channel decrypts has entered it encrypted.
-        let isEncrypted = plan.allStages.first(where: hasSecret)?.name == "decrypt"
+        let isEncrypted = plan.allStages.first(where: \.hasStreamSecret)?.has(.decrypts) == true
         return warnings(of: plan.pipeline.stages, isEncrypted: isEncrypted)
-    }
-
-    private static func hasSecret(_ stage: PlannedStage) -> Bool {
-        ["sign", "decrypt"].contains(stage.name) && !stage.text(ifAny: "secret-file").isEmpty
     }
 
     private static func warnings(of line: [PlannedStage], isEncrypted: Bool) -> [String] {
         var (found, isEncrypted) = ([String](), isEncrypted)
         for stage in line {
-            if hasSecret(stage) { isEncrypted = stage.name == "sign" }
+            if stage.hasStreamSecret { isEncrypted = stage.has(.encrypts) }
             if !isEncrypted { found += problems(of: stage).map { "access does not close \($0)" } }
             for branch in stage.branches { found += warnings(of: branch, isEncrypted: isEncrypted) }
         }
@@ -25,9 +22,11 @@ enum UnguardedOutputs {
     }
 
     private static func problems(of stage: PlannedStage) -> [String] {
-        if stage.name == "http-serve" { return ["the port of http-serve; use channel-serve"] }
-        if stage.name == "seed" { return ["the cache that seed serves; give it a token"] }
-        let targets = (OutputKind(of: stage)?.targets(of: stage) ?? []) + [stage.text(ifAny: "island")]
+        if stage.role.isOutput, !stage.arguments.texts(declared: [.tcpPort, .udpPort]).isEmpty {
+            return ["the port of \(stage.name); use channel-serve"]
+        }
+        if stage.has(.seeds) { return ["the cache that seed serves; give it a token"] }
+        let targets = (StageOutput(stage)?.targets ?? []) + [stage.text(ifAny: "island")]
         return targets.compactMap { target in
             if let group = GroupSet.group(in: target) {
                 return "the multicast group \(group), which any host can join; set sign and encrypt"

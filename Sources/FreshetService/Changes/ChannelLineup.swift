@@ -102,7 +102,7 @@ extension ServiceConfiguration {
         // An entry that the API has closed keeps its name.
         var named = self
         named.imports = lineup.imports
-        let changed = lineup.channels.filter { $0.origin == .api }.map { "\($0.name): \($0.stagesText)" }
+        let changed = lineup.channels.filter { $0.origin == .api }.map { "\($0.name): \($0.shownStages)" }
         let removed = lineup.overridden.filter { $0.patch == nil }.map { "\($0.name): removed" }
         let present = Set(lineup.channels.map(\.name))
         let records = lineup.kept.records.map { record in

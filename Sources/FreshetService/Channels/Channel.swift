@@ -72,14 +72,21 @@ final class Channel {
         if isChanged {
             schedule.loggedFailure = nil
             status.error = ""
-            if ChannelPart.needsRestart(from: former.value, to: next.value) { stop(isRestarting: true) }
+            let canContinue = next.plan.canContinue(former.plan)
+            if !canContinue, ChannelPart.needsRestart(from: former.value, to: next.value) {
+                stop(isRestarting: true)
+            }
             if former.plan.treeTokens != next.plan.treeTokens,
                 former.plan.treeTokens.contains(where: { !$0.isEmpty })
             {
                 run?.hosted.host.treeCutoff = MonotonicClock.now + next.plan.inputDelay
             }
-            // The stream of a hidden HTTP output has been ended.
-            changeRun { former.plan.hidesHTTP && $0.name == "channel-serve" }
+            if !canContinue || next.plan.isComposed
+                || run?.hosted.changeParameters(to: next.plan.pipeline) != true
+            {
+                // The stream of a hidden HTTP output has been ended.
+                changeRun { former.plan.hidesHTTP && $0.has(.servesChannel) }
+            }
             run?.keys.follow(next.plan)
             if run == nil { resetOutputs() } else if run?.isStopping == true { run?.isOutdated = true }
         }
@@ -132,7 +139,7 @@ final class Channel {
         if isOpened { run?.hosted.host.treeCutoff = cutoff }
         // A scaler holds frames until the next ones come.
         let outdated = { (stage: PlannedStage) in
-            stage.hostsTree || stage.name == "cache" || isOpened && stage.name == "scale"
+            stage.hostsTree || stage.has(.storesPackets) || isOpened && stage.has(.scales)
         }
         if former.isClosed != isClosed, definition.plan.allStages.contains(where: outdated) {
             changeRun(isOutdated: outdated)
@@ -144,7 +151,7 @@ final class Channel {
     /// True when neither its source nor its backup sends.
     private var isSilent: Bool {
         let lacksPublisher = status.publishPoint.map { $0.status.publisher == nil } ?? false
-        return status.state == .waiting || lacksPublisher && !definition.plan.has(stage: "failover")
+        return status.state == .waiting || lacksPublisher && !definition.plan.has(.playsBackup)
     }
 
     /// Restarts the stages whose key or token files have changed, if all can be used; returns whether it does.

@@ -85,7 +85,7 @@ struct ChannelStatus: Sendable {
         writer.member("onDemand", definition.linger != nil)
         writer.member("http", definition.plan.servesHTTP)
         writer.member("peers", definition.plan.hasPeers)
-        writer.member("recording", definition.plan.has(stage: "record"))
+        writer.member("recording", definition.plan.has(.records))
         writer.member("to", definition.plan.destinations.map(location))
         writer.array("outputs") { writer in
             for output in outputs

@@ -12,7 +12,7 @@ struct IdleRecordings {
     private var job: BackgroundJob<[String]>?
 
     init(_ definition: ChannelDefinition, files: FileRule.Shared) {
-        retentions = definition.plan.allStages.filter { $0.kind.descriptor.name == "record" }.compactMap {
+        retentions = definition.plan.allStages.filter { $0.has(.records) }.compactMap {
             RecordStage.idleRetention(of: $0.arguments, rule: definition.fileRule(of: files))
         }
     }

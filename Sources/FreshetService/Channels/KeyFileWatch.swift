@@ -15,7 +15,7 @@ struct KeyFileWatch {
 
     /// The files that `stage` reads.
     static func paths(of stage: PlannedStage) -> [String] {
-        KeyFiles.parameters.map(stage.text(ifAny:)).filter { !$0.isEmpty }
+        stage.arguments.texts(declared: .anySecretFile)
             + (stage.hostsTree ? [ControlCertificate.keptPath(in: ControlCertificate.stateDirectory)] : [])
     }
 

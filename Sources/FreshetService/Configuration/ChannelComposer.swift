@@ -39,7 +39,9 @@ struct ChannelComposer {
             of: form.description, given: source(of: form) + settings(of: form) + outputs)
         stages = try parameters.resolvedStages()
         allowsPlain = parameters.isGiven("plain")
-        if form == .relay, !isPlayed, options.recording.isEmpty, targets.isEmpty, text("batch") == nil {
+        if form == .relay, !isMember, !isPlayed, options.recording.isEmpty, targets.isEmpty,
+            text("batch") == nil
+        {
             readInBatches()
         }
         var count = 0
@@ -134,14 +136,13 @@ struct ChannelComposer {
 
     /// Nothing behind the receiver keeps time, so it reads many packets at once.
     private mutating func readInBatches() {
-        guard let index = stages.firstIndex(where: { $0.name == "multicast-receive" }) else { return }
-        let latency = stages[index].arguments.first { $0.name == "latency" }.flatMap {
+        let latency = stages[0].arguments.first { $0.name == "latency" }.flatMap {
             ParameterReader.duration($0.text)
         }
         let batch = min(ChannelComposer.batch, (latency ?? .milliseconds(100)) / 10)
-        stages[index].set("batch", to: "\(batch.count / 1_000_000)ms")
+        stages[0].set("batch", to: "\(batch.count / 1_000_000)ms")
         if pushTargets.isEmpty, batch >= .milliseconds(1) {
-            stages[index].set("batch-max", to: "\(batch.count / 1_000_000 * 5)ms")
+            stages[0].set("batch-max", to: "\(batch.count / 1_000_000 * 5)ms")
         }
         slack = batch / 4
     }

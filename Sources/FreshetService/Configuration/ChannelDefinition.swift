@@ -127,12 +127,15 @@ struct ChannelDefinition: Sendable {
         plan.hidesHTTP = hidesHTTP
         self.plan = plan
         self.restart = restart ?? (plan.readsFiles && linger == nil ? .onFailure : .always)
-        recordedPaths = plan.allStages.filter { $0.kind.descriptor.name == "record" }
+        recordedPaths = plan.allStages.filter { $0.has(.records) }
             .flatMap { ["output", "index"].map($0.arguments.text) }.filter { !$0.isEmpty }
         settingNames = settings.known
         stagesText = PipelineDiagram.text(plan.pipeline.stages)
         redaction = Redaction(plan.pipeline.stages)
     }
+
+    /// The pipeline as text, without the secrets that its stages declare.
+    var shownStages: String { PipelineDiagram.text(plan.pipeline.stages, masksSecrets: true) }
 
     /// A channel may be written as its source alone.
     static func expanded(_ value: JSON5Value) -> JSON5Value {

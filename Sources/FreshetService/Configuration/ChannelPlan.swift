@@ -83,8 +83,8 @@ struct ChannelPlan: Sendable {
     private mutating func readStages() {
         let stages = allStages
         groups = ChannelPlan.groups(of: stages)
-        hasHTTPOutput = has(stage: "channel-serve")
-        treeTokens = stages.filter { $0.hostsTree && $0.text(ifAny: "rendition").isEmpty }.map { stage in
+        hasHTTPOutput = has(.servesChannel)
+        treeTokens = stages.filter(\.hostsMainTree).map { stage in
             let given = stage.argumentTexts.filter {
                 ["token", "token-file", "require-token"].contains($0.name)
             }
@@ -99,7 +99,7 @@ struct ChannelPlan: Sendable {
         }
         let named = addresses.flatMap { StreamURL.split(list: $0.text) }
         let derived = stages.filter { !$0.text(ifAny: "rendition").isEmpty }.flatMap {
-            OutputKind(of: $0)?.groups(of: $0) ?? []
+            StageOutput($0)?.groups ?? []
         }
         let described = named.filter { $0.lowercased().hasSuffix(".sdp") }.flatMap(
             GroupSet.groups(inSDPFile:))
@@ -111,16 +111,16 @@ struct ChannelPlan: Sendable {
 
     /// True when it decodes and encodes all video, which holds frames until later ones come.
     var transcodesVideo: Bool {
-        allStages.contains { $0.name == "transcode" && $0.argumentTexts.contains { $0.text == "all" } }
+        allStages.contains { $0.has(.transcodes) && $0.argumentTexts.contains { $0.text == "all" } }
     }
 
     /// How long its reorder or jitter buffer and its remuxers may hold a packet.
     var inputDelay: Nanoseconds {
-        let latencies = allStages.filter { ["reorder", "jitter"].contains($0.name) }.map { stage in
+        let latencies = allStages.filter { $0.has(.reorders) }.map { stage in
             stage.argumentTexts.first { $0.name == "latency" }.flatMap { ParameterReader.duration($0.text) }
         }
         let remuxing: Nanoseconds =
-            has(stage: "failover") ? .seconds(2) : has(stage: "transcode") ? .milliseconds(500) : .zero
+            has(.playsBackup) ? .seconds(2) : has(.transcodes) ? .milliseconds(500) : .zero
         return (latencies.map { $0 ?? .seconds(1) }.max() ?? .zero) + remuxing
     }
 
@@ -129,11 +129,17 @@ struct ChannelPlan: Sendable {
 
     /// The key, secret and token files that its stages read.
     var keyFiles: [String] {
-        allStages.flatMap { KeyFiles.parameters.map($0.text(ifAny:)) }.filter { !$0.isEmpty }
+        allStages.flatMap { $0.arguments.texts(declared: .anySecretFile) }
     }
 
-    /// True when a stage is called `name`.
-    func has(stage name: String) -> Bool { allStages.contains { $0.kind.descriptor.name == name } }
+    /// True when a stage has one of `traits`.
+    func has(_ traits: StageTraits) -> Bool { allStages.contains { $0.has(traits) } }
+
+    /// True when a run of `former` needs only new values for changeable parameters to become a run of this plan.
+    func canContinue(_ former: ChannelPlan) -> Bool {
+        isComposed == former.isComposed && hidesHTTP == former.hidesHTTP
+            && pipeline.stages.canContinue(former.pipeline.stages)
+    }
 
     /// True when its stream must not reach the network unencrypted, other than by HTTP.
     var isConfidential: Bool { !allowsPlain && ProtectionCheck.isConfidential(pipeline.stages) }
@@ -143,22 +149,22 @@ struct ChannelPlan: Sendable {
 
     /// The scaled renditions that HTTP clients can have.
     var renditions: [Rendition] {
-        allStages.filter { $0.name == "channel-serve" }.compactMap {
+        allStages.filter { $0.has(.servesChannel) }.compactMap {
             try? RenditionPlan($0.text(ifAny: "rendition")).rendition
         }
     }
 
     /// What its `demux` stage opens; `nil` when it has another source.
     var inputs: [String]? {
-        guard let first = pipeline.stages.first, first.kind.descriptor.name == "demux" else { return nil }
-        return first.arguments.list("input")
+        guard let first = pipeline.stages.first, first.has(.opensMedia) else { return nil }
+        return first.sources
     }
 
     /// True when encoders publish to it.
     var isPublished: Bool { inputs == [PublishPoint.channelLocation] }
 
     /// True when FFmpeg opens a source or a backup for it.
-    var opensLocations: Bool { inputs != nil && !isPublished || has(stage: "failover") }
+    var opensLocations: Bool { inputs != nil && !isPublished || has(.playsBackup) }
 
     /// True when its inputs are local files, which end.
     var readsFiles: Bool { !isPublished && inputs?.allSatisfy { URLParts.scheme(of: $0) == nil } ?? false }

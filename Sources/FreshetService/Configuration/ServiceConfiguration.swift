@@ -223,7 +223,7 @@ package struct ServiceConfiguration: Sendable {
         let ports = [("RTMP", fixed.publish.rtmp), ("SRT", fixed.publish.srt)].compactMap { name, address in
             address.map { "\(name) publishers at \($0)" }
         }
-        return ([head] + ports + channels.map { "\($0.name): \($0.stagesText)" } + imported).joined(
+        return ([head] + ports + channels.map { "\($0.name): \($0.shownStages)" } + imported).joined(
             separator: "\n")
     }
 }

@@ -17,18 +17,14 @@ struct Redaction: Sendable {
     init(_ stages: [PlannedStage], locations: Set<String> = []) {
         var locations = locations
         for stage in stages.flattened {
-            if stage.name == "demux" {
-                locations.formUnion(stage.arguments.list("input"))
-                for header in stage.arguments.list("header") {
-                    let words = header.drop { $0 != ":" }.split { ":;,= ".contains($0) }
-                    parts += words.filter { $0.count >= Redaction.shortestPart }.map(String.init)
-                }
+            let headerWords = stage.arguments.texts(declared: .headers).flatMap { header in
+                header.drop { $0 != ":" }.split { ":;,= ".contains($0) }.map(String.init)
             }
-            if stage.name == "failover" { locations.insert(stage.arguments.text("backup")) }
-            locations.formUnion(OutputKind(of: stage)?.targets(of: stage) ?? [])
+            let secrets = headerWords + stage.arguments.texts(declared: .secret)
+            parts += secrets.filter { $0.count >= Redaction.shortestPart }
+            locations.formUnion(stage.sources + (StageOutput(stage)?.targets ?? []))
             let urls = stage.argumentTexts.map(\.text).filter { URLParts.scheme(of: $0) != nil }
-            locations.formUnion(
-                ["demux", "failover"].contains(stage.name) ? urls : urls.flatMap(StreamURL.split))
+            locations.formUnion(stage.has(.opensMedia) ? urls : urls.flatMap(StreamURL.split))
         }
         for location in locations where Redaction.location(location) != location {
             replacements.append((location, Redaction.location(location)))

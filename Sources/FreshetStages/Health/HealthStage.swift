@@ -6,7 +6,9 @@ package struct HealthStage: Stage, ~Copyable {
         StageDescriptor(
             name: "health", summary: "checks MPEG-TS by ETSI TR 101 290 and lists its programs, for --stats",
             takes: [.transportStream, .rtp], gives: [.transportStream, .rtp], mayRunLate: true,
-            example: "multicast-receive group=239.77.1.1:5004 ! reorder ! depacketize ! health ! stdout")
+            example: "multicast-receive group=239.77.1.1:5004 ! reorder ! depacketize ! health ! stdout"
+        )
+        .with([.keepsPayload, .neverFails])
     }
 
     private var monitor = HealthMonitor()

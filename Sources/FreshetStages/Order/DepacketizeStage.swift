@@ -22,7 +22,9 @@ public struct DepacketizeStage: Stage, ~Copyable {
                 )
             ],
             mayRunLate: true,
-            example: "multicast-receive group=239.77.1.1:5004 ! reorder ! depacketize ! stdout")
+            example: "multicast-receive group=239.77.1.1:5004 ! reorder ! depacketize ! stdout"
+        )
+        .with(.keepsPayload)
     }
 
     /// What an encrypted stream causes where there is no secret.

@@ -29,6 +29,7 @@ public struct ReorderStage: Stage, ~Copyable {
             example:
                 "multicast-receive group=239.77.1.1:5004 ! reorder latency=200 ! depacketize ! file path=show.ts"
         )
+        .with(.reorders)
     }
 
     private var latency: Nanoseconds

@@ -55,6 +55,8 @@ public struct PaceStage: Stage, ~Copyable {
             ],
             example: "demux input=media/clip.ts ! packetize ! pace speed=2 ! udp-send to=rtp://127.0.0.1:5004"
         )
+        .declaring(.followsOutputs, for: "smooth", "gentle")
+        .with(.paces)
     }
 
     private var pacer: Pacer
@@ -160,7 +162,7 @@ public struct PaceStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        if let changed = context.changedArguments.take() {
+        if let changed = context.takeChangedArguments() {
             live?.isSmooth = changed.flag("smooth")
             isGentle = changed.flag("gentle")
         }

@@ -26,7 +26,9 @@ public struct JitterStage: Stage, ~Copyable {
                     "capacity", .integer(64...1_048_576), default: "",
                     "buffer size in packets; by default the latency at 100 Mbit/s, from 8192 to 65536"),
             ],
-            example: "multicast-receive group=239.77.1.1:5004 ! jitter latency=200 ! depacketize ! stdout")
+            example: "multicast-receive group=239.77.1.1:5004 ! jitter latency=200 ! depacketize ! stdout"
+        )
+        .with(.reorders)
     }
 
     private var latency: Nanoseconds

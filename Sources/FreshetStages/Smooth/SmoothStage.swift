@@ -25,7 +25,9 @@ struct SmoothStage: Stage, ~Copyable {
                     "bypass", .flag, default: "false", "no output needs smoothing, so do not begin with it"),
             ],
             example:
-                "demux input=media/clip.mp4 ! packetize ! smooth ! pace ! udp-send to=rtp://239.77.1.1:5004")
+                "demux input=media/clip.mp4 ! packetize ! smooth ! pace ! udp-send to=rtp://239.77.1.1:5004"
+        )
+        .declaring(.followsOutputs, for: "tree", "bypass")
     }
 
     /// So much of a live transport stream is held at its start, to tell a keyframe from a high rate.
@@ -62,7 +64,7 @@ struct SmoothStage: Stage, ~Copyable {
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        if let changed = context.changedArguments.take() { setOutputs(changed) }
+        if let changed = context.takeChangedArguments() { setOutputs(changed) }
         if !hasBegun { holdStart(&input, now: context.now) }
         guard hasBegun else { return }
         if !held.isEmpty { rule.move(&held, through: &smoother, into: &output, context: &context) }

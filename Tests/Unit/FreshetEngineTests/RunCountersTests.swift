@@ -9,7 +9,8 @@ import Testing
         let samples: [[Int: Int]] = [[1: 100], [1: 150, 2: 10], [2: 40], [3: 5], [3: 25]]
         let totals = samples.map { sample in
             let stages = sample.sorted(by: <).map { id, byteCount in
-                var report = StageReport(name: "udp-send", branch: [id], counters: Counters(), id: id)
+                var report = StageReport(
+                    name: "udp-send", branch: [id], counters: Counters(), id: id, traits: .sendsDatagrams)
                 report.counters[.bytesOut] = byteCount
                 return report
             }

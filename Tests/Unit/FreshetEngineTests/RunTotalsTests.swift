@@ -8,7 +8,9 @@ import Testing
         let stages = [("demux", 9000), ("pace", 0), ("channel-serve", 100)].map { name, byteCount in
             var counters = Counters()
             counters[name == "demux" ? .bytesOut : .bytesIn] = byteCount
-            return StageReport(name: name, branch: [], counters: counters)
+            return StageReport(
+                name: name, branch: [], counters: counters,
+                traits: StageRegistry()[name]?.descriptor.traits ?? [])
         }
         #expect(RunTotals(stages).byteCount == 100)
         #expect(RunTotals(stages).adding(RunTotals(stages)).byteCount == 200)

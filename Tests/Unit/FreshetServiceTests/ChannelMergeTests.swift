@@ -32,11 +32,11 @@ import Testing
             let off = outputs.indices.filter { choice >> $0 & 1 == 1 }.map { outputs[$0] }
             let plan = try merged("source: \(source), \(Self.options)", closing: off).plan
             let isOn = [
-                !plan.destinations.isEmpty, plan.has(stage: "tree-send"), plan.has(stage: "record"),
+                !plan.destinations.isEmpty, plan.has(.treeSource), plan.has(.records),
                 plan.servesHTTP,
             ]
             #expect(isOn == outputs.map { !off.contains($0) }, "\(off)")
-            #expect(plan.has(stage: "sign") == (isOn[0] || isOn[1]), "\(off)")
+            #expect(plan.has(.encrypts) == (isOn[0] || isOn[1]), "\(off)")
             #expect(plan.treeTokens.joined().contains("fixed") == isOn[1], "\(off)")
         }
     }
