@@ -23,7 +23,8 @@ final class ChildProgram {
     /// How long it may take from then on, before it is ended.
     private static let lastPatience = Nanoseconds.seconds(2)
 
-    private let name: String
+    /// The first word of its command.
+    let name: String
     private let isFramed: Bool
     // Unchecked exclusivity: the program belongs to one stage on one thread.
     private let poller: Poller
@@ -45,6 +46,10 @@ final class ChildProgram {
     /// Somebody was told that the program is waited for.
     private var isWaitTold = false
     private var exitStatus: Int32?
+    /// What the program's output inherits from its input: the source, and how that delivers.
+    @exclusivity(unchecked) private var inherited = PacketInfo()
+    /// The program has closed its output.
+    private var hasClosedOutput = false
 
     /// Starts the first word of `command` with the others as arguments.
     init(_ command: String, input: Bool, output: Bool, isFramed: Bool) throws(StageError) {
@@ -115,12 +120,20 @@ final class ChildProgram {
             if pendingInput.isEmpty {
                 guard let packet = input.popFirst() else { return }
                 context.counters.add(.bytesIn, packet.byteCount)
+                inherit(from: packet.info)
                 pendingInput.append(packet)
                 pendingOffset = isFramed ? -ChildProgram.lengthByteCount : 0
             }
             guard writePending(context.now) else { return }
             _ = pendingInput.popFirst()
         }
+    }
+
+    private func inherit(from info: PacketInfo) {
+        inherited.ssrc = info.ssrc
+        inherited.epoch = info.epoch
+        inherited.flags.delivery = info.flags.delivery
+        inherited.isRemuxed = info.isRemuxed
     }
 
     /// Writes what is left of the pending packet; false when the pipe is full or broken.
@@ -193,6 +206,7 @@ final class ChildProgram {
             }
             close(outputPipe)
             outputPipe = -1
+            hasClosedOutput = true
             if packet.byteCount > 0 && !isFramed { give(packet, into: &output, context: &context) }
             return
         }
@@ -247,6 +261,7 @@ final class ChildProgram {
     private func give(
         _ packet: consuming Packet, into output: inout PacketBatch, context: inout StageContext
     ) {
+        packet.info = inherited
         packet.info.arrival = context.now
         context.counters.add(.bytesOut, packet.byteCount)
         output.append(packet)
@@ -261,6 +276,8 @@ final class ChildProgram {
     func hasEnded(context: inout StageContext) throws(StageError) -> Bool {
         nextDeadline = nil
         if context.isStopping { breakStuckInput(context.now) }
+        // Without this, a program that has died would be noticed only at the next packet.
+        if hasClosedOutput, hasClosedInput { breakInput(context.now) }
         if inputPipe >= 0 || (outputPipe >= 0 && !context.isStopping) { return false }
         if exitStatus == nil { reap(context: &context) }
         guard let status = exitStatus else { return false }
@@ -270,6 +287,12 @@ final class ChildProgram {
         if status & 0x7F != 0 { throw .failure("\(name) was killed by signal \(status & 0x7F)") }
         if status >> 8 != 0 { throw .failure("\(name) exited with status \(status >> 8)") }
         return true
+    }
+
+    /// True when the pipe to the program is open here, and closed at the other end.
+    private var hasClosedInput: Bool {
+        var pipe = pollfd(fd: inputPipe, events: 0, revents: 0)
+        return inputPipe >= 0 && poll(&pipe, 1, 0) > 0 && pipe.revents & Int16(POLLERR) != 0
     }
 
     private func breakStuckInput(_ now: Instant) {

@@ -100,7 +100,11 @@ public struct ExecStage: Stage, ~Copyable {
     ) throws(StageError) {
         child.write(&input, context: &context)
         try child.program?.read(into: &output, context: &context)
+        let wasEnding = context.isStopRequested || context.isStopping
         try child.endWithProgram(&input, context: &context)
+        if context.isStopRequested, !wasEnding, let name = child.program?.name {
+            context.report(.notice("\(name) has exited before the end of its input, so the stream ends here"))
+        }
     }
 
     /// Closes the program's input and reads the rest of its output.

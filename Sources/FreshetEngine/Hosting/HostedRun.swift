@@ -104,7 +104,9 @@ package final class HostedRun {
                             stage.arguments.hosted(by: host), StageContext(pool: pool, random: PRNG(seed: 0)))
                     }
                 } catch {
-                    if error.kind == .usage { throw PipelineError(error, at: stage.location) }
+                    if error.kind == .usage {
+                        throw PipelineError(stage.explained(error), at: stage.location)
+                    }
                 }
                 for branch in stage.branches { try check(branch) }
             }

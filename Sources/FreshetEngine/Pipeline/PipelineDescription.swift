@@ -83,6 +83,10 @@ public struct StageNode: Sendable {
     var group: StageGroup?
     /// Instead of a stage: `branches` are outputs, behind a `tee` with `arguments` if several of them are used.
     var isOutputs = false
+    /// Instead of a stage: text with `$names`, whose values are the stages of a filter.
+    var filterText: String?
+    /// It is a stage of `--filter`.
+    var isInFilter = false
     /// Further arguments for when this stage is the last of its line.
     var argumentsAtEnd: [StageArgumentText] = []
 

@@ -63,6 +63,10 @@ private struct StageResolver {
             if let refusal = node.refusal { throw .usage(try replace(refusal, at: node.location)) }
             if let choice = node.choice {
                 try append(try take(choice, at: node.location), to: &line)
+            } else if let filter = node.filterText {
+                for text in try texts(filter, at: node.location) where !text.isEmpty {
+                    line += try StageFilter.nodes(of: text, at: node.location, &budget)
+                }
             } else if let group = node.group {
                 try forEachUse(of: group) { resolver throws(PipelineError) in
                     try resolver.append(group.stages, to: &line)

@@ -12,8 +12,13 @@ struct PipelinePlanner {
         var planned: [PlannedStage] = []
         var flowing = fed
         for (index, node) in nodes.enumerated() {
-            let stage = try plan(node, after: planned, fed: flowing)
             let isLast = index == nodes.count - 1
+            let stage =
+                node.isInFilter
+                ? try plan(
+                    inFilter: node, after: planned, fed: flowing,
+                    isLast: isLast || !nodes[index + 1].isInFilter)
+                : try plan(node, after: planned, fed: flowing)
             if isLast && !stage.output.isEmpty {
                 throw .usage(
                     "\(node.name) gives \(stage.output) to nobody; "
@@ -28,6 +33,21 @@ struct PipelinePlanner {
             planned.append(stage)
         }
         return planned
+    }
+
+    private func plan(inFilter node: StageNode, after earlier: [PlannedStage], fed: PortKinds?, isLast: Bool)
+        throws(PipelineError)
+        -> PlannedStage
+    {
+        do throws(PipelineError) {
+            if earlier.last?.isInFilter != true, let kind = registry[node.name] {
+                try StageFilter.checkInput(of: narrowed(kind.descriptor, by: node), at: node.location)
+            }
+            var stage = try plan(node, after: earlier, fed: fed)
+            stage.isInFilter = true
+            try StageFilter.checkOutput(of: stage, isLast: isLast)
+            return stage
+        } catch { throw StageFilter.refusal(error.message, at: node.location) }
     }
 
     private func plan(

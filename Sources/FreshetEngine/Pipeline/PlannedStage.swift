@@ -17,6 +17,8 @@ public struct PlannedStage: Sendable {
     public let output: PortKinds
     /// The lines behind a `tee`.
     public internal(set) var branches: [[PlannedStage]]
+    /// It is a stage of `--filter`.
+    package internal(set) var isInFilter = false
 
     /// The name of its kind, for messages. What the engine does with a stage follows from its declarations.
     package var name: String { kind.descriptor.name }
@@ -54,6 +56,11 @@ public struct PlannedStage: Sendable {
     /// The value of the parameter `name`; empty when its kind has none of that name.
     package func text(ifAny name: String) -> String {
         kind.descriptor.parameter(name)?.kind == .text ? arguments.text(name) : ""
+    }
+
+    /// `error`, which it has thrown, as the user is told it.
+    func explained(_ error: StageError) -> StageError {
+        isInFilter ? StageFilter.naming(name, in: error) : error
     }
 
     /// The arguments that were given, without those of parameters that can change by one of `traits` while it runs.

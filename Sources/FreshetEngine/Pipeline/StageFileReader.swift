@@ -8,6 +8,7 @@ internal import FreshetCore
 /// { stage: "tee", branches: [ENTRY, …] }
 /// { stages: ENTRY, each: "list" }
 /// { outputs: [ENTRY, …], queue: 4096 }         // behind a tee only if several are used
+/// { filter: "$name" }                          // the value is stages, which take and give MPEG-TS
 /// { refuse: "why" }
 /// { include: "file/part" }                     // replaced before: see PartExpansion
 /// { choose: "$name", from: { PATTERN: ENTRY, … } }
@@ -74,6 +75,11 @@ struct StageFileReader {
         if let refuse = members.first, refuse.name == "refuse", members.count == 1 {
             var node = StageNode(name: "refuse", location: location)
             node.refusal = try refuse.value.text("refuse")
+            return node
+        }
+        if let filter = members.first, filter.name == "filter", members.count == 1 {
+            var node = StageNode(name: "filter", location: location)
+            node.filterText = try filter.value.text("filter")
             return node
         }
         var node = StageNode(name: "tee", location: location)

@@ -208,8 +208,10 @@ struct EngineBuilder {
         }
         do {
             let stage = try planned.kind.make(planned.arguments.hosted(by: environment?.host), context(pool))
-            return step(stage, at: planned.location, keepsTime: keepsTime)
-        } catch { throw PipelineError(error, at: planned.location) }
+            let step = step(stage, at: planned.location, keepsTime: keepsTime)
+            step.isInFilter = planned.isInFilter
+            return step
+        } catch { throw PipelineError(planned.explained(error), at: planned.location) }
     }
 
     /// A tee and the lines of its branches, which all begin on the tee's own thread; a branch that blocks

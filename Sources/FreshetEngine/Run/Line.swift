@@ -5,6 +5,12 @@ package final class Line {
     /// The most passes over the stages in one turn, so that no line starves the others of its loop.
     static let passLimit = 16
 
+    /// What the stage at `index` has thrown.
+    private struct Failure: Error {
+        let index: Int
+        let error: StageError
+    }
+
     let steps: [LineStep]
     /// The steps once more, as the passes walk over them: without counting references, which would cost more
     /// than the walk. `steps` keeps what it points to.
@@ -73,7 +79,7 @@ package final class Line {
     package func start(now: Instant) throws(PipelineError) {
         for step in steps {
             step.stage.context.now = now
-            do { try step.stage.start() } catch { throw PipelineError(error, at: step.location) }
+            do { try step.stage.start() } catch { throw step.failure(error) }
             step.stage.context.isReadable = true
             step.stage.context.isControlReadable = step.stage.controlDescriptor >= 0
         }
@@ -136,7 +142,7 @@ package final class Line {
         if isDone { return .none }
         for index in table.indices { table[index].stage._withUnsafeGuaranteedRef { $0.context.now = now } }
         for count in 0..<Line.passLimit {
-            do {
+            do throws(Failure) {
                 if now < gatherEnd, try gather(now: now) { return .none }
                 switch try pass(now: now) {
                 case .none where count == 0: return .none
@@ -164,7 +170,7 @@ package final class Line {
     }
 
     /// Runs the source alone; false when the whole line must run, since the source has ended or is short of room.
-    private func gather(now: Instant) throws(PipelineError) -> Bool {
+    private func gather(now: Instant) throws(Failure) -> Bool {
         let end = gatherEnd
         gatherEnd = .zero
         guard finishIndex == nil else { return false }
@@ -179,7 +185,7 @@ package final class Line {
     }
 
     /// One pass over the stages: `unfinished` when something moved and another pass may move more.
-    private func pass(now: Instant) throws(PipelineError) -> Progress {
+    private func pass(now: Instant) throws(Failure) -> Progress {
         var hasMoved = false
         // Another pass is worth its while when a stage that stopped for want of room has got some since.
         var hasNewRoom = false
@@ -228,7 +234,7 @@ package final class Line {
     @inline(__always)
     private func run(
         _ index: Int, _ input: inout PacketBatch, into output: inout PacketBatch
-    ) throws(PipelineError) {
+    ) throws(Failure) {
         var deadline = table[index].deadline
         var failure: StageError?
         table[index].stage._withUnsafeGuaranteedRef { stage in
@@ -237,11 +243,11 @@ package final class Line {
             } catch { failure = error }
         }
         table[index].deadline = deadline
-        if let failure { throw PipelineError(failure, at: steps[index].location) }
+        if let failure { throw Failure(index: index, error: failure) }
     }
 
     /// Finishes the stages whose input has ended, in order; true when one was finished.
-    private func finish() throws(PipelineError) -> Bool {
+    private func finish() throws(Failure) -> Bool {
         guard var index = finishIndex else { return false }
         let first = index
         for step in lingering where try finish(step) { lingering.removeAll { $0 == step } }
@@ -267,28 +273,29 @@ package final class Line {
         return index != first
     }
 
-    private func finish(_ index: Int) throws(PipelineError) -> Bool {
+    private func finish(_ index: Int) throws(Failure) -> Bool {
         do { return try steps[index].stage.finish(into: &table[index].output.pointee) } catch {
-            throw PipelineError(error, at: steps[index].location)
+            throw Failure(index: index, error: error)
         }
     }
 
     /// Takes the error of the line's own source for the end of its stream: what came before is good, and drains in its
     /// time. False when another stage has failed.
-    private func endSource(by error: PipelineError) -> Bool {
-        guard hasOwnSource, (finishIndex ?? 0) == 0, error.location == steps[0].location else { return false }
-        failure = error
+    private func endSource(by cause: Failure) -> Bool {
+        guard hasOwnSource, (finishIndex ?? 0) == 0, cause.index == 0 else { return false }
+        failure = steps[0].failure(cause.error)
         finishIndex = 1
         return true
     }
 
     /// Ends the line at the stage that failed; the stages behind it drain what they have, so that what was
     /// good is kept.
-    private func fail(_ error: PipelineError) {
+    private func fail(_ cause: Failure) {
+        let broken = cause.index
+        let error = steps[broken].failure(cause.error)
         // What fails after the source did may well do so because of it.
         failure = failure ?? error
         mustEndAll = !isBranch
-        let broken = steps.firstIndex { $0.location == error.location } ?? 0
         for index in steps.indices where index > broken {
             let output = steps[index].output
             _ = try? steps[index].stage.process(&steps[index - 1].output.pointee, into: &output.pointee)

@@ -153,7 +153,7 @@ final class StageSupervisor {
         if isSource, error.message != health.failure {
             context.report(.notice("cannot play the source: \(error.message)"))
         }
-        health.fail(error)
+        health.fail(planned.explained(error))
         nextDeadline = context.now + backOff.next(&context.random)
     }
 

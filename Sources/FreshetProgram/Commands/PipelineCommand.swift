@@ -94,6 +94,12 @@ struct PipelineCommand {
             return showHelp(arguments.syntax, length: length, invocation: invocation ?? description.name)
         }
         let options = try RunOptions(arguments, beside: parameterNames)
+        // The file does not show where a filter comes to stand.
+        if options.showsPipeline, isBuiltIn, arguments.text("filter") != nil {
+            let pipeline = try Pipeline(description, given: given(in: arguments))
+            Terminal.print(PipelineDiagram.draw(pipeline, masksSecrets: true))
+            return CommandLineTool.Status.done
+        }
         if options.showsPipeline {
             Terminal.write(text, to: 1)
             return CommandLineTool.Status.done

@@ -11,7 +11,7 @@ struct MaskedSettings {
     /// These are shown as they are.
     private static let labels = Set(["title", "announce", "group", "number", "tvg-id", "tvg-name"])
     /// A command may have a secret anywhere.
-    private static let commands: Set = ["hook", "pipeline"]
+    private static let commands: Set = ["hook", "pipeline", "filter"]
 
     private let own: JSON5Value?
 

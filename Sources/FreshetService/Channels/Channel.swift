@@ -132,7 +132,7 @@ final class Channel {
         guard let former, former != terms else { return }
         let isOpened = former.isClosed && !isClosed
         // A transcoder holds frames until later ones come, and so does the muxer of a source that has stopped.
-        if isOpened, isSilent || definition.plan.transcodesVideo { stop(isRestarting: true) }
+        if isOpened, isSilent || definition.plan.holdsMedia { stop(isRestarting: true) }
         // What has arrived until now may be in the source's buffers for so long.
         let cutoff = MonotonicClock.now + definition.plan.inputDelay
         run?.hosted.host.closedChannel = isClosed ? definition.name : nil

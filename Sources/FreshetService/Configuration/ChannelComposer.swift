@@ -44,8 +44,6 @@ struct ChannelComposer {
         {
             readInBatches()
         }
-        var count = 0
-        ChannelComposer.number(&stages, &count)
     }
 
     private func text(_ name: String) -> String? { options.others.last { $0.name == name }?.text }
@@ -65,7 +63,7 @@ struct ChannelComposer {
         // A new RTP stream is made for what cannot be done with the source's packets.
         let needsSender =
             others.contains { ChannelForm.restream.has($0.name) && !ChannelForm.relay.has($0.name) }
-            || (isRemuxed || text("quality") == "auto") && !targets.isEmpty
+            || (isRemuxed || text("quality") == "auto" || text("filter") != nil) && !targets.isEmpty
             || text("streams") ?? "all" != "all" && !targets.isEmpty
             || targets.contains { URLParts.scheme(of: $0) == "freshet" }
         return needsSender ? .restream : .relay
@@ -145,14 +143,5 @@ struct ChannelComposer {
             stages[0].set("batch-max", to: "\(batch.count / 1_000_000 * 5)ms")
         }
         slack = batch / 4
-    }
-
-    /// Gives each stage a location of its own, by which the engine tells which one has failed.
-    private static func number(_ stages: inout [StageNode], _ count: inout Int) {
-        for index in stages.indices {
-            count += 1
-            stages[index].location = SourceLocation(file: "", line: count, column: 1)
-            for branch in stages[index].branches.indices { number(&stages[index].branches[branch], &count) }
-        }
     }
 }

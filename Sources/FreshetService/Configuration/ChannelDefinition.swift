@@ -111,10 +111,8 @@ struct ChannelDefinition: Sendable {
         case .list(let files): (origin, listFiles) = (.list, files)
         }
         isConfined = reader == nil
-        if isConfined, origin != .list, let program = hook ?? pipeline {
-            throw .usage(
-                "\(program.name) can start programs, so only the service file may set it",
-                at: program.location)
+        if isConfined, origin != .list {
+            try ChannelDefinition.refusePrograms(hook ?? pipeline, or: settings)
         }
         var plan: ChannelPlan
         if let pipeline, let read = reader {
@@ -153,6 +151,15 @@ struct ChannelDefinition: Sendable {
         if reservedNames.contains(name) {
             throw .usage("'\(name)' is a path of the service; give the channel another name", at: location)
         }
+    }
+
+    /// Throws if there is a `setting` that can start programs, or `others` have a filter.
+    private static func refusePrograms(_ setting: Setting?, or others: Settings) throws(PipelineError) {
+        let filter = others.members.first { $0.name == "filter" && !$0.value.isOff }
+        guard let name = setting?.name ?? filter?.name else { return }
+        throw .usage(
+            "\(name) can start programs, so only the service file may set it",
+            at: setting?.location ?? filter?.value.location)
     }
 
     private static func check(_ plan: ChannelPlan, isOnDemand: Bool, at location: SourceLocation)

@@ -8,7 +8,9 @@ struct ChannelOptions {
     private static let notForPublishers = ["loop", "format", "user-agent", "header"]
 
     /// The settings that `false` turns off.
-    static let optionalParts = ["record", "to", "backup", "fallback", "renditions", "sdp", "cache", "island"]
+    static let optionalParts = [
+        "record", "to", "backup", "fallback", "renditions", "sdp", "cache", "island", "filter",
+    ]
 
     private let name: String
     private let location: SourceLocation
@@ -145,7 +147,8 @@ struct ChannelOptions {
         let mentioned = all.compactMap { setting in
             let byValue = setting.text.count > 3 ? message.firstRange(of: setting.text) : nil
             let range =
-                message.firstRange(of: "--\(setting.name) ") ?? byValue
+                message.firstRange(of: "--\(setting.name) ") ?? message.firstRange(of: "--\(setting.name): ")
+                ?? byValue
                 ?? message.firstRange(of: ": \(setting.name) ")
             return range.map { (start: $0.lowerBound, location: setting.location) }
         }

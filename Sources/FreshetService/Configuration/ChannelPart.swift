@@ -30,7 +30,7 @@ enum ChannelPart: CaseIterable {
                 "source", "pipeline", "loop", "streams", "format", "timeout", "reconnect", "stay", "live",
                 "user-agent", "header", "input-options", "congestion", "fallback", "batch", "repair",
                 "multicast", "quality", "bridge", "no-forward", "uplink", "site", "standby", "from", "heal",
-                "heal-for", "transport", "secret", "pace", "speed",
+                "heal-for", "transport", "secret", "pace", "speed", "filter",
             ]
         ),
         ([.source, .recording], ["transcode", "video-rate", "audio-rate", "size"]),

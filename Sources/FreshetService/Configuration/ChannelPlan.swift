@@ -109,9 +109,11 @@ struct ChannelPlan: Sendable {
     /// True when HTTP clients can watch it.
     var servesHTTP: Bool { hasHTTPOutput && !hidesHTTP }
 
-    /// True when it decodes and encodes all video, which holds frames until later ones come.
-    var transcodesVideo: Bool {
-        allStages.contains { $0.has(.transcodes) && $0.argumentTexts.contains { $0.text == "all" } }
+    /// True when it holds media until later media comes: it decodes and encodes all video, or has a filter, which may.
+    var holdsMedia: Bool {
+        allStages.contains {
+            $0.isInFilter || $0.has(.transcodes) && $0.argumentTexts.contains { $0.text == "all" }
+        }
     }
 
     /// How long its reorder or jitter buffer and its remuxers may hold a packet.

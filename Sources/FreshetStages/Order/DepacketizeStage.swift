@@ -19,7 +19,10 @@ public struct DepacketizeStage: Stage, ~Copyable {
                 StageParameter(
                     "live", .flag, default: "false",
                     "the stream comes in real time, so that a later pace or failover stage keeps no backlog of it"
-                )
+                ),
+                StageParameter(
+                    "whole", .flag, default: "false",
+                    "drop the bytes that a sender has put between its TS packets"),
             ],
             mayRunLate: true,
             example: "multicast-receive group=239.77.1.1:5004 ! reorder ! depacketize ! stdout"
@@ -37,6 +40,7 @@ public struct DepacketizeStage: Stage, ~Copyable {
     /// How long that epoch's packets are.
     private var stride = TSStride.plain
     private var delivery = Delivery.stored
+    private var passesStrayBytes = true
 
     /// A stage with the default parameters.
     public init() {}
@@ -44,6 +48,7 @@ public struct DepacketizeStage: Stage, ~Copyable {
     /// A stage with the parameters of ``descriptor``.
     public init(arguments: StageArguments) throws(StageError) {
         if arguments.flag("live") { delivery = .realTime }
+        passesStrayBytes = !arguments.flag("whole")
     }
 
     /// Strips each packet that there is room for.
@@ -107,7 +112,7 @@ public struct DepacketizeStage: Stage, ~Copyable {
             if isRTP { (knownEpoch, stride) = (info.epoch, .plain) }
             return range
         }
-        guard isRTP, knownEpoch == info.epoch else { return nil }
+        guard passesStrayBytes, isRTP, knownEpoch == info.epoch else { return nil }
         let payloadType = packet.bytes.uint8(at: 1) & 0x7F
         return payloadType == RTPHeader.transportStreamPayloadType ? range : nil
     }

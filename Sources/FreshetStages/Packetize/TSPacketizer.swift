@@ -251,6 +251,8 @@ public struct TSPacketizer: ~Copyable {
     @inline(never)
     private mutating func examineLast(context: inout StageContext) {
         let last = held.count &- 1
+        // A datagram that was packetized before has this flag already, and would not be timed by its reference.
+        held[last].packet.info.flags.remove(.hasClockReference)
         var offset = 0
         while offset < datagramByteCount {
             let finding = finder.examine(held[last].packet, from: offset, at: position)
