@@ -26,6 +26,20 @@ public struct Packet: ~Copyable {
         return Packet(slot: slot, start: start, byteCount: length)
     }
 
+    /// A packet of `pool` with the same bytes, info and attachment; `nil` when the pool is empty.
+    @usableFromInline func copy(from pool: PacketPool) -> Packet? {
+        guard var copy = pool.allocate() else { return nil }
+        // A received datagram may have used its buffer's headroom.
+        copy.start = min(copy.start, UInt32(truncatingIfNeeded: copy.slotByteCount - byteCount))
+        copy.append(bytes)
+        copy.info = info
+        guard let attachment = unsafeAttachment else { return copy }
+        copy.slot.pointee.attachment = slot.pointee.duplicateAttachment?(attachment)
+        copy.slot.pointee.releaseAttachment = slot.pointee.releaseAttachment
+        copy.slot.pointee.duplicateAttachment = slot.pointee.duplicateAttachment
+        return copy
+    }
+
     /// True when this is the slot's only ticket, so it may write.
     @inlinable public var isUnique: Bool { slot.pointee.referenceCount == 1 }
 

@@ -115,6 +115,19 @@ public struct StageContext: ~Copyable {
         return nil
     }
 
+    /// Takes the first packet of `input`, so that the stage may change it: a shared one is copied first (copy on write).
+    ///
+    /// Returns `nil` if `input` is empty, or if the pool has no buffer for the copy. The packet then stays in `input`.
+    @inlinable public mutating func takeWritable(from input: inout PacketBatch) -> Packet? {
+        if input.isEmpty || input[0].isUnique { return input.popFirst() }
+        guard let copy = input[0].copy(from: pool) else {
+            counters.add(.poolExhausted)
+            return nil
+        }
+        _ = input.popFirst()
+        return copy
+    }
+
     /// The new arguments, once after a reload has changed parameters that are declared `changeable`; otherwise `nil`.
     public mutating func takeChangedArguments() -> StageArguments? { changedArguments.take() }
 
