@@ -1,7 +1,14 @@
-/// A ticket to a slot of a ``PacketPool``: 16 bytes, move-only. Dropping the last ticket gives the slot back.
+/// A piece of the stream: up to 1984 bytes and their ``PacketInfo``. With MPEG-TS, that is usually seven TS packets.
 ///
-/// A ticket names a range of the slot, so two tickets of one slot may see different parts of it (one with the
-/// RTP header, one without). Only a unique ticket may write. Not for crossing threads: a ``Parcel`` is.
+/// A packet is a move-only handle to a reference-counted buffer of a ``PacketPool``. The buffer returns to the pool when
+/// its last handle is dropped. Passing a packet on copies no bytes.
+///
+/// - To read, use ``bytes`` or ``forEachTSPacket(_:)``.
+/// - To write, take the packet with ``StageContext/takeWritable(from:)``. The branches of a `tee` share buffers, and
+///   writing to a shared one traps.
+/// - To make one, call ``StageContext/allocate()`` and ``append(_:)``. A filter copies ``info`` from its input.
+///
+/// A packet must stay on its stage's thread. The engine moves packets between threads.
 public struct Packet: ~Copyable {
     @usableFromInline let slot: UnsafeMutablePointer<SlotHeader>
     @usableFromInline var start: UInt32
@@ -20,7 +27,7 @@ public struct Packet: ~Copyable {
         }
     }
 
-    /// A second ticket to the same range of the same slot: the only way to get one.
+    /// A second handle to the same bytes. Neither may write while both exist.
     @inlinable public func share() -> Packet {
         slot.pointee.referenceCount &+= 1
         return Packet(slot: slot, start: start, byteCount: length)
@@ -40,7 +47,7 @@ public struct Packet: ~Copyable {
         return copy
     }
 
-    /// True when this is the slot's only ticket, so it may write.
+    /// True when no other handle shares the buffer, so that this one may write.
     @inlinable public var isUnique: Bool { slot.pointee.referenceCount == 1 }
 
     /// How many bytes the packet has.
@@ -57,7 +64,7 @@ public struct Packet: ~Copyable {
     /// The slot's capacity, headroom included.
     @inlinable var slotByteCount: Int { slot.pointee.pool._withUnsafeGuaranteedRef { $0.slotByteCount } }
 
-    /// What is known about the packet. Shared by all tickets: set it while the packet is unique.
+    /// The packet's times, sequence number and flags. All handles share them, so set them only while ``isUnique``.
     @inlinable public var info: PacketInfo {
         get { slot.pointee.info }
         nonmutating _modify { yield &slot.pointee.info }
@@ -72,28 +79,28 @@ public struct Packet: ~Copyable {
         }
     }
 
-    /// The packet's bytes as a raw pointer, for system calls. Valid while the packet lives.
+    /// The packet's bytes as a raw pointer, for system calls. It is valid as long as the packet.
     @inlinable public var unsafeBytes: UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(start: first, count: Int(length))
     }
 
-    /// All bytes from the first one to the slot's end, for a system call that fills the packet; then say how
-    /// many with ``setByteCount(_:)``. Traps when the packet is shared.
+    /// The buffer from the packet's first byte to its end, for a system call that fills it. Call ``setByteCount(_:)``
+    /// afterwards. Traps when the packet is shared.
     @inlinable public var unsafeWritableBytes: UnsafeMutableRawBufferPointer {
         precondition(isUnique, "a shared packet is never written")
         return UnsafeMutableRawBufferPointer(start: storage + Int(start), count: slotByteCount - Int(start))
     }
 
-    /// Sets the number of bytes after they were written. Traps past the slot's end.
+    /// Sets the number of bytes after they were written. Traps past the buffer's end.
     @inlinable public mutating func setByteCount(_ byteCount: Int) {
         precondition(byteCount >= 0 && Int(start) + byteCount <= slotByteCount)
         length = UInt32(truncatingIfNeeded: byteCount)
     }
 
-    /// Bytes that can still be appended.
+    /// How many bytes can still be appended.
     @inlinable public var spareByteCount: Int { slotByteCount - Int(start) - Int(length) }
 
-    /// Bytes that can still be put in front.
+    /// How many bytes can still be prepended.
     @inlinable public var headroomByteCount: Int { Int(start) }
 
     /// Appends `bytes`; traps when they do not fit or the packet is shared.
@@ -136,31 +143,30 @@ public struct Packet: ~Copyable {
         body(&span)
     }
 
-    /// Takes `byteCount` bytes off the front (a header that was read). Touches no byte, so a shared packet
-    /// may too.
+    /// Removes `byteCount` bytes from the front, such as a header. This writes nothing, so the packet may be shared.
     @inlinable public mutating func removeFirst(_ byteCount: Int) {
         precondition(byteCount >= 0 && byteCount <= Int(length))
         start &+= UInt32(truncatingIfNeeded: byteCount)
         length &-= UInt32(truncatingIfNeeded: byteCount)
     }
 
-    /// Takes `byteCount` bytes off the end (padding).
+    /// Removes `byteCount` bytes from the end. The packet may be shared.
     @inlinable public mutating func removeLast(_ byteCount: Int) {
         precondition(byteCount >= 0 && byteCount <= Int(length))
         length &-= UInt32(truncatingIfNeeded: byteCount)
     }
 
-    /// Something that is not bytes and travels with the packet (an access unit owned by a C library).
+    /// An object that travels with the packet, such as a coded frame that FFmpeg owns.
     @inlinable public var unsafeAttachment: UnsafeMutableRawPointer? { slot.pointee.attachment }
 
-    /// Lets go of an attachment.
+    /// Releases an attachment.
     public typealias AttachmentRelease = @convention(c) (UnsafeMutableRawPointer) -> Void
-    /// Gives a second one like it, for another thread; `nil` when there is no memory.
+    /// Duplicates an attachment; `nil` when there is no memory.
     public typealias AttachmentDuplication =
         @convention(c) (UnsafeMutableRawPointer) -> UnsafeMutableRawPointer?
 
-    /// Hands `attachment` to the packet; `release` is called with it when the last ticket is dropped, `duplicate` when a
-    /// packet that others share goes to another thread.
+    /// Attaches `attachment`. `release` is called with it when the last handle is dropped, and `duplicate` when a shared
+    /// packet is copied.
     @inlinable public mutating func unsafeAttach(
         _ attachment: UnsafeMutableRawPointer, release: AttachmentRelease, duplicate: AttachmentDuplication
     ) {

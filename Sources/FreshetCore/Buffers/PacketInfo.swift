@@ -1,5 +1,5 @@
 /// What is known about a packet beside its bytes. 56 bytes, kept in the packet's slot and shared by all its
-/// tickets.
+/// handles.
 public struct PacketInfo: Sendable {
     /// When the packet's last byte reached this host (kernel receive time where there is one), or was made
     /// here.

@@ -36,7 +36,7 @@ extension PacketPool {
     @inlinable public func trade(_ packet: consuming Packet, for parcel: inout Parcel) {
         guard packet.isUnique else { return copy(packet, to: &parcel) }
         let empty = parcel.slot
-        // The ticket ends here, and must not give its slot back.
+        // The handle ends here, and must not give its slot back.
         packet.slot.pointee.referenceCount &+= 1
         parcel = Parcel(packet.slot, start: packet.start, length: packet.length)
         empty.pointee.pool = Unmanaged.passUnretained(self)

@@ -1,73 +1,78 @@
-/// One step of a pipeline: transforms a line of packets.
+/// One step of a pipeline: a source, a filter or an output.
 ///
-/// A stage is a move-only value with all its state inside. It takes from `input` what it can place in
-/// `output`; what it leaves in `input` is the back-pressure. It is told the time, says when it next wants to
-/// be woken, and drains when the source has finished. It drops a bad packet with a counted reason
-/// (``StageContext/drop(_:_:)``) and throws only when it cannot go on. All storage is taken in `init` and
-/// ``start(context:)``; nothing is allocated per packet.
+/// A stage needs a ``descriptor``, ``init(arguments:)`` and ``process(_:into:context:)``. All else has defaults. A
+/// ``StageRegistration`` makes its name known to pipelines, and a ``StageTester`` runs it in a test.
 ///
-/// A source's `input` is always empty; a sink's `output` must stay empty. Stages of the pure rooms touch
-/// nothing but their arguments; a stage of an edge room may make system calls that do not block, or that may
-/// block when its descriptor says ``StageDescriptor/mayBlock`` (it then gets a thread of its own unless the
-/// user asks for one thread).
+/// The engine calls a stage from one thread, in this order:
+///
+/// 1. ``init(arguments:)`` checks the arguments.
+/// 2. ``start(context:)`` opens files and sockets.
+/// 3. ``process(_:into:context:)`` and ``advance(into:context:)`` do the work, as often as there is some.
+/// 4. ``finish(into:context:)`` flushes at the end of the stream.
+///
+/// Other stages, and in a service other channels, share that thread. So a stage must not block, unless its descriptor has
+/// ``StageDescriptor/mayBlock``. It should not allocate memory for each packet.
+///
+/// A stage throws only when it cannot go on, and drops a bad packet with ``StageContext/drop(_:_:)``. After an error it is
+/// destroyed without a call of `finish`, so close files in `deinit`. A channel then makes a new one, after a back-off.
 public protocol Stage: ~Copyable, SendableMetatype {
-    /// Name, parameters, ports and help.
+    /// The stage's name, ports, parameters and role.
     static var descriptor: StageDescriptor { get }
 
-    /// What flows out of a stage with these parameters when `input` flows in. Narrower than the descriptor
-    /// where the parameters decide.
+    /// The types of data that it outputs for `input`. Implement this where the arguments narrow the descriptor's port.
     static func output(of input: PortKinds, arguments: StageArguments) -> PortKinds
 
-    /// How long the calls of a stage with these parameters may wait. Shorter than ``StageDescriptor/mayBlock`` says where
-    /// the parameters decide.
+    /// How long its calls may block. Implement this where the arguments decide, and not ``StageDescriptor/mayBlock`` alone.
     static func waiting(arguments: StageArguments) -> StageWaiting
 
-    /// A stage with these parameters holds packets until their time: others on its thread must not wait meanwhile.
+    /// True if it releases packets at exact times, as a pacer does. Stages that block briefly then get another thread.
     static func keepsTime(arguments: StageArguments) -> Bool
 
-    /// How many packets a stage with these parameters may hold back; 0 for the few that are on their way through it. The
-    /// engine's pool has as many more.
+    /// How many packets it may buffer, if more than a few. The engine enlarges the pool by that number.
     static func heldCount(arguments: StageArguments) -> Int
 
-    /// The engine ignores it: no built-in stage hands packets on before they are due.
+    /// The engine ignores it.
     @available(*, deprecated, message: "the engine ignores it")
     static var keepsDepartures: Bool { get }
 
-    /// A stage with the given parameters. Checks them; opens nothing.
+    /// Reads and checks the arguments. It must open nothing: a service also makes stages only to check its file.
     init(arguments: StageArguments) throws(StageError)
 
-    /// Takes up work: opens what must be opened. Called once, on the thread that will run the stage.
+    /// Opens files and sockets. It is called once, and may block, as for a name lookup, in a source or an output.
     mutating func start(context: inout StageContext) throws(StageError)
 
-    /// Moves packets from `input` to `output`. Called whenever there may be work: input waiting, room in the
-    /// output, a readable descriptor. Must do a bounded amount of work and must not wait.
+    /// Moves packets from `input` to `output`, while `output` is not full.
+    ///
+    /// What stays in `input` is offered again, and holds the earlier stages back (back-pressure). A source's `input` is
+    /// always empty, and a sink leaves `output` empty. The stage is called when it has input, when its output has space
+    /// again, when a descriptor is readable and at ``nextDeadline``. It may also be called when there is nothing to do.
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError)
 
-    /// Time has moved to `context.now`: does what is due. Called when ``nextDeadline`` has passed.
+    /// Handles the timer. It is called before `process` once ``nextDeadline`` has come.
     mutating func advance(into output: inout PacketBatch, context: inout StageContext) throws(StageError)
 
-    /// The stages before have finished and `input` is empty: gives what is still held. Called until it
-    /// returns true; it may return false to be called again, after room was made or at ``nextDeadline``.
+    /// Outputs what is still buffered, after the last input. Returns true when done.
+    ///
+    /// After false it is called again, when `output` has space or at ``nextDeadline``.
     mutating func finish(into output: inout PacketBatch, context: inout StageContext) throws(StageError)
         -> Bool
 
-    /// When the stage wants ``advance(into:context:)`` next; `nil` for never.
+    /// The stage's timer, on the clock of ``StageContext/now``; `nil` for none. The engine reads it after each call.
     var nextDeadline: Instant? { get }
 
-    /// A descriptor that becomes readable when the stage has something to do; -1 for none. Asked once, after
-    /// `start`, and watched on edge: ``StageContext/isReadable`` turns true each time something new comes,
-    /// and stays so until the stage has read everything and sets it to false.
+    /// A file descriptor whose readiness wakes the stage; -1 for none. The engine reads this once, after `start`.
+    ///
+    /// It is edge-triggered: new data sets ``StageContext/isReadable``, and the stage clears that when a read would block.
     var pollDescriptor: Int32 { get }
 
-    /// A second descriptor for what is rare (reports, changes of the network); -1 for none. The stage is
-    /// called when it becomes readable, with ``StageContext/isControlReadable`` set.
+    /// A second file descriptor, for rare events such as RTCP; -1 for none. It sets ``StageContext/isControlReadable``.
     var controlDescriptor: Int32 { get }
 }
 
 extension Stage where Self: ~Copyable {
-    /// A stage that gives what it takes hands the kind through; another gives what its descriptor says.
+    /// The type of the input, if both ports are alike; otherwise what the descriptor says.
     public static func output(of input: PortKinds, arguments: StageArguments) -> PortKinds {
         descriptor.takes == descriptor.gives ? input : descriptor.gives
     }
@@ -75,11 +80,11 @@ extension Stage where Self: ~Copyable {
     public static func waiting(arguments: StageArguments) -> StageWaiting {
         descriptor.mayBlock ? .long : .never
     }
-    /// It does not.
+    /// False.
     public static func keepsTime(arguments: StageArguments) -> Bool { false }
-    /// None.
+    /// Zero.
     public static func heldCount(arguments: StageArguments) -> Int { 0 }
-    /// It does not look.
+    /// False.
     @available(*, deprecated, message: "the engine ignores it")
     public static var keepsDepartures: Bool { false }
     /// Nothing to open.

@@ -1,18 +1,18 @@
-/// Something a stage tells the control plane: rare, and never one per packet for long.
+/// A rare event that a stage reports. It becomes a line of the log, so never report one for each packet.
 public enum StageEvent: Sendable, Equatable {
     /// A source was chosen, or replaced the one before (a new SSRC or sender is a new epoch).
     case sourceChanged(description: String)
-    /// Another source sends to the same place; its packets are dropped.
+    /// Another source sends to the same address; its packets are dropped.
     case secondSource(description: String)
-    /// Nothing has come for the span.
+    /// No packet has come for this long.
     case silent(Nanoseconds)
-    /// Packets come after a silence, be it the one before the first.
+    /// Packets come again after a silence, or for the first time.
     case resumed
     /// The stream's clock jumped.
     case clockJump
-    /// The source said goodbye.
+    /// The source has ended its stream, as with an RTCP BYE.
     case endOfStream
-    /// Anything else worth one line to a person.
+    /// Any other message, as one sentence.
     case notice(String)
 }
 
@@ -25,16 +25,15 @@ package final class SharedStageState {
     package init() {}
 }
 
-/// What a stage is given at each call: the time, chance, buffers, and where to count and report. It offers no
-/// way to a clock, a socket or a thread.
+/// What the engine gives a stage at each call: the time, new packets, random numbers, counters and the log.
 ///
-/// Each stage has its own; the engine sets `now` before each call.
+/// Each stage has its own context. A stage that takes its time and random numbers from it can be tested in virtual time.
 public struct StageContext: ~Copyable {
-    /// The time of this turn. Never goes back.
+    /// The monotonic time. The engine sets it before each call.
     public var now: Instant
-    /// Where new packets come from; the loop's own.
+    /// The buffers of the stage's thread. Take one with ``allocate()``.
     public let pool: PacketPool
-    /// The stage's counters.
+    /// The stage's counters. They are added to the statistics and to a channel's metrics.
     public var counters = Counters()
     /// Set by a stage that checks the stream.
     package var health: StreamHealth?
@@ -48,33 +47,32 @@ public struct StageContext: ~Copyable {
     package var position: PlayoutPosition?
     /// The stage's own random numbers.
     public var random: PRNG
-    /// Reports waiting for the control plane; a full ring drops new ones.
+    /// The events that have not been logged yet. Add one with ``report(_:)``.
     public var events = FixedRing<StageEvent>(capacity: 64)
     /// Lines for a person at a terminal about what goes as it should, such as where the stage sends. Logs leave them out.
     package var statusLines: [String] = []
     /// Set by the engine when somebody reads ``statusLines``.
     package var reportsStatus = false
-    /// True while the stage's own descriptor (``Stage/pollDescriptor``) may have something to read; a stage
-    /// that has read it dry sets it to false and is called again when there is more.
+    /// True while ``Stage/pollDescriptor`` may have data. The stage clears it when a read would block, and the engine sets
+    /// it when more data arrives.
     public var isReadable = false
-    /// The same of ``Stage/controlDescriptor``.
+    /// The same for ``Stage/controlDescriptor``.
     public var isControlReadable = false
-    /// Set by a source that has given everything; the engine then finishes the stages after it, one by one.
+    /// True after ``finishSource()``.
     public private(set) var isSourceFinished = false
-    /// Set by the engine when the user asks to end: hold nothing back for its time any more. A stage that
-    /// delays packets gives them at once (on the way to a viewer or a disk) or drops them (not yet departed).
+    /// True once the user has asked to stop, as by Ctrl-C. A stage that delays packets should then output them at once, or
+    /// drop those that it has only read ahead.
     public var isStopping = false
     /// Set with ``isStopping`` when a successor follows at once. Receivers then get no BYE, so that they wait for it.
     package var isRestarting = false
     /// The engine leaves it false: a stage hands packets on when they are due.
     @available(*, deprecated, message: "the engine no longer sets it")
     public var mayHandAhead = false
-    /// Set by the engine: what follows this source takes no coded frames. A source that has nothing else must fail.
+    /// True if the stages after this source take no coded frames. A source that has nothing else must then throw.
     public var refusesSamples = false
     /// With ``refusesSamples``: which stages to add so that coded frames are taken.
     package var samplesAdvice = ""
-    /// Set by the engine: so long this source's packets may stay in its output before the later stages run, since those are
-    /// in no hurry; zero: not at all.
+    /// How long the engine may collect this source's packets before it runs the later stages; zero if they need each at once.
     public var gatherInterval = Nanoseconds.zero
     /// Set by a source: until then its ``Stage/pollDescriptor`` need not wake the loop, so one turn reads many packets.
     package var batchDeadline = Instant.zero
@@ -91,7 +89,7 @@ public struct StageContext: ~Copyable {
     /// Set in `finish` by a stage that has given everything but still serves peers. The later stages finish, and the
     /// stage's `finish` is called until it returns true.
     package var isLingering = false
-    /// Set by a stage that wants a clean end; see ``requestStop()``.
+    /// True after ``requestStop()``.
     public private(set) var isStopRequested = false
 
     /// A context at `now` that takes packets from `pool`.
@@ -101,14 +99,13 @@ public struct StageContext: ~Copyable {
         self.now = now
     }
 
-    /// Drops `packet` and counts why.
+    /// Drops `packet`, and increments the counter of `reason`.
     @inlinable public mutating func drop(_ packet: consuming Packet, _ reason: DropReason) {
         counters.add(reason.counter)
         _ = consume packet
     }
 
-    /// A new packet, or `nil` (counted) when the pool is empty: leave the input where it is and try next
-    /// turn.
+    /// An empty packet, or `nil` when the pool is exhausted. The stage should then return, and is called again later.
     @inlinable public mutating func allocate() -> Packet? {
         if let packet = pool.allocate() { return packet }
         counters.add(.poolExhausted)
@@ -131,7 +128,7 @@ public struct StageContext: ~Copyable {
     /// The new arguments, once after a reload has changed parameters that are declared `changeable`; otherwise `nil`.
     public mutating func takeChangedArguments() -> StageArguments? { changedArguments.take() }
 
-    /// Reports `event` to the control plane.
+    /// Logs `event` under the stage's name. Up to 64 events can wait; further ones are dropped.
     public mutating func report(_ event: StageEvent) {
         if !events.isFull { events.append(event) }
     }
@@ -141,10 +138,9 @@ public struct StageContext: ~Copyable {
         if reportsStatus { statusLines += lines() }
     }
 
-    /// Asks for a clean end (a recording has its length): of the branch in which the stage stands, or of the whole
-    /// pipeline when it stands in none.
+    /// Ends the stage's branch cleanly, or the whole pipeline if the stage is in no branch.
     public mutating func requestStop() { isStopRequested = true }
 
-    /// Says that this source has given everything.
+    /// Marks the end of this source's stream. The engine then finishes the later stages in order.
     public mutating func finishSource() { isSourceFinished = true }
 }

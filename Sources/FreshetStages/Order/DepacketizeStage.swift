@@ -73,7 +73,7 @@ public struct DepacketizeStage: Stage, ~Copyable {
                 continue
             }
             if !input[0].isUnique {
-                // What is known about a packet is shared by all its tickets, and the others still have the
+                // What is known about a packet is shared by all its handles, and the others still have the
                 // header.
                 guard var copy = DepacketizeStage.copy(input[0], range, &context) else { return }
                 strip(&copy)
