@@ -49,8 +49,9 @@ public struct FixedRing<Element: ~Copyable>: ~Copyable {
     @inlinable @inline(__always) public mutating func popFirst() -> Element? {
         if elementCount == 0 { return nil }
         let element = (storage + head).move()
-        head = wrapped(head &+ 1)
         elementCount &-= 1
+        // A ring that is usually empty then stays within one cache line, and touches one page.
+        head = elementCount == 0 ? 0 : wrapped(head &+ 1)
         return element
     }
 

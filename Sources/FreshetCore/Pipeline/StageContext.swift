@@ -29,30 +29,12 @@ package final class SharedStageState {
 ///
 /// Each stage has its own context. A stage that takes its time and random numbers from it can be tested in virtual time.
 public struct StageContext: ~Copyable {
+    // What every call touches stands first, so that it shares a cache line.
+
     /// The monotonic time. The engine sets it before each call.
     public var now: Instant
     /// The buffers of the stage's thread. Take one with ``allocate()``.
     public let pool: PacketPool
-    /// The stage's counters. They are added to the statistics and to a channel's metrics.
-    public var counters = Counters()
-    /// Set by a stage that checks the stream.
-    package var health: StreamHealth?
-    /// Set by a stage while it cannot do its work, and goes on trying.
-    package var problem: String?
-    /// Set by the engine when parameters change while the stage runs. The stage takes them at its next call.
-    package var changedArguments: StageArguments?
-    /// What the stages of one pipeline share on their thread.
-    package var shared = SharedStageState()
-    /// What the source and the pacer of one pipeline tell each other; `nil` outside an engine.
-    package var position: PlayoutPosition?
-    /// The stage's own random numbers.
-    public var random: PRNG
-    /// The events that have not been logged yet. Add one with ``report(_:)``.
-    public var events = FixedRing<StageEvent>(capacity: 64)
-    /// Lines for a person at a terminal about what goes as it should, such as where the stage sends. Logs leave them out.
-    package var statusLines: [String] = []
-    /// Set by the engine when somebody reads ``statusLines``.
-    package var reportsStatus = false
     /// True while ``Stage/pollDescriptor`` may have data. The stage clears it when a read would block, and the engine sets
     /// it when more data arrives.
     public var isReadable = false
@@ -63,6 +45,34 @@ public struct StageContext: ~Copyable {
     /// True once the user has asked to stop, as by Ctrl-C. A stage that delays packets should then output them at once, or
     /// drop those that it has only read ahead.
     public var isStopping = false
+    /// True after ``requestStop()``.
+    public private(set) var isStopRequested = false
+    /// True while there are arguments for ``takeChangedArguments()``.
+    @usableFromInline package private(set) var hasChangedArguments = false
+    /// Set by a source that is read at intervals: its ``Stage/controlDescriptor`` can wait for its next read too.
+    package var readsControlWithMedia = false
+    /// Set by a source: until then its ``Stage/pollDescriptor`` need not wake the loop, so one turn reads many packets.
+    package var batchDeadline = Instant.zero
+    /// How long the engine may collect this source's packets before it runs the later stages; zero if they need each at once.
+    public var gatherInterval = Nanoseconds.zero
+    /// What the source and the pacer of one pipeline tell each other; `nil` outside an engine.
+    package var position: PlayoutPosition?
+    /// The stage's counters. They are added to the statistics and to a channel's metrics.
+    public var counters = Counters()
+    /// Set by a stage that checks the stream.
+    package var health: StreamHealth?
+    /// Set by a stage while it cannot do its work, and goes on trying.
+    package var problem: String?
+    /// What the stages of one pipeline share on their thread.
+    package var shared = SharedStageState()
+    /// The stage's own random numbers.
+    public var random: PRNG
+    /// The events that have not been logged yet. Add one with ``report(_:)``.
+    public var events = FixedRing<StageEvent>(capacity: 64)
+    /// Lines for a person at a terminal about what goes as it should, such as where the stage sends. Logs leave them out.
+    package var statusLines: [String] = []
+    /// Set by the engine when somebody reads ``statusLines``.
+    package var reportsStatus = false
     /// Set with ``isStopping`` when a successor follows at once. Receivers then get no BYE, so that they wait for it.
     package var isRestarting = false
     /// The engine leaves it false: a stage hands packets on when they are due.
@@ -72,10 +82,6 @@ public struct StageContext: ~Copyable {
     public var refusesSamples = false
     /// With ``refusesSamples``: which stages to add so that coded frames are taken.
     package var samplesAdvice = ""
-    /// How long the engine may collect this source's packets before it runs the later stages; zero if they need each at once.
-    public var gatherInterval = Nanoseconds.zero
-    /// Set by a source: until then its ``Stage/pollDescriptor`` need not wake the loop, so one turn reads many packets.
-    package var batchDeadline = Instant.zero
     /// Set by a sink while it has a reader that needs low delay.
     package var needsLowDelay = false
     /// Set by the engine while a stage on this loop ``needsLowDelay``.
@@ -89,8 +95,7 @@ public struct StageContext: ~Copyable {
     /// Set in `finish` by a stage that has given everything but still serves peers. The later stages finish, and the
     /// stage's `finish` is called until it returns true.
     package var isLingering = false
-    /// True after ``requestStop()``.
-    public private(set) var isStopRequested = false
+    private var changedArguments: StageArguments?
 
     /// A context at `now` that takes packets from `pool`.
     public init(pool: PacketPool, random: PRNG, now: Instant = .zero) {
@@ -126,7 +131,20 @@ public struct StageContext: ~Copyable {
     }
 
     /// The new arguments, once after a reload has changed parameters that are declared `changeable`; otherwise `nil`.
-    public mutating func takeChangedArguments() -> StageArguments? { changedArguments.take() }
+    @inlinable public mutating func takeChangedArguments() -> StageArguments? {
+        hasChangedArguments ? takeArguments() : nil
+    }
+
+    @usableFromInline mutating func takeArguments() -> StageArguments? {
+        hasChangedArguments = false
+        return changedArguments.take()
+    }
+
+    /// Gives the stage new `arguments` for its next call.
+    package mutating func change(to arguments: StageArguments) {
+        changedArguments = arguments
+        hasChangedArguments = true
+    }
 
     /// Logs `event` under the stage's name. Up to 64 events can wait; further ones are dropped.
     public mutating func report(_ event: StageEvent) {

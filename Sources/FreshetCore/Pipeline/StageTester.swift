@@ -79,8 +79,8 @@ public final class StageTester {
 
     /// Gives the stage new `arguments`, as a reload does.
     public func change(to arguments: KeyValuePairs<String, String>) throws(StageError) {
-        stage.context.changedArguments = try StageArguments(
-            descriptor: stage.descriptor, texts: arguments.map { ($0.key, $0.value) })
+        let texts = arguments.map { (name: $0.key, text: $0.value) }
+        stage.context.change(to: try StageArguments(descriptor: stage.descriptor, texts: texts))
     }
 
     /// Ends the stream, and returns what the stage still held. Time passes as far as the stage needs it.

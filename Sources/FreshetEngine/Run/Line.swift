@@ -19,10 +19,16 @@ package final class Line {
         let output: UnsafeMutablePointer<PacketBatch>
         /// When the stage wants to be woken, as of its last call.
         var deadline: Instant?
+        /// Its output is full, so it has no work until the next stage takes a packet. A pass touches nothing else of it.
+        var isBlocked = false
     }
     private let table: UnsafeMutableBufferPointer<Entry>
     /// What flows into the first stage: nothing.
     private let nothing: UnsafeMutablePointer<PacketBatch>
+    /// The pool of the stages, which keep it alive.
+    private unowned(unsafe) let pool: PacketPool
+    /// The source's ``StageContext/batchDeadline``, as of its last call.
+    @exclusivity(unchecked) private(set) var batchDeadline = Instant.zero
     /// The source says by its descriptor when it has more.
     @exclusivity(unchecked) private var isSourceWatched = false
     /// Until then only the source runs; see ``gather(now:)``.
@@ -53,6 +59,7 @@ package final class Line {
         self.hasOwnSource = hasOwnSource
         self.isBranch = isBranch
         self.release = release
+        pool = steps[0].stage.context.pool
         table = .allocate(capacity: steps.count)
         for (index, step) in steps.enumerated() {
             table.initializeElement(
@@ -140,7 +147,6 @@ package final class Line {
     /// Runs the stages at `now` until nothing moves or the passes are used up.
     package func turn(now: Instant) -> Progress {
         if isDone { return .none }
-        for index in table.indices { table[index].stage._withUnsafeGuaranteedRef { $0.context.now = now } }
         for count in 0..<Line.passLimit {
             do throws(Failure) {
                 if now < gatherEnd, try gather(now: now) { return .none }
@@ -153,7 +159,7 @@ package final class Line {
                 }
             } catch {
                 if !endSource(by: error) {
-                    fail(error)
+                    fail(error, now: now)
                     return .some
                 }
             }
@@ -165,6 +171,7 @@ package final class Line {
     /// Packets have passed and none is left between the stages. If the later stages are in no hurry, they rest for the
     /// source's ``StageContext/gatherInterval``: running them for each packet costs more than receiving it.
     private func beginGathering(now: Instant) {
+        if table[0].isBlocked { return }
         let interval = table[0].stage._withUnsafeGuaranteedRef { $0.context.gatherInterval }
         if interval > .zero, table.allSatisfy({ $0.output.pointee.isEmpty }) { gatherEnd = now + interval }
     }
@@ -174,7 +181,7 @@ package final class Line {
         let end = gatherEnd
         gatherEnd = .zero
         guard finishIndex == nil else { return false }
-        try run(0, &nothing.pointee, into: &table[0].output.pointee)
+        try runSource(now: now)
         let isWaiting = table[0].stage._withUnsafeGuaranteedRef {
             !$0.isSourceFinished && !$0.context.isReadable && !$0.context.isControlReadable
         }
@@ -187,59 +194,68 @@ package final class Line {
     /// One pass over the stages: `unfinished` when something moved and another pass may move more.
     private func pass(now: Instant) throws(Failure) -> Progress {
         var hasMoved = false
-        // Another pass is worth its while when a stage that stopped for want of room has got some since.
-        var hasNewRoom = false
-        var wasFull = false
+        // Another pass is needed when a stage that was blocked has space in its output again.
+        var hasUnblocked = false
         var least: Instant?
-        var input = nothing
-        for index in (finishIndex ?? 0)..<table.count {
-            if index > 0 { input = table[index - 1].output }
+        let runsSource = finishIndex == nil && !table[0].isBlocked
+        for index in (finishIndex ?? 0)..<table.count where !table[index].isBlocked {
+            let input = index > 0 ? table[index - 1].output : nothing
             let output = table[index].output
             let given = output.pointee.count
             let waiting = input.pointee.count
-            if index > 0 || finishIndex == nil, !output.pointee.isFull {
-                try run(index, &input.pointee, into: &output.pointee)
+            if !output.pointee.isFull {
+                if index > 0 {
+                    try run(index, &input.pointee, now: now)
+                } else if runsSource {
+                    try runSource(now: now)
+                }
             }
             if input.pointee.count != waiting || output.pointee.count != given { hasMoved = true }
-            if wasFull && !input.pointee.isFull { hasNewRoom = true }
-            wasFull = output.pointee.isFull
-            // What is behind a full output is emptied by the next stage, whose own wake-up comes first.
-            if !wasFull { least = earliest(least, table[index].deadline) }
+            if index > 0, table[index - 1].isBlocked, !input.pointee.isFull {
+                table[index - 1].isBlocked = false
+                hasUnblocked = true
+            }
+            table[index].isBlocked = output.pointee.isFull
+            // A blocked stage waits for the next one, whose own deadline comes first.
+            if !table[index].isBlocked { least = earliest(least, table[index].deadline) }
         }
         nextDeadline = least
-        if finishIndex == nil, table[0].stage._withUnsafeGuaranteedRef({ $0.isSourceFinished }) {
-            finishIndex = 0
-        }
+        if runsSource, table[0].stage._withUnsafeGuaranteedRef({ $0.isSourceFinished }) { finishIndex = 0 }
         if isBranch && finishIndex == nil && isStopRequested { stop() }
         if finishIndex != nil {
-            let hasFinished = try finish()
+            let hasFinished = try finish(now: now)
             return hasFinished || hasMoved ? .unfinished : .none
         }
         if !hasMoved { return .none }
         if let least, least <= now { return .unfinished }
-        return hasNewRoom || !isSourceQuiet ? .unfinished : .some
+        return hasUnblocked || !isSourceQuiet ? .unfinished : .some
     }
 
     /// The source can give no more now: there is no room for it, or it has said that it waits; and no stage can
     /// have been short of packets.
     private var isSourceQuiet: Bool {
-        table[0].stage._withUnsafeGuaranteedRef { source in
-            let pool = source.context.pool
-            if pool.usedCount * 2 >= pool.slotCount { return false }
-            if table[0].output.pointee.isFull { return true }
-            return isSourceWatched && !source.context.isReadable && !source.context.isControlReadable
+        if pool.usedCount * 2 >= pool.slotCount { return false }
+        if table[0].isBlocked { return true }
+        return table[0].stage._withUnsafeGuaranteedRef { source in
+            isSourceWatched && !source.context.isReadable && !source.context.isControlReadable
         }
     }
 
     @inline(__always)
-    private func run(
-        _ index: Int, _ input: inout PacketBatch, into output: inout PacketBatch
-    ) throws(Failure) {
+    private func runSource(now: Instant) throws(Failure) {
+        try run(0, &nothing.pointee, now: now)
+        batchDeadline = table[0].stage._withUnsafeGuaranteedRef { $0.context.batchDeadline }
+    }
+
+    @inline(__always)
+    private func run(_ index: Int, _ input: inout PacketBatch, now: Instant) throws(Failure) {
+        let output = table[index].output
         var deadline = table[index].deadline
         var failure: StageError?
         table[index].stage._withUnsafeGuaranteedRef { stage in
+            stage.setTime(to: now)
             do throws(StageError) {
-                deadline = try stage.run(&input, into: &output, deadline: deadline)
+                deadline = try stage.run(&input, into: &output.pointee, deadline: deadline)
             } catch { failure = error }
         }
         table[index].deadline = deadline
@@ -247,13 +263,13 @@ package final class Line {
     }
 
     /// Finishes the stages whose input has ended, in order; true when one was finished.
-    private func finish() throws(Failure) -> Bool {
+    private func finish(now: Instant) throws(Failure) -> Bool {
         guard var index = finishIndex else { return false }
         let first = index
-        for step in lingering where try finish(step) { lingering.removeAll { $0 == step } }
+        for step in lingering where try finish(step, now: now) { lingering.removeAll { $0 == step } }
         while index < table.count {
             if index > 0 && !table[index - 1].output.pointee.isEmpty { break }
-            if try !finish(index) {
+            if try !finish(index, now: now) {
                 guard steps[index].stage.context.isLingering else { break }
                 lingering.append(index)
             }
@@ -273,7 +289,8 @@ package final class Line {
         return index != first
     }
 
-    private func finish(_ index: Int) throws(Failure) -> Bool {
+    private func finish(_ index: Int, now: Instant) throws(Failure) -> Bool {
+        steps[index].stage.setTime(to: now)
         do { return try steps[index].stage.finish(into: &table[index].output.pointee) } catch {
             throw Failure(index: index, error: error)
         }
@@ -290,7 +307,7 @@ package final class Line {
 
     /// Ends the line at the stage that failed; the stages behind it drain what they have, so that what was
     /// good is kept.
-    private func fail(_ cause: Failure) {
+    private func fail(_ cause: Failure, now: Instant) {
         let broken = cause.index
         let error = steps[broken].failure(cause.error)
         // What fails after the source did may well do so because of it.
@@ -298,6 +315,7 @@ package final class Line {
         mustEndAll = !isBranch
         for index in steps.indices where index > broken {
             let output = steps[index].output
+            steps[index].stage.setTime(to: now)
             _ = try? steps[index].stage.process(&steps[index - 1].output.pointee, into: &output.pointee)
             for _ in 0..<Line.passLimit {
                 let isDrained = (try? steps[index].stage.finish(into: &output.pointee)) ?? true
@@ -307,5 +325,13 @@ package final class Line {
         for step in steps { step.output.pointee.removeAll() }
         if isBranch { steps[broken].stage.context.report(.notice("this branch has ended: \(error)")) }
         end()
+    }
+}
+
+extension AnyStage {
+    /// Sets the time for its next call. A deprecated wait may have taken the stage past `now`.
+    @inline(__always)
+    fileprivate func setTime(to now: Instant) {
+        if context.now < now { context.now = now }
     }
 }

@@ -11,6 +11,8 @@ internal import Synchronization
 final class Loop: Napper, @unchecked Sendable {
     /// How often counters are copied to the control plane.
     private static let publishInterval = Nanoseconds.milliseconds(250)
+    /// A turn that comes up to this much earlier copies them too, so that a busy loop does not wake for that.
+    private static let publishSlack = Nanoseconds.milliseconds(70)
 
     let report: LoopReport
     @exclusivity(unchecked) private(set) var lines: [Line]
@@ -123,7 +125,7 @@ final class Loop: Napper, @unchecked Sendable {
                 if let supervisor = step.supervisor {
                     supervisor.change(to: arguments)
                 } else {
-                    step.stage.context.changedArguments = arguments
+                    step.stage.context.change(to: arguments)
                 }
             }
         }
@@ -223,15 +225,15 @@ final class Loop: Napper, @unchecked Sendable {
             if progress == .unfinished || (progress == .some && table.count > 1) { mustRunAgain = true }
             if table.with(index, { !$0.isDone }) { isDone = false }
         }
-        if !retiring.isEmpty { releaseRetired() }
+        if table.count > 1, !retiring.isEmpty { releaseRetired() }
         isUnpublished = true
-        if isDone || now >= nextPublish { publish(now: now, isDone: isDone) }
+        if isDone || now + Loop.publishSlack >= nextPublish { publish(now: now, isDone: isDone) }
     }
 
     private func wait(until limit: Instant?) {
         let deadline = deadline(before: limit)
         // The only line's source reads in batches. Its control messages and all timers are still on time.
-        if table.count == 1, case let end = steps[0].stage.context.batchDeadline, end > .zero {
+        if table.count == 1, case let end = table.with(0, { $0.batchDeadline }), end > .zero {
             Poller.wait(for: steps[0].stage.controlDescriptor, until: min(end, deadline ?? end))
         }
         noteReady(poll(until: deadline))
@@ -280,12 +282,12 @@ final class Loop: Napper, @unchecked Sendable {
     /// Tells the stages of what the poller has found.
     private func noteReady(_ count: Int) {
         readyCount = 0
-        for index in 0..<count { noteReady(tag: UInt32(poller?[index].tag ?? 0)) }
+        for index in 0..<count { _ = noteReady(tag: UInt32(poller?[index].tag ?? 0)) }
     }
 
-    /// Tells a stage that its descriptor with `tag` is ready.
+    /// Tells a stage that its descriptor with `tag` is ready. Returns false if that needs no turn of its own.
     @inline(__always)
-    func noteReady(tag: UInt32) {
+    func noteReady(tag: UInt32) -> Bool {
         descriptors.noteReady(tag: tag)
     }
 

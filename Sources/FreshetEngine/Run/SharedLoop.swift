@@ -155,8 +155,9 @@ package final class SharedLoop: @unchecked Sendable {
             let key = UInt32(tag >> 32)
             let index = Int(key & SharedLoop.indexMask)
             guard let member = members[index], member.key == key else { return }
-            member.loop?.noteReady(tag: UInt32(truncatingIfNeeded: tag))
-            deadlines[index] = .zero
+            if member.loop?.noteReady(tag: UInt32(truncatingIfNeeded: tag)) != false {
+                deadlines[index] = .zero
+            }
         }
     }
 

@@ -34,13 +34,17 @@ struct StepDescriptors {
         }
     }
 
+    /// Marks the descriptor with `tag` as readable. Returns false if its stage reads it at its next deadline.
     @inline(__always)
-    func noteReady(tag: UInt32) {
-        if tag == Self.otherTag { return }
-        if tag & Self.controlBit != 0 {
-            tagged[Int(tag & ~Self.controlBit)]?.stage.context.isControlReadable = true
-        } else {
-            tagged[Int(tag)]?.stage.context.isReadable = true
+    func noteReady(tag: UInt32) -> Bool {
+        guard tag != Self.otherTag, let stage = tagged[Int(tag & ~Self.controlBit)]?.stage else {
+            return true
         }
+        guard tag & Self.controlBit != 0 else {
+            stage.context.isReadable = true
+            return true
+        }
+        stage.context.isControlReadable = true
+        return !stage.context.readsControlWithMedia
     }
 }

@@ -74,7 +74,7 @@ final class StageSupervisor {
     /// Changes the parameters of the stage, and of those that follow a failure.
     func change(to arguments: StageArguments) {
         planned.arguments = arguments
-        stage?.context.changedArguments = arguments
+        stage?.context.change(to: arguments)
     }
 
     /// Makes the first attempt, and waits a little for it.

@@ -162,10 +162,7 @@ public struct PaceStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        if let changed = context.takeChangedArguments() {
-            live?.isSmooth = changed.flag("smooth")
-            isGentle = changed.flag("gentle")
-        }
+        if context.hasChangedArguments { takeArguments(from: &context) }
         if isSecond, held.isEmpty, !PaceStage.passSpaced(&input, into: &output) { return }
         if beginning == .none, held.isEmpty, !input.isEmpty {
             if !context.isStopping { try requireTime(of: input[0]) }
@@ -181,6 +178,13 @@ public struct PaceStage: Stage, ~Copyable {
         move(&input, into: &output, context: &context)
         // Where more waits than may be held, the source is ahead of the schedule.
         if findsOut, !context.isStopping, !input.isEmpty || context.pool.freeCount == 0 { follows = false }
+    }
+
+    @inline(never)
+    private mutating func takeArguments(from context: inout StageContext) {
+        guard let changed = context.takeChangedArguments() else { return }
+        live?.isSmooth = changed.flag("smooth")
+        isGentle = changed.flag("gentle")
     }
 
     /// Passes the spaced packets at the front of `input`; false when `output` is full before them.
