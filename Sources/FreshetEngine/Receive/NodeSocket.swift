@@ -20,6 +20,8 @@ final class NodeSocket {
     @exclusivity(unchecked) var replies = ReplyAddresses()
     /// Splits the large datagrams of a direct path.
     @exclusivity(unchecked) var splitter: DatagramSplitter?
+    /// False until a datagram has been shown to the splitter. Asking the splitter copies it.
+    @exclusivity(unchecked) private var hasSplit = false
     /// Set for a socket that receives media from a group.
     private let activity: MembershipActivity?
     /// Where it listens.
@@ -40,14 +42,16 @@ final class NodeSocket {
     var number: Int32 { listening.socket.number }
 
     /// Everything that has come was taken.
-    var isDrained: Bool { !isReadable && reader.isDrained && splitter?.hasPiece != true }
+    var isDrained: Bool { !isReadable && reader.isDrained && !hasPiece }
+
+    private var hasPiece: Bool { hasSplit && splitter?.hasPiece == true }
 
     /// The next datagram with its arrival time; `nil` when there is none, `callsLeft` system calls are used up, or the
     /// pool is empty. One system call receives `limit` datagrams at most.
     @inline(__always)
     func next(limit: Int, callsLeft: inout Int, context: inout StageContext) -> Packet? {
         while true {
-            if splitter?.hasPiece == true { return nextPiece(context: &context) }
+            if hasPiece { return nextPiece(context: &context) }
             if reader.isDrained {
                 callsLeft -= 1
                 guard callsLeft >= 0, isReadable, receive(limit: limit, context: &context) else { return nil }
@@ -59,7 +63,7 @@ final class NodeSocket {
             if port.carriesMedia { context.counters.add(.kernelDrops, reader.takeOverflowCount()) }
             packet.info.arrival = reader.arrival
             let isLarge = reader.isOversized || packet.byteCount > DatagramSplitter.rawByteLimit
-            if isLarge || splitter?.isRenumbering == true, !reader.isForOthers,
+            if isLarge || hasSplit && splitter?.isRenumbering == true, !reader.isForOthers,
                 split(&packet, isLarge: isLarge, context: &context)
             {
                 continue
@@ -75,6 +79,7 @@ final class NodeSocket {
     @inline(never)
     private func split(_ packet: inout Packet, isLarge: Bool, context: inout StageContext) -> Bool {
         let sender = reader.sender.peerAddress
+        hasSplit = true
         var isTaken = false
         if reader.isOversized {
             isTaken = reader.withOversizedBytes { splitter?.take($0, from: sender) ?? false } ?? false

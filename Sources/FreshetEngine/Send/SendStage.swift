@@ -61,6 +61,7 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
     private var sender: SenderDriver?
     private var destinations: DestinationCheck
     private var monitor: OutputMonitor?
+    private let inPlace = InPlace()
 
     /// Reads the destinations; opens nothing.
     init(arguments: StageArguments) throws(StageError) {

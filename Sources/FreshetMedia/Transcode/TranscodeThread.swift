@@ -19,14 +19,16 @@ package final class TranscodeThread {
     private let container: MediaContainer
     private let input = FrameQueue(capacity: 32)
     private let output: FrameQueue
-    private var worker: Worker?
+    @exclusivity(unchecked) private var worker: Worker?
     private var ffmpeg: FFmpeg?
     private var packer: FramePacker?
-    private var hasCheckedRates = false
+    private let transcodesAll: Bool
+    @exclusivity(unchecked) private var hasCheckedRates = false
 
     /// A transcoder for the container called `formatName`; starts nothing.
     package init(_ options: TranscodeOptions, formatName: String) throws(StageError) {
         self.options = options
+        transcodesAll = options.mode == .all
         container = try MediaContainer(named: formatName)
         descriptor = cffmpeg_make_event()
         guard descriptor >= 0 else {
@@ -49,7 +51,9 @@ package final class TranscodeThread {
         _ batch: inout PacketBatch, passing passed: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         while !batch.isEmpty {
-            if worker == nil { try startIfNeeded(for: batch[0], context: &context) }
+            // Once it is known that a stream passes, only a new format can change that.
+            let mayNeedWorker = !hasCheckedRates || transcodesAll || batch[0].info.flags.contains(.isFormat)
+            if worker == nil, mayNeedWorker { try startIfNeeded(for: batch[0], context: &context) }
             switch worker {
             case nil:
                 guard !passed.isFull, let packet = batch.popFirst() else { return }
@@ -98,7 +102,7 @@ package final class TranscodeThread {
     private func startIfNeeded(for packet: borrowing Packet, context: inout StageContext) throws(StageError) {
         let format = packet.info.flags.contains(.isFormat) ? MediaFormat.attached(to: packet) : nil
         let isNeeded =
-            format.map { !options.tracks(of: $0, for: container).isEmpty } ?? (options.mode == .all)
+            format.map { !options.tracks(of: $0, for: container).isEmpty } ?? transcodesAll
         guard isNeeded, format != nil || packet.unsafeAttachment == nil else {
             if !hasCheckedRates, let notice = options.unusedRates(encoded: []) {
                 context.report(.notice(notice))

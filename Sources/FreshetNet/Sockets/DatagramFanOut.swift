@@ -22,11 +22,11 @@ final class DatagramFanOut {
     /// For each destination the address to send from; length 0 for the socket's own.
     private let locals: UnsafeMutableBufferPointer<clinux_address>
     /// The destination that is served first. It rotates, so that a congested socket starves none.
-    private var turn = 0
+    @exclusivity(unchecked) private var turn = 0
     /// Since when the socket has accepted nothing though packets wait.
-    var blockedSince: Instant?
+    @exclusivity(unchecked) var blockedSince: Instant?
     /// Set when a destination is refused or drops packets; cleared by whoever reports that.
-    var hasFailure = false
+    @exclusivity(unchecked) var hasFailure = false
 
     /// A fan-out through the descriptor `number`, which is that of `socket` if it is the fan-out's own.
     init(

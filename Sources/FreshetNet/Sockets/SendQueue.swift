@@ -35,17 +35,18 @@ package final class SendQueue {
     private let isLive: Bool
     /// A socket that is somebody else's; -1 if the queue has its own.
     private let borrowed: Int32
-    private var window = PacketWindow()
-    private var messages = MessageList()
-    private var fanOuts: [DatagramFanOut] = []
+    // Unchecked exclusivity here and below: a queue belongs to one stage on one thread.
+    @exclusivity(unchecked) private var window = PacketWindow()
+    @exclusivity(unchecked) private var messages = MessageList()
+    @exclusivity(unchecked) private var fanOuts: [DatagramFanOut] = []
     /// By channel; `nil` where the socket is not split.
     private var openers: [SocketOpener?] = []
     /// The caller has had a backlog since the queue was last empty, so a packet's age says nothing about a destination.
-    private var isBacklogged = false
+    @exclusivity(unchecked) private var isBacklogged = false
     /// When to flush again; `nil` if nothing waits.
-    package private(set) var retryDeadline: Instant?
+    @exclusivity(unchecked) package private(set) var retryDeadline: Instant?
     /// Datagrams dropped so far for want of room, of all destinations.
-    package private(set) var droppedCount = 0
+    @exclusivity(unchecked) package private(set) var droppedCount = 0
 
     /// A queue without destinations; see ``addChannel(_:to:reopen:)``.
     package init() {

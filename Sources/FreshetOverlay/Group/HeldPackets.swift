@@ -56,7 +56,15 @@ public struct HeldPackets: ~Copyable {
         oldest = max(min(oldest, sequence), newest &- mask)
         // Several at once: what is about to go was last touched when it came, so each is a wait for memory, and a
         // few wait together.
-        if sequence % HeldPackets.expiryStride == 0 { expire(now: now) }
+        guard sequence % HeldPackets.expiryStride == 0 else { return }
+        prefetchOldest()
+        expire(now: now)
+    }
+
+    private func prefetchOldest() {
+        for sequence in oldest..<oldest &+ HeldPackets.expiryStride {
+            _ = slots.withElement(place(sequence)) { $0.prefetch() }
+        }
     }
 
     /// Lets go of what is too old.

@@ -28,6 +28,8 @@ package struct HealthMonitor: ~Copyable {
     /// Packets whose PID is unknown. For a while they explain gaps in the continuity counters.
     private var (unreadableCount, unreadableTimer) = (0, RepetitionTimer())
     private var (position, isPadded) = (0, false)
+    /// The header of the last packet, if that was audio or video and the stream's time has not moved since.
+    private var frameHeader: UInt32?
 
     /// A monitor that has seen nothing.
     package init() { arrangeMonitors() }
@@ -52,9 +54,10 @@ package struct HealthMonitor: ~Copyable {
     /// Takes the stream's next packets, which came at `arrival`. Bytes behind the last whole one are an error of sync.
     package mutating func take(_ bytes: RawSpan, arrival: Instant) {
         if let step = clock.note(arrival: arrival) { advance(by: step) }
-        var offset = 0
+        var offset = skipContinuations(from: 0, in: bytes)
         while offset + TSPacket.byteCount <= bytes.byteCount {
             defer { offset += TSPacket.byteCount }
+            frameHeader = nil
             position &+= 1
             let packet = TSPacket(parsing: bytes, at: offset)
             checkSync(isGood: packet != nil)
@@ -67,15 +70,27 @@ package struct HealthMonitor: ~Copyable {
             }
             let own = bytes.extracting(offset..<offset + TSPacket.byteCount)
             guard take(packet, bytes: own, arrival: arrival), sync == (0, 0) else { continue }
-            // Most packets are from the middle of a frame, and after the first of those only their counters matter.
-            let count = continuity.skipContinuations(after: offset, in: bytes)
-            position &+= count
-            offset += count * TSPacket.byteCount
-            if count > 0 {
-                monitors[Int(slots[Int(packet.pid)])].tail = HealthMonitor.tail(of: bytes, at: offset)
-            }
+            // A PCR may have moved the time, but its packet has an adaptation field, and none continues it.
+            frameHeader = bytes.uint32(at: offset)
+            offset += skipContinuations(from: offset + TSPacket.byteCount, in: bytes)
         }
-        if bytes.byteCount % TSPacket.byteCount != 0 { checkSync(isGood: false) }
+        if bytes.byteCount % TSPacket.byteCount != 0 {
+            frameHeader = nil
+            checkSync(isGood: false)
+        }
+    }
+
+    /// Most packets are from the middle of a frame, and after the first of those only their counters matter. Returns how
+    /// many bytes from `start` on are such packets.
+    private mutating func skipContinuations(from start: Int, in bytes: RawSpan) -> Int {
+        guard let header = frameHeader else { return 0 }
+        let count = continuity.skipContinuations(of: header, from: start, in: bytes)
+        guard count > 0 else { return 0 }
+        let last = start + (count - 1) * TSPacket.byteCount
+        position &+= count
+        frameHeader = bytes.uint32(at: last)
+        monitors[Int(slots[Int(header >> 8 & 0x1FFF)])].tail = HealthMonitor.tail(of: bytes, at: last)
+        return count * TSPacket.byteCount
     }
 
     /// What follows is another stream. The counts stay.
@@ -152,6 +167,7 @@ package struct HealthMonitor: ~Copyable {
     }
 
     private mutating func advance(by step: Nanoseconds) {
+        frameHeader = nil
         if unreadableTimer.advance(by: step, limit: .seconds(5)) { unreadableCount = 0 }
         for index in monitors.indices { monitors[index].advance(by: step, counts: &counts) }
     }

@@ -52,9 +52,15 @@ public struct ContinuityChecker: ~Copyable {
     /// Checks the packets behind the one at `offset`, which was checked last, while they only continue its payload: same
     /// PID, next counter, no flags and no adaptation field. Returns their number; 0 unless that packet is such a one too.
     package mutating func skipContinuations(after offset: Int, in bytes: RawSpan) -> Int {
-        var header = bytes.uint32(at: offset)
-        guard header & 0x00C0_0030 == 0x10 else { return 0 }
-        var (count, next) = (0, offset + TSPacket.byteCount)
+        skipContinuations(of: bytes.uint32(at: offset), from: offset + TSPacket.byteCount, in: bytes)
+    }
+
+    /// The same for the packets from `start` on, where the one that was checked last had the header `previous`.
+    package mutating func skipContinuations(of previous: UInt32, from start: Int, in bytes: RawSpan) -> Int {
+        guard previous & 0x00C0_0030 == 0x10 else { return 0 }
+        var header = previous
+        var count = 0
+        var next = start
         while next + TSPacket.byteCount <= bytes.byteCount {
             let expected = header & ~0x0F | (header &+ 1) & 0x0F
             guard bytes.uint32(at: next) == expected else { break }
