@@ -220,7 +220,7 @@ final class NodeDriver: NodeRunner {
         if !sockets.multicast.unwatched.isEmpty { try watchMulticast() }
         sockets.report(context: &context)
         deliver(into: &output)
-        if longerInterval != nil { followLoss(context: context) }
+        if longerInterval != nil { followLoss(context: &context) }
         buffer.check(context: &context)
         peak.write(to: &context.counters, now: context.now)
         if let wanted = batching?.interval(after: context.counters, now: context.now) {
@@ -273,7 +273,7 @@ final class NodeDriver: NodeRunner {
         if isDue { context.isReadable = true }
         if batch > .zero, now >= readDeadline {
             context.isReadable = true
-            let interval = readInterval(context)
+            let interval = readInterval(&context)
             watchMedia(interval == .zero)
             // A socket that cannot be watched is read as often as possible.
             let untilReview = isMediaWatched ? NodeDriver.reviewInterval : .milliseconds(1)
@@ -309,14 +309,18 @@ final class NodeDriver: NodeRunner {
 
     /// The time to the next read of the media; zero if it must be read when it comes. Without repair, packets that the
     /// pipeline is in no hurry for may wait longer than `batch`.
-    private func readInterval(_ context: borrowing StageContext) -> Nanoseconds {
+    private func readInterval(_ context: inout StageContext) -> Nanoseconds {
         guard media.count == 1, node.tree == nil else {
             return buffer.interval(upTo: batch, now: context.now)
         }
         let longer = repairNeedsReads ? .zero : longerInterval?.next(context: context) ?? .zero
         let usual = node.direct.isRepairing ? batch : max(batch, context.gatherInterval)
         let interval = buffer.interval(upTo: longer > .zero ? longer : usual, now: context.now)
-        node.direct.paths[0].group?.isReadRarely = longer > .zero && (interval == longer || interval > batch)
+        let isRare = longer > .zero && (interval == longer || interval > batch)
+        // A cache that is filled only until the long intervals begin would still set the size of the pool.
+        node.direct.paths[0].group?.isReadRarely =
+            isRare || longerInterval?.isStarting(context: context) == true
+        context.readsControlWithMedia = isRare && node.direct.paths[0].group.peek { _ in true } == true
         return interval > .zero ? interval : buffer.interval(upTo: batch, now: context.now)
     }
 
@@ -334,7 +338,7 @@ final class NodeDriver: NodeRunner {
     private var repairNeedsReads: Bool { longerInterval?.allowsRepair != true && node.direct.isRepairing }
 
     /// Ends a long interval when a loss shows, here or at a neighbour.
-    private func followLoss(context: borrowing StageContext) {
+    private func followLoss(context: inout StageContext) {
         let hadMargin = longerInterval?.allowsRepair == true
         let group = node.direct.paths[0].group.peek { path in
             // A gap alone is no loss: a heartbeat makes one of the packets that wait in the socket.
@@ -346,6 +350,10 @@ final class NodeDriver: NodeRunner {
         }
         longerInterval?.noteTurn(group: group ?? RepairMargin.Group(), context: context)
         if hadMargin, repairNeedsReads { readDeadline = context.now }
+        // A neighbour's NACK or retransmission must be heard at once while a packet is missing.
+        if node.direct.paths[0].group.peek({ $0.link.node.isAtRest }) == false {
+            context.readsControlWithMedia = false
+        }
     }
 
     /// Whose room limits a read.

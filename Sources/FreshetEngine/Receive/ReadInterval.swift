@@ -29,6 +29,11 @@ struct ReadInterval {
         allowsRepair = margin?.isAmple(after: context.counters, group: group, now: context.now) == true
     }
 
+    /// True until long intervals may begin, unless a reader or a loss already rules them out.
+    func isStarting(context: borrowing StageContext) -> Bool {
+        context.now < start && !context.isUrgent && allowsRepair
+    }
+
     /// Called before each read. Returns how long the next may wait; zero for no longer than usual.
     func next(context: borrowing StageContext) -> Nanoseconds {
         guard context.now >= start, !context.isUrgent else { return .zero }

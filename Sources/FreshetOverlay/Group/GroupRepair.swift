@@ -359,6 +359,11 @@ public struct GroupRepair: ~Copyable {
     @inline(__always)
     public var hasWork: Bool { nacks.hasWork || advertiser.hasWork || retransmitter.hasWork }
 
+    /// Advice of the source that was read at `now` had come at `arrival`.
+    mutating func backdateAdvice(readAt now: Instant, to arrival: Instant) {
+        reporter.backdateAdvice(readAt: now, to: arrival)
+    }
+
     /// True when no packet is missing and no retransmission is pending.
     @inline(__always)
     public var isAtRest: Bool {

@@ -31,6 +31,11 @@ struct GroupReporter {
         clock.set(max(interval, GroupCensus.shortestInterval), now: now, random: &random)
     }
 
+    /// Corrects the arrival of the advice that was noted at `now`, if there was one.
+    mutating func backdateAdvice(readAt now: Instant, to arrival: Instant) {
+        if adviceArrival == now { adviceArrival = min(arrival, now) }
+    }
+
     /// True when it is time to volunteer.
     private mutating func takeOffer(in session: inout GroupSession, now: Instant) -> Bool {
         let pending = offerDeadline.take()

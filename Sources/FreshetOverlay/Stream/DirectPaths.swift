@@ -345,6 +345,7 @@ package struct DirectPaths: ~Copyable {
         let isSource = paths[path].selector.isChosenHost(sender)
         paths[path].group?.read(bytes, from: sender, isSource: isSource, now: context.now)
         guard isSource else { return }
+        paths[path].group?.noteControlArrival(arrival, readAt: context.now)
         // Other programs on the source's host may send RTCP too: NACKs go to the one that reports under its SSRC.
         if var parts = CompoundPacket(parsing: bytes), let reporter = parts.next()?.ssrc,
             RTPHeader.originalSSRC(reporter) == intake.ssrc

@@ -91,6 +91,11 @@ package struct GroupPath: ~Copyable {
         if isActive { link.read(bytes, from: sender, isFromSource: isSource, now: now) }
     }
 
+    /// The RTCP that was read at `now` had come at `arrival`. Its wait in the socket is no part of the round trip.
+    mutating func noteControlArrival(_ arrival: Instant, readAt now: Instant) {
+        if isReadRarely { link.node.backdateAdvice(readAt: now, to: arrival) }
+    }
+
     /// Sends what is due.
     mutating func transmit(path: Int, by output: any NodeOutput, context: inout StageContext) {
         guard let deadline, deadline <= context.now else { return }
