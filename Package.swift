@@ -192,7 +192,10 @@ package.targets += [
     .executableTarget(
         name: "office-gateway", dependencies: ["FreshetCore", "FreshetWire", "FreshetCoordinator"],
         path: "Tests/Support/OfficeGateway", swiftSettings: common),
-    // The example stage sees only the public API, as it does in its own package.
+    // The example sees only the public API, as it does in its own package.
+    .executableTarget(
+        name: "example-freshet", dependencies: ["ExampleStage", "FreshetProgram"],
+        path: "docs/examples/NullDrop/Sources/Program", packageAccess: false, swiftSettings: warnings),
     .target(
         name: "ExampleStage", dependencies: ["FreshetCore"], path: "docs/examples/NullDrop/Sources/NullDrop",
         packageAccess: false, swiftSettings: warnings),

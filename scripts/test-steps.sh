@@ -7,6 +7,7 @@ source scripts/test-build.sh
 # shellcheck disable=SC2034 # scripts/test reads it.
 declare -A builds_of=(
     [unit]=build [repository]=build [reference]=build [clip]=build [host]=system-build [races]=races-build
+    [example-core]=system-build
     [allocations]=release-build [package]=release-build [releases]=release-build [bench]=release-build
     [sweep]=release-build [office]=release-build [media]=release-build [readme]=release-build
     [sweep-core]=release-build [office-core]=release-build [media-core]=release-build [readme-core]=release-build
@@ -97,6 +98,7 @@ step-release-build() {
 step-system-build() { test_build --build-tests; }
 step-races-build() { Tests/System/Scripts/races --build; }
 step-example() { Tests/System/Scripts/example; }
+step-example-core() { scripts/ordinary-host Tests/System/Scripts/example.py .build/tests/debug/example-freshet; }
 step-fuzz() { scripts/fuzz --seconds 5; }
 step-parsers() { Tests/System/Scripts/parsers; }
 step-ffmpeg() {

@@ -8,12 +8,12 @@ let package = Package(
         .package(name: "freshet", path: "../../..")
     ],
     targets: [
-        // The stage: a library, so that any program can have it.
+        // The stages: a filter, a source and an output.
         .target(name: "NullDrop", dependencies: [.product(name: "FreshetEngine", package: "freshet")]),
-        // A program that has it.
+        // All of freshet, with those stages.
         .executableTarget(
             name: "null-drop",
-            dependencies: ["NullDrop", .product(name: "FreshetEngine", package: "freshet")],
+            dependencies: ["NullDrop", .product(name: "FreshetProgram", package: "freshet")],
             path: "Sources/Program"),
         .testTarget(
             name: "NullDropTests",
