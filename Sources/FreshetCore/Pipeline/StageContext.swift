@@ -53,7 +53,7 @@ public struct StageContext: ~Copyable {
     package var readsControlWithMedia = false
     /// Set by a source: until then its ``Stage/pollDescriptor`` need not wake the loop, so one turn reads many packets.
     package var batchDeadline = Instant.zero
-    /// How long the engine may collect this source's packets before it runs the later stages; zero if they need each at once.
+    /// How long the engine may collect this source's packets before it runs the later stages; zero for not at all.
     public var gatherInterval = Nanoseconds.zero
     /// What the source and the pacer of one pipeline tell each other; `nil` outside an engine.
     package var position: PlayoutPosition?

@@ -31,10 +31,10 @@ extension StageParameter {
         public static let udpPort = Traits(rawValue: 1 << 3)
         /// A password or key. Logs, messages and the API show `***` in its place.
         public static let secret = Traits(rawValue: 1 << 4)
-        /// The path of a file with a secret. The API cannot read that file, and a reload restarts the stage if it has changed.
+        /// The path of a file with a secret. The API cannot read it, and a reload restarts the stage if it has changed.
         public static let secretFile = Traits(rawValue: 1 << 5)
-        /// A reload gives a new value to the running stage, by ``StageContext/takeChangedArguments()``, and restarts nothing.
-        /// A destination or a port always needs a restart.
+        /// A reload gives a new value to the running stage, by ``StageContext/takeChangedArguments()``, and restarts
+        /// nothing. A destination or a port always needs a restart.
         public static let changeable = Traits(rawValue: 1 << 6)
 
         /// A channel derives it from the outputs that it has, and changes it when they change.

@@ -18,7 +18,9 @@ struct RunOptions {
                 "split: stages that may block get their own threads; shared: all on one worker thread; inline: all on "
                     + "the main thread"),
             Option("seed", .text, value: "N", "seed for all random numbers (default: a random one)"),
-            Option("show-pipeline", .flag, "print the command's pipeline file and exit"),
+            Option(
+                "show-pipeline", .flag,
+                "print the command's pipeline file, or with --filter its stages, and exit"),
         ].grouped("General")
     }
 

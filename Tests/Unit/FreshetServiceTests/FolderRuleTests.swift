@@ -83,11 +83,11 @@ import Testing
     }
 
     /// Fails when a command gains an option with a new kind of value: list it in `FolderRule`, or here.
-    @Test func `every option of the commands can be set, except those for FFmpeg`() {
+    @Test func `every option of the commands can be set, except filters and those for FFmpeg`() {
         let place = SourceLocation(file: FolderRule.bodyName, line: 1, column: 1)
         let refused = ChannelForm.settingNames.filter {
             (try? rule.option(Setting(name: $0, text: "a", location: place))) == nil
         }
-        #expect(refused == ["input-options"])
+        #expect(refused == ["filter", "input-options"])
     }
 }

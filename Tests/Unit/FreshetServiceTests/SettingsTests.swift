@@ -55,7 +55,7 @@ import Testing
         ("ServiceConfiguration", "#"), ("HTTPSettings", "#"), ("SiteSettings", "#"),
         ("ServiceConfiguration", "api: { # }"),
         ("HTTPSettings", "tls: { # }"), ("PublishSettings", "publish: { # }"),
-        ("../SRT/SRTOptions", "publish: { srt: 1, # }"),
+        ("SRTOptions+Settings", "publish: { srt: 1, # }"),
         ("SiteSettings", "sites: { a: { subnets: '10.0.0.0/8', # } }"),
         ("GroupProxy", "udpxy: { groups: '239.1.1.1', # }"),
     ])

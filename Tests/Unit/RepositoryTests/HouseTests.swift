@@ -66,6 +66,37 @@ struct HouseTests {
             })
     }
 
+    @Test func `no code tells stages apart by their names`() throws {
+        let names = try HouseTests.sources.flatMap {
+            StageRules.listings(path: $0, text: try Repository.text($0))
+        }.map(\.name)
+        #expect(names.count > 40)
+        let users = HouseTests.sources.filter {
+            $0.contains(#/^Sources/Freshet(Core|Stages|Engine|Service|Tools|Program)//#)
+        }
+        expectNone(try users.flatMap { try StageRules.nameComparisons(in: try swiftText($0), names: names) })
+    }
+
+    @Test func `the table of clocks names every timestamp rule`() throws {
+        let page = try Repository.text("docs/internals/timing.md")
+        let files = Repository.files(below: "Sources/FreshetMedia/Timestamps", named: ".swift")
+        #expect(!files.isEmpty)
+        for path in files {
+            #expect(
+                page.contains("`\(URL(filePath: path).deletingPathExtension().lastPathComponent)`"), "\(path)"
+            )
+        }
+    }
+
+    @Test(arguments: [
+        "Sources/NullDrop/DropNullsStage.swift", "Sources/Program/main.swift",
+        "Tests/NullDropTests/DropNullsStageTests.swift",
+    ])
+    func `the guide shows the example as it is compiled`(path: String) throws {
+        let code = try Repository.text("docs/examples/NullDrop/" + path)
+        #expect(try Repository.text("docs/guides/write-a-stage.md").contains("```swift\n" + code + "```"))
+    }
+
     @Test("Every test file of a room mirrors a source file")
     func mirrors() {
         let roomTests = HouseTests.tests.filter {

@@ -37,6 +37,19 @@ struct RuleTests {
         #expect(RoomRules.findings(in: text(line), room: "FreshetWire").isEmpty)
     }
 
+    @Test(arguments: [
+        (#"if stage.name == "push" {"#, 1), (#"stages.first { $0.name != "record" }"#, 1),
+        ("switch stage.name {", 1),
+        ("kind.descriptor.name == Tee.descriptor.name", 1), ("list.contains(planned.name)", 1),
+        (#"stage.planned.name.hasPrefix("tree-")"#, 1), ("if let kind = listed[stage.name] {", 1),
+        (#"allStages.filter { ["push", "record"].contains($0.name) }"#, 1),
+        ("kinds[kind.descriptor.name] = kind", 0),
+        (#"settings.first { $0.name == "record" }"#, 0), (#"throw .usage("\(stage.name) == no")"#, 0),
+    ])
+    func `a comparison of a stage's name is found`(line: String, count: Int) throws {
+        #expect(try StageRules.nameComparisons(in: text(line), names: ["push", "record"]).count == count)
+    }
+
     @Test("An edge may use the system, and no room above it")
     func edges() {
         #expect(RoomRules.findings(in: text("import Glibc\nimport CLinux"), room: "FreshetNet").isEmpty)

@@ -58,6 +58,29 @@ enum StageRules {
         }
     }
 
+    /// The lines of `text` that tell stages apart by their `names`, and not by their declarations.
+    static func nameComparisons(in text: SwiftText, names: [String]) throws -> [Finding] {
+        let literal = "\"(\(names.joined(separator: "|")))\""
+        // Settings and options may have the name of a stage, so a line with a literal must also speak of stages.
+        let withLiteral = try Regex("[=!]= \(literal)|case \\(?\(literal)|\(literal)\\]\\.contains")
+        let ofStage = #/[sS]tage|[pP]lanned|descriptor|node/#
+        let name = #"([sS]tage|[pP]lanned|descriptor|node)\??\.name"#
+        let ofName = try Regex(
+            #"\#(name)( [=!]= |\.has(Pre|Suf)fix)|([=!]= |switch \(?|contains\(|\w\[)[\w.$]*\#(name)\b(?!\] =)"#
+        )
+        return text.code.indices.filter { index in
+            // The registry finds the stage that a pipeline names.
+            guard text.code[index].contains(".name"), !text.code[index].contains("registry[") else {
+                return false
+            }
+            return text.code[index].contains(ofName)
+                || text.lines[index].contains(withLiteral) && text.code[index].contains(ofStage)
+        }.map {
+            Finding(
+                path: text.path, line: $0 + 1, message: "tests a stage's name; let the stage declare this")
+        }
+    }
+
     /// The first string literal after `label`.
     private static func quoted(in text: String, after label: String) -> String? {
         guard let start = text.range(of: label)?.upperBound else { return nil }

@@ -120,14 +120,14 @@ import Testing
             }
         }
         for _ in 0..<3 { _ = try countReads() }
-        #expect(try countReads() < 20)
+        #expect(try countReads() < 20 && bench.readsControlWithMedia)
         if isNeighbours {
             try Hand(Self.group, port + 1).send(GroupVectors.request(250, isMarked: true))
         } else {
             number += 1
         }
         _ = try countReads()
-        #expect(try countReads() > 40)
+        #expect(try countReads() > 40 && !bench.readsControlWithMedia)
     }
 
     @Test func `without a named interface, neighbours are those of the one that the kernel takes`() throws {

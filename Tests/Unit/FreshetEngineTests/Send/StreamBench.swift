@@ -80,6 +80,8 @@ final class StreamBench {
     /// Lets the stage keep what it reads for `span`.
     func gathers(for span: Nanoseconds) { box.context.gatherInterval = span }
 
+    var readsControlWithMedia: Bool { box.context.readsControlWithMedia }
+
     func count(_ counter: Counter) -> Int { box.context.counters[counter] }
     var isFinished: Bool { box.context.isSourceFinished }
     var nextDeadline: Instant? { box.nextDeadline }

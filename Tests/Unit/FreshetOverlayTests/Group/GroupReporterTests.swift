@@ -21,6 +21,19 @@ import Testing
         #expect(reports.map(\.delay) == [1_000_000, 3_000_000])
     }
 
+    @Test func `the time that advice has waited in the socket counts as the member's delay`() {
+        var session = GroupSession.sample()
+        var reporter = GroupReporter()
+        let read = Instant.zero + .milliseconds(100)
+        reporter.note(.sample(), random: &session.random, now: read)
+        reporter.backdateAdvice(readAt: read, to: .zero + .milliseconds(20))
+        // Later RTCP has no advice.
+        reporter.backdateAdvice(readAt: read + .milliseconds(100), to: read)
+        let report = GroupMessages { reporter.write(into: &$0, in: &session, now: .zero + .seconds(3)) }?
+            .report
+        #expect(report?.delay == 2_980_000)
+    }
+
     @Test("A local repairer volunteers once, unless the group has a requester", arguments: [false, true])
     func volunteering(hasRequester: Bool) {
         var session = GroupSession.sample(isRepairer: true)
