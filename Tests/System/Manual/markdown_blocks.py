@@ -15,7 +15,7 @@ import machines
 ROOT = Path(__file__).resolve().parents[3]
 # Their reader is in a checkout, and may have no network.
 CHECKOUT_PAGES = ("README.md", "getting-started.md")
-DATA_LANGUAGES = ("text", "json", "json5", "ini", "m3u", "nginx", "python", "yaml")
+DATA_LANGUAGES = ("text", "json", "json5", "ini", "m3u", "nginx", "python", "swift", "yaml")
 FENCE = re.compile(r"\s*(?:```+|~~~+)\s*(\w*)")
 COMMAND = re.compile(r"[\s>]*(\$ |scripts/|(freshet|sudo|swift|git|curl|ffmpeg|ffplay|vlc) [\w'\"-])")
 NOT_RUN = re.compile(r"\s*<!-- not run: \S.* -->")
