@@ -35,11 +35,17 @@ struct StageChanges {
         for (output, key) in outputs {
             let isDependent = hasNewTree && (output.planned.hostsTree || output.planned.has(.announces))
             let own = (isDependent ? nil : kept[key]?.popLast()) ?? add(output)
-            if own.isChangeable { changedArguments.append((own, output.planned.arguments)) }
+            // An output may stay behind stages that differ from the wanted ones, and yet give the same bytes.
+            for (kept, wanted) in zip(Self.shapingStages(of: own), Self.shapingStages(of: output))
+            where kept.isChangeable {
+                changedArguments.append((kept, wanted.planned.arguments))
+            }
             stages += own.path.filter { stage in !stages.contains { $0 === stage } }
         }
         // Coded frames cannot be joined in the middle, since their format comes only once.
         guard !added.joined().contains(where: { $0.planned.input.contains(.samples) }) else { return nil }
+        // A filter's program must not run twice.
+        guard !added.joined().contains(where: \.planned.isInFilter) else { return nil }
         // An output that always passes the stream on cannot end a branch.
         guard added.allSatisfy({ $0.last?.planned.output.isEmpty == true }) else { return nil }
         let destinations = Set(added.joined().flatMap(Self.destinations))
@@ -106,11 +112,15 @@ struct StageChanges {
 
     /// Equal for two outputs that are alike and get the same bytes.
     private static func streamKey(of output: ChannelStage) -> [[String]] {
-        output.path.compactMap { stage in
-            if stage.planned.has(.keepsPayload) { return nil }
+        shapingStages(of: output).map { stage in
             let key = Self.key(of: stage.planned)
             // Reorder and jitter buffers with one latency give the same bytes.
             return stage.planned.has(.reorders) ? Array(key.dropFirst()) : key
         }
+    }
+
+    /// `output`, and the stages before it that decide which bytes it gets.
+    private static func shapingStages(of output: ChannelStage) -> [ChannelStage] {
+        output.path.filter { !$0.planned.has(.keepsPayload) }
     }
 }

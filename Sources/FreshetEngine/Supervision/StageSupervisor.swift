@@ -52,6 +52,8 @@ final class StageSupervisor {
     @exclusivity(unchecked) private var isFailing = false
     private var probationDeadline: Instant?
     private var attempt: BackgroundJob<Attempt>?
+    /// The arguments have changed since `attempt` began.
+    private var isAttemptOutdated = false
     private let attemptEnd = Condition()
     private var backOff = BackOff(base: .seconds(1))
     /// The counts of the stages that have failed, and the bytes that came while there was none.
@@ -75,6 +77,7 @@ final class StageSupervisor {
     func change(to arguments: StageArguments) {
         planned.arguments = arguments
         stage?.context.change(to: arguments)
+        isAttemptOutdated = attempt != nil
     }
 
     /// Makes the first attempt, and waits a little for it.
@@ -134,6 +137,7 @@ final class StageSupervisor {
             guard let stage = try made.result.take()?.get() else { return }
             self.stage = stage
             stage.context.shared = context.shared
+            if exchange(&isAttemptOutdated, with: false) { stage.context.change(to: planned.arguments) }
             try watch?()
             (context.isReadable, context.isControlReadable) = (true, stage.controlDescriptor >= 0)
             nextDeadline = stage.nextDeadline

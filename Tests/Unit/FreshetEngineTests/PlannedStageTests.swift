@@ -95,6 +95,31 @@ private enum Filter: Described {
             ])
     }
 
+    @Test func `a reload reaches the filter of a kept output, and never starts a second one`() throws {
+        func stages(_ before: String, level: Int, outputs: String) throws -> [ChannelStage] {
+            let text = """
+                { parameters: { f: {} }, stages: ["udp-receive url=rtp://127.0.0.1:5004 ! \(before) ! depacketize",
+                  { filter: "$f" }, "tee \(outputs)"] }
+                """
+            let description = try PipelineFile.read(text, name: "p", file: "p")
+            return Supervision(
+                try Pipeline(description, given: [("f", "filter level=\(level)")], registry: Self.registry)
+            )
+            .channelStages
+        }
+        let running = try stages("jitter", level: 1, outputs: "[ sink ]")
+        let changes = StageChanges(from: running, to: try stages("reorder", level: 2, outputs: "[ sink ]"))
+        #expect(
+            changes?.changedArguments.map { $0.arguments.text("level") } == ["2"]
+                && changes?.added.isEmpty == true)
+        #expect(
+            StageChanges(from: running, to: try stages("reorder", level: 1, outputs: "[ sink ] [ local ]"))
+                == nil)
+        #expect(
+            StageChanges(from: running, to: try stages("jitter", level: 1, outputs: "[ sink ] [ local ]"))
+                != nil)
+    }
+
     @Test func `warnings follow declarations, and not the names of parameters`() throws {
         var warnings = PipelineWarnings()
         let outputs =
