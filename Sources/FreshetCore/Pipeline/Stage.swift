@@ -3,14 +3,14 @@
 /// A stage needs a ``descriptor``, ``init(arguments:)`` and ``process(_:into:context:)``. All else has defaults. A
 /// ``StageRegistration`` makes its name known to pipelines, and a ``StageTester`` runs it in a test.
 ///
-/// The engine calls a stage from one thread, in this order:
+/// The engine makes one call at a time, not always from the same thread, in this order:
 ///
 /// 1. ``init(arguments:)`` checks the arguments.
 /// 2. ``start(context:)`` opens files and sockets.
 /// 3. ``process(_:into:context:)`` and ``advance(into:context:)`` do the work, as often as there is some.
 /// 4. ``finish(into:context:)`` flushes at the end of the stream.
 ///
-/// Other stages, and in a service other channels, share that thread. So a stage must not block, unless its descriptor has
+/// Other stages, and in a service other channels, share its thread. So a stage must not block, unless its descriptor has
 /// ``StageDescriptor/mayBlock``. It should not allocate memory for each packet.
 ///
 /// A stage throws only when it cannot go on, and drops a bad packet with ``StageContext/drop(_:_:)``. After an error it is

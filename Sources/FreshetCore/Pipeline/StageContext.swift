@@ -130,7 +130,8 @@ public struct StageContext: ~Copyable {
         return copy
     }
 
-    /// The new arguments, once after a reload has changed parameters that are declared `changeable`; otherwise `nil`.
+    /// Returns the arguments once after each reload, if the stage has `changeable` parameters; otherwise `nil`.
+    /// Their values may be the same as before.
     @inlinable public mutating func takeChangedArguments() -> StageArguments? {
         hasChangedArguments ? takeArguments() : nil
     }

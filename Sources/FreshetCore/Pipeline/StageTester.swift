@@ -88,6 +88,8 @@ public final class StageTester {
     public func finish() throws(StageError) -> [[UInt8]] {
         var given: [[UInt8]] = []
         for _ in 0..<StageTester.callLimit {
+            // The engine goes on calling a stage that finishes, unless that is the source.
+            if !stage.descriptor.takes.isEmpty { given += try runUntilIdle() }
             let isDone = try stage.finish(into: &output)
             if !isDone, output.isEmpty, let deadline = stage.nextDeadline {
                 stage.context.now = max(stage.context.now, deadline)

@@ -31,10 +31,7 @@ private struct Delay: Stage, ~Copyable {
         }
     }
 
-    mutating func finish(into output: inout PacketBatch, context: inout StageContext) -> Bool {
-        advance(into: &output, context: &context)
-        return held.isEmpty
-    }
+    mutating func finish(into output: inout PacketBatch, context: inout StageContext) -> Bool { held.isEmpty }
 }
 
 @Suite struct StageTesterTests {
