@@ -71,6 +71,8 @@ public struct StageContext: ~Copyable {
     public var events = FixedRing<StageEvent>(capacity: 64)
     /// Lines for a person at a terminal about what goes as it should, such as where the stage sends. Logs leave them out.
     package var statusLines: [String] = []
+    /// Set by the engine for a stage of `--filter`, which gets whole TS packets and must give such.
+    package var isInFilter = false
     /// Set by the engine when somebody reads ``statusLines``.
     package var reportsStatus = false
     /// Set with ``isStopping`` when a successor follows at once. Receivers then get no BYE, so that they wait for it.

@@ -68,6 +68,8 @@ struct ExecCommand {
 /// the output is cut into packets of up to 1316 bytes, on 188-byte boundaries.
 public struct ExecStage: Stage, ~Copyable {
     private var child: ExecCommand
+    /// Set in a `--filter`.
+    private var outputCheck: FilterOutputCheck?
 
     /// A stage that will run a command.
     public init(arguments: StageArguments) throws(StageError) { child = try ExecCommand(arguments) }
@@ -91,6 +93,9 @@ public struct ExecStage: Stage, ~Copyable {
     /// Starts the program.
     public mutating func start(context: inout StageContext) throws(StageError) {
         try child.start(input: true, output: true)
+        if context.isInFilter, let name = child.program?.name {
+            outputCheck = FilterOutputCheck(program: name)
+        }
     }
 
     /// Writes to the program and reads from it, as far as its pipes allow. A program that has ended well ends the
@@ -99,7 +104,7 @@ public struct ExecStage: Stage, ~Copyable {
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         child.write(&input, context: &context)
-        try child.program?.read(into: &output, context: &context)
+        try read(into: &output, context: &context)
         let wasEnding = context.isStopRequested || context.isStopping
         try child.endWithProgram(&input, context: &context)
         if context.isStopRequested, !wasEnding, let name = child.program?.name {
@@ -112,8 +117,17 @@ public struct ExecStage: Stage, ~Copyable {
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
         child.program?.closeInput(context.now)
+        try read(into: &output, context: &context)
+        guard try child.hasEnded(context: &context) else { return false }
+        outputCheck?.finish(context: &context)
+        return true
+    }
+
+    private mutating func read(into output: inout PacketBatch, context: inout StageContext) throws(StageError)
+    {
+        let given = output.count
         try child.program?.read(into: &output, context: &context)
-        return try child.hasEnded(context: &context)
+        try outputCheck?.check(&output, from: given, context: &context)
     }
 
     /// Readable when a pipe is ready.

@@ -54,8 +54,8 @@ struct PipelinePlanner {
         _ node: StageNode, after earlier: [PlannedStage], fed: PortKinds?
     ) throws(PipelineError) -> PlannedStage {
         guard let kind = registry[node.name] else {
-            let hint =
-                registry.nearest(to: node.name).map { "; did you mean \($0)?" } ?? "; see 'freshet stages'"
+            let advice = "; see 'freshet stages'" + (node.isInFilter ? StageFilter.programAdvice : "")
+            let hint = registry.nearest(to: node.name).map { "; did you mean \($0)?" } ?? advice
             throw .usage("there is no stage '\(node.name)'\(hint)", at: node.location)
         }
         let input = try flow(

@@ -2,13 +2,16 @@ internal import FreshetCore
 
 /// The stages that a user puts into a ready-made pipeline by `--filter`. Together they take and give MPEG-TS.
 enum StageFilter {
+    /// For text that is no stage, and may be a command.
+    static let programAdvice = "; to run a program, write exec command='PROGRAM ARGUMENT …'"
+
     /// The stages of `text`, for the entry at `location`. No character of `text` is replaced.
     static func nodes(of text: String, at location: SourceLocation, _ budget: inout WorkBudget)
         throws(PipelineError) -> [StageNode]
     {
         var nodes: [StageNode]
         do { nodes = try PipelineText.stages(text, at: location) } catch {
-            throw refusal(error.message, at: location)
+            throw refusal(error.message + programAdvice, at: location)
         }
         for index in nodes.indices {
             try budget.addStage()

@@ -208,9 +208,8 @@ struct EngineBuilder {
         }
         do {
             let stage = try planned.kind.make(planned.arguments.hosted(by: environment?.host), context(pool))
-            let step = step(stage, at: planned.location, keepsTime: keepsTime)
-            step.isInFilter = planned.isInFilter
-            return step
+            stage.context.isInFilter = planned.isInFilter
+            return step(stage, at: planned.location, keepsTime: keepsTime)
         } catch { throw PipelineError(planned.explained(error), at: planned.location) }
     }
 

@@ -41,8 +41,6 @@ package final class LineStep {
     var channelStage: ChannelStage?
     /// That of the stage in the pipeline, also where `stage` is its supervisor.
     var descriptor: StageDescriptor
-    /// It is a stage of `--filter`.
-    var isInFilter = false
     var supervisor: StageSupervisor?
     /// Where the stage stands in the pipeline's text; `nil` for the engine's own stages.
     let location: SourceLocation?
@@ -65,7 +63,8 @@ package final class LineStep {
 
     /// `error` of its stage as that of the pipeline.
     func failure(_ error: StageError) -> PipelineError {
-        PipelineError(isInFilter ? StageFilter.naming(descriptor.name, in: error) : error, at: location)
+        PipelineError(
+            stage.context.isInFilter ? StageFilter.naming(descriptor.name, in: error) : error, at: location)
     }
 
     deinit {

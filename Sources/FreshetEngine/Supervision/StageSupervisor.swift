@@ -103,6 +103,7 @@ final class StageSupervisor {
                 let stage = try planned.kind.make(
                     arguments, StageContext(pool: pool, random: random, now: now))
                 stage.context.position = position
+                stage.context.isInFilter = planned.isInFilter
                 try stage.start()
                 return stage
             }

@@ -89,7 +89,8 @@ struct FilterTests {
         ("packetize", "but packetize gives rtp; put depacketize after it"),
         ("exec command=cat gives=bytes", "gives bytes"),
         ("tee [ stdout ]", "cannot have branches"), ("exec command='a", "quote is not closed"),
-        ("pace speed=x", "pace: speed must be"),
+        ("pace speed=x", "pace: speed must be"), ("python3 filter.py", "write exec command="),
+        ("filter.py", "write exec command="),
     ])
     func `a filter that does not fit is refused with the reason`(filter: String, reason: String) async throws
     {
@@ -110,6 +111,24 @@ struct FilterTests {
         let ended = try await Freshet.run(
             "relay", Place.local().url(), "--to", Place.local().url(), "--filter", "exec command=\(command)")
         #expect(ended.status == status && ended.errors.contains(message), "\(ended)")
+    }
+
+    @Test(arguments: [
+        ("echo starting; cat", 1, "wrote something other than MPEG-TS"),
+        ("cat; echo done", 1, "other than MPEG-TS"),
+        ("cat >/dev/null", 1, "sh has written nothing"),
+    ])
+    func `a program that does not write the stream alone is named`(
+        script: String, status: Int32, message: String
+    )
+        async throws
+    {
+        let ended = try await Freshet.run(
+            "record", TestMedia.clip("clip.ts"), scratch.file("a.ts"), "--filter",
+            "exec command='sh -c \"\(script)\"'")
+        #expect(ended.status == status && ended.errors.contains(message), "\(ended)")
+        // What came before the message is kept.
+        if script.hasPrefix("cat;") { #expect(scratch.bytes("a.ts").starts(with: clip.dropLast(7 * 188))) }
     }
 
     @Test func `the pipeline is shown with its filter, whose text is taken as it is`() async throws {
