@@ -29,7 +29,11 @@ public enum ParameterReader {
         case .text:
             return .text(text)
         case .integer(let range):
-            guard let number = Int(text), range.contains(number) else { return nil }
+            // PIDs are usually written in hexadecimal.
+            let isHexadecimal = text.hasPrefix("0x") && text.dropFirst(2).allSatisfy(\.isHexDigit)
+            guard let number = isHexadecimal ? Int(text.dropFirst(2), radix: 16) : Int(text),
+                range.contains(number)
+            else { return nil }
             return .integer(number)
         case .duration:
             return duration(text).map { .duration($0) }

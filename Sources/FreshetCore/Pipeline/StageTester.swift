@@ -1,7 +1,7 @@
 /// Runs one stage in a test, in virtual time and without an engine, sockets or threads.
 ///
 /// ```swift
-/// let tester = try StageTester(DropNullsStage.self, ["keep": "100"])
+/// let tester = try StageTester(DropNullsStage.self, ["enabled": "true"])
 /// let output = try tester.process([nullPacket + videoPacket]) + tester.finish()
 /// #expect(output == [videoPacket])
 /// ```

@@ -2,6 +2,15 @@ import FreshetCore
 import Testing
 
 @Suite struct ParameterReaderTests {
+    @Test(
+        arguments: [("0x1FfF", 8191), ("257", 257), ("0x2000", nil), ("0x", nil), ("0x+1", nil)]
+            as [(String, Int?)])
+    func `a whole number may be hexadecimal`(text: String, number: Int?) {
+        let parameter = StageParameter("pid", .integer(0...8191), default: nil, "")
+        #expect(
+            (try? ParameterReader.read(text, as: parameter, of: "a")) == number.map(ParameterValue.integer))
+    }
+
     private func read(_ text: String, _ kind: StageParameter.Kind) -> ParameterValue? {
         try? ParameterReader.read(text, as: StageParameter("x", kind, default: nil, ""), of: "stage")
     }
