@@ -25,7 +25,7 @@ struct ChannelPartTests {
                 ["tree": "'show'", "listen": "'$listen'"], ["publish-key": "'second'"],
             ],
             [
-                ["timeout": "20"], ["transcode": "'all'"],
+                ["timeout": "20"], ["filter": "'exec command=cat'"], ["transcode": "'all'"],
                 ["video-rate": "'200k'", "audio-rate": "'64k'", "size": "'64p'"],
             ]
         ),
@@ -40,6 +40,7 @@ struct ChannelPartTests {
             [
                 ["latency": "600"], ["batch": "2", "repair": "'off'", "congestion": "'off'"],
                 ["stay": "false"], ["interface": "'127.0.0.1'"], ["streams": "'p:1'"],
+                ["filter": "'exec command=cat'"],
             ]
         ),
         .server: (
