@@ -30,12 +30,14 @@ extension String {
     /// This text as code; nothing for an empty one.
     var asCode: String { isEmpty ? "" : "`\(self)`" }
 
-    /// Help for a terminal as Markdown. Options, URLs and whatever Markdown would interpret become code.
+    /// Help for a terminal as Markdown. Options, URLs and whatever Markdown would interpret become code. A quotation
+    /// counts as one word.
     var asMarkdown: String {
-        split(separator: " ").map { word in
+        matches(of: /(?:"[^"]*"|'[^']*'|[^ ])[^ ]*/).map(\.output).map { word in
             let core = word.trimmingCharacters(in: CharacterSet(charactersIn: "(),.;:"))
             let isCode =
-                core.hasPrefix("--") || core.contains("://") || core.contains(where: "*_<>[]=$~".contains)
+                core.hasPrefix("--") || core.contains(" --") || core.contains("://")
+                || core.contains(where: "*_<>[]=$~".contains)
             return isCode ? String(word).replacing(core, with: core.asCode) : String(word)
         }.joined(separator: " ")
     }
