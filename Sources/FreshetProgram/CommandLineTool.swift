@@ -35,6 +35,7 @@ enum CommandLineTool {
     /// Runs the command that the program's arguments name.
     static func run() -> Int32 {
         do {
+            try StageRegistry().checkNames()
             let words = try words()
             guard let first = words.first else {
                 Terminal.offer(HelpCommands.overview(for: STDERR_FILENO) + "\n", to: STDERR_FILENO)

@@ -8,12 +8,27 @@ internal import FreshetNet
 /// adds them with ``add(_:)``.
 public struct StageRegistry: Sendable {
     private var kindsByName: [String: StageKind] = [:]
+    /// A name that several linked stages have. The order of linking has decided which of them it means.
+    private var sharedName: String?
 
     /// A registry of the stages linked into this program.
     public init() {
         let list = StageKindList()
         StageSection.visit(Unmanaged.passUnretained(list).toOpaque())
-        for kind in list.kinds { kindsByName[kind.descriptor.name] = kind }
+        self.init(linked: list.kinds)
+    }
+
+    init(linked kinds: [StageKind]) {
+        for kind in kinds where kindsByName.updateValue(kind, forKey: kind.descriptor.name) != nil {
+            sharedName = kind.descriptor.name
+        }
+    }
+
+    /// Throws if two linked stages have one name.
+    package func checkNames() throws(PipelineError) {
+        guard let sharedName else { return }
+        throw PipelineError(
+            .failure, "this program was built with two stages called '\(sharedName)'; rename your own")
     }
 
     /// Adds a kind of stage, or replaces the one of the same name.
