@@ -7,16 +7,18 @@ internal import FreshetNet
 /// (``StageRegistration``); a program that builds on Freshet links its own stages in and they are there, or
 /// adds them with ``add(_:)``.
 public struct StageRegistry: Sendable {
+    private static let linked: StageRegistry = {
+        let list = StageKindList()
+        StageSection.visit(Unmanaged.passUnretained(list).toOpaque())
+        return StageRegistry(linked: list.kinds)
+    }()
+
     private var kindsByName: [String: StageKind] = [:]
     /// A name that several linked stages have. The order of linking has decided which of them it means.
     private var sharedName: String?
 
     /// A registry of the stages linked into this program.
-    public init() {
-        let list = StageKindList()
-        StageSection.visit(Unmanaged.passUnretained(list).toOpaque())
-        self.init(linked: list.kinds)
-    }
+    public init() { self = StageRegistry.linked }
 
     init(linked kinds: [StageKind]) {
         for kind in kinds where kindsByName.updateValue(kind, forKey: kind.descriptor.name) != nil {

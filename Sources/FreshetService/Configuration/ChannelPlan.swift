@@ -6,8 +6,6 @@ import FreshetWire
 
 /// A channel's checked pipeline, and what the service shows of it.
 struct ChannelPlan: Sendable {
-    private static let registry = StageRegistry()
-
     let pipeline: Pipeline
     private(set) var labels = ChannelLabels()
     /// The sources and the destinations, with their secrets.
@@ -40,7 +38,7 @@ struct ChannelPlan: Sendable {
             let composer = try ChannelComposer(options)
             pipeline = try Pipeline(
                 name: name, resolved: composer.stages, allowsPlain: composer.allowsPlain,
-                registry: ChannelPlan.registry)
+                registry: StageRegistry())
             (slack, allowsPlain) = (composer.slack, composer.allowsPlain)
             try HostedRun.check(pipeline)
         } catch { throw options.locate(error) }
@@ -72,8 +70,7 @@ struct ChannelPlan: Sendable {
             let given = try settings.rest(among: description.parameters.map(\.name))
             for setting in given { description.details[setting.name]?.isGivenAsBoolean = setting.isBoolean }
             pipeline = try AssumedAddress.check { [description] () throws(PipelineError) in
-                try Pipeline(
-                    description, given: given.map { ($0.name, $0.text) }, registry: ChannelPlan.registry)
+                try Pipeline(description, given: given.map { ($0.name, $0.text) })
             }
             try HostedRun.check(pipeline)
         } catch { throw PipelineError(error.kind, error.message, at: error.location ?? text.location) }
