@@ -41,6 +41,8 @@ package struct TSPadder: ~Copyable {
     private var readyCount = 0
     /// Since when the entries have waited for a PCR.
     private var waitingSince = Instant.zero
+    /// The input is a file, so that only its timestamps count.
+    private var isStored = false
     /// The bytes of `storage` that the packetizer has yet to take of the current slot.
     private var unsent = 0..<0
     /// The time of the next slot, and its fraction of a tick multiplied by the bit rate.
@@ -75,6 +77,7 @@ package struct TSPadder: ~Copyable {
                 hasReportedRTP = true
                 return packetizer.process(&input, into: &output, context: &context)
             }
+            isStored = input[0].info.flags.delivery == .stored
             let count = take(input[0], context: &context)
             if count == input[0].byteCount { _ = input.popFirst() } else { input[0].removeFirst(count) }
         }
@@ -82,7 +85,15 @@ package struct TSPadder: ~Copyable {
 
     /// When ``advance(through:into:context:)`` is wanted: packets wait for a PCR.
     package var nextDeadline: Instant? {
-        !entries.isEmpty && readyCount == 0 && unsent.isEmpty ? waitingSince + TSPadder.holdTimeout : nil
+        guard !entries.isEmpty, readyCount == 0, unsent.isEmpty, !isReferenceExpected else { return nil }
+        return waitingSince + TSPadder.holdTimeout
+    }
+
+    /// A pause in the reading of a file, as behind a slow filter, says nothing about its clock. Its next PCR is missing
+    /// only when more packets wait than the mux rate carries within the timeout.
+    private var isReferenceExpected: Bool {
+        let timeoutBitCount = bitRate / 1000 * (TSPadder.holdTimeout.count / 1_000_000)
+        return isStored && lastReference != nil && entries.count * TSPacket.byteCount * 8 < timeoutBitCount
     }
 
     /// Gives what is ready, and what has waited too long for a PCR.

@@ -50,6 +50,30 @@ import Testing
         return (result, notices)
     }
 
+    @Test(arguments: [(Delivery.stored, 20, false), (.stored, 400, true), (.realTime, 20, true)])
+    func `a pause in a file is not taken for a missing PCR`(delivery: Delivery, count: Int, timesOut: Bool) {
+        var padder = TSPadder(bitRate: 2_000_000)
+        var packetizer = TSPacketizer(.init())
+        var context = StageContext(pool: PacketPool(slotCount: 4096), random: PRNG(seed: 1))
+        var input = PacketBatch(capacity: 1)
+        var output = PacketBatch(capacity: 64)
+        // The last PCR does not come.
+        let bytes = Array(stream([1, 1, count]).dropLast(188))
+        for offset in stride(from: 0, to: bytes.count, by: 188) {
+            guard var packet = context.allocate() else { break }
+            packet.append(bytes.span.bytes.extracting(offset..<offset + 188))
+            packet.info.flags.delivery = delivery
+            input.append(packet)
+            padder.process(&input, through: &packetizer, into: &output, context: &context)
+            output.removeAll()
+        }
+        let deadline = padder.nextDeadline
+        #expect((deadline != nil) == timesOut)
+        // The packetizer must not hold packets when their pool ends.
+        while !packetizer.finish(into: &output, context: &context) { output.removeAll() }
+        output.removeAll()
+    }
+
     private func references(_ bytes: [UInt8]) -> [(position: Int64, value: Int64)] {
         stride(from: 0, to: bytes.count, by: 188).compactMap { offset in
             let packet = TSPacket(parsing: bytes.span.bytes, at: offset)
