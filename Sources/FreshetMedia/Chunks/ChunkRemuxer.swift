@@ -20,9 +20,16 @@ package enum ChunkRemuxer {
     package static func makeOutput(
         of ring: FrameRing, transcoding: Transcoding, output: @escaping (Output) -> Void
     ) throws(StageError) -> LiveOutput {
+        LiveOutput(guessingFrom: ring, make: try writers(transcoding: transcoding, output: output))
+    }
+
+    /// Gives new writers that make chunks of their frames, and pass them to `output`.
+    static func writers(transcoding: Transcoding, output: @escaping (Output) -> Void) throws(StageError)
+        -> () -> FrameWriter
+    {
         var options = try TranscodeOptions(.all)
         options.keepsVideo = transcoding == .audio
-        return LiveOutput(guessingFrom: ring) {
+        return {
             let muxer = ChunkMuxer(transcoding: transcoding, output: output)
             let writer = transcoding == .off ? muxer : Transcoder(options, for: .fragmentedMP4, into: muxer)
             let source = ClosureWriter(finish: writer.finish) { event throws(StageError) in

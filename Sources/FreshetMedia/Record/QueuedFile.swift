@@ -8,6 +8,9 @@ final class QueuedFile: MuxedBytes {
     final class Target {
         var file: FileOutput?
         var position: Int64 = 0
+        let sidecar: SidecarWriter?
+
+        init(sidecar: SidecarWriter?) { self.sidecar = sidecar }
     }
 
     /// Bytes that follow each other in a file. More are added until the writing thread takes them.
@@ -44,7 +47,7 @@ final class QueuedFile: MuxedBytes {
         }
     }
 
-    let target = Target()
+    let target: Target
     private let disk: RecordingDisk
     private let isSeekable: Bool
     // Unchecked exclusivity: one thread writes a file.
@@ -52,7 +55,8 @@ final class QueuedFile: MuxedBytes {
     @exclusivity(unchecked) private var position: Int64 = 0
     @exclusivity(unchecked) private var size: Int64 = 0
 
-    init(on disk: RecordingDisk, canSeek: Bool) {
+    init(on disk: RecordingDisk, canSeek: Bool, sidecar: SidecarWriter?) {
+        target = Target(sidecar: sidecar)
         self.disk = disk
         isSeekable = canSeek
     }

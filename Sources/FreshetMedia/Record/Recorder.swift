@@ -41,6 +41,17 @@ public final class Recorder {
         /// Is called after each write to a file, on any thread.
         package var onWrite: (@Sendable () -> Void)?
 
+        /// The index of the channel that records. Each segment of MPEG-TS is marked with its protection.
+        package var rewindIndex: RewindIndex?
+        /// Such a segment also gets a sidecar, and is added to that index.
+        package var writesSidecars = false
+
+        /// True when MPEG-TS is recorded as it is, in segments.
+        package var isRewindable: Bool {
+            segment > .zero && streams.isEmpty && transcoding.mode != .all
+                && (try? Recorder.container(self).isTransportStream) == true
+        }
+
         var pattern: FileNamePattern { FileNamePattern(path, isSegmented: segment.count > 0) }
 
         /// A recording to `path`.
@@ -262,6 +273,7 @@ public final class Recorder {
             outage = OutageTimer(segment: options.segment)
         }
         if first.unsafeAttachment != nil {
+            if options.writesSidecars { throw .usage("record: rewind needs MPEG-TS; put remux in front") }
             let ffmpeg = try FFmpeg.load()
             way = .frames(writer(ffmpeg, to: disk), ffmpeg)
             return
@@ -272,6 +284,10 @@ public final class Recorder {
             plain.segmentMicroseconds = options.segment.count / 1000
             plain.durationNanoseconds = options.duration.count
             plain.isListed = !options.indexPath.isEmpty
+            if let index = options.rewindIndex, options.isRewindable {
+                plain.sidecars = SidecarRecorder(
+                    for: index, writesSidecars: options.writesSidecars, rule: options.fileRule)
+            }
             way = .stream(StreamRecording(plain, disk: disk))
             return
         }

@@ -102,10 +102,10 @@ final class RecordingDisk {
     }
 
     /// The next file. `notice` makes a line for the user of its path.
-    func makeFile(notice: ((String) -> String)? = nil) -> QueuedFile {
+    func makeFile(sidecar: SidecarWriter? = nil, notice: ((String) -> String)? = nil) -> QueuedFile {
         let seconds = nextSeconds.take() ?? time(nil)
         let isFirst = fileCount.add(1, ordering: .relaxed).oldValue == 0
-        let file = QueuedFile(on: self, canSeek: !isFirst || files.canSeekInFirst)
+        let file = QueuedFile(on: self, canSeek: !isFirst || files.canSeekInFirst, sidecar: sidecar)
         writes.add { [files, catalog, syncs, report, target = file.target] () throws(StageError) in
             let opened = try files.next(at: seconds)
             target.file = opened
@@ -120,7 +120,9 @@ final class RecordingDisk {
         writes.add { [catalog, syncs, unsynced, target = file.target] in
             guard let done = target.file.take() else { return }
             unsynced.remove(done)
+            target.sidecar?.write(beside: done)
             syncs.add { () throws(StageError) in
+                target.sidecar?.complete(done)
                 try catalog.add(
                     done, startMicroseconds: startMicroseconds, durationMicroseconds: durationMicroseconds)
             }
@@ -144,6 +146,7 @@ final class RecordingDisk {
                 throw file.failure ?? .cannotWrite(file.path)
             }
             target.position = position + Int64(bytes.count)
+            target.sidecar?.write(beside: file)
             unsynced.add(file)
             spares.blocks.withLock { if $0.count < RecordingDisk.spareLimit { $0.append(block) } }
         }

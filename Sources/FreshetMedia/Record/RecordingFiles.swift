@@ -87,6 +87,8 @@ final class RecordingFiles {
             }
             if let file = try FileOutput.create(path: path, name: errorName, rule: rule) {
                 file.onWrite = onWrite
+                // That of a former file with this name would give this one its times and its protection.
+                if rule.channel != nil { Sidecar.remove(of: path) }
                 mark?.startSeconds = seconds
                 mark?.write(to: path)
                 return file

@@ -142,6 +142,7 @@ struct RecordingRetention {
         if RecordingRetention.lastWrite(of: file) == nil {
             if stat.of(file.path) != nil { notices.append("\(file.path) was changed, so it is not deleted") }
         } else if unlink(file.path) == 0 {
+            Sidecar.remove(of: file.path)
             removeEmptyFolders(above: file.path)
         } else if errno != ENOENT {
             let reason = FileBytes.errorText()

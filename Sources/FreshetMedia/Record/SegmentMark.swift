@@ -55,7 +55,7 @@ struct SegmentMark {
     }
 
     /// The fields of an attribute; none unless it has so many.
-    private static func read(_ attribute: String, of path: String, fieldCount: Int) -> [String] {
+    static func read(_ attribute: String, of path: String, fieldCount: Int) -> [String] {
         withUnsafeTemporaryAllocation(byteCount: 2 * Int(PATH_MAX), alignment: 1) { bytes in
             let count = max(0, getxattr(path, attribute, bytes.baseAddress, bytes.count))
             let fields = bytes[..<count].split(separator: UInt8(ascii: " "), maxSplits: fieldCount - 1)

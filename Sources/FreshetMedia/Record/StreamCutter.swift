@@ -15,6 +15,10 @@ public struct StreamCutter {
     package var isInFrame: Bool { lastPID == finder.pid }
     /// True when a part also ends where no keyframe is to be expected.
     var alwaysEnds = false
+    /// True when it looks at every frame, for ``isAtKeyframe``.
+    var findsKeyframes = false
+    /// The last packet has begun a keyframe.
+    private(set) var isAtKeyframe = false
     private var lastPID: UInt16?
     private let length: Int64
     private var finder = KeyframeFinder()
@@ -29,10 +33,12 @@ public struct StreamCutter {
     public mutating func cutsBefore(_ bytes: UnsafeRawBufferPointer) -> Bool {
         let packet = TSPacket(parsing: bytes.bytes)
         lastPID = packet?.pid
+        isAtKeyframe = false
         guard let packet else { return false }
         let header = finder.take(packet, bytes: bytes.bytes)
         if let header, let time = header.time {
             played.take(frameTime: time, of: packet.pid)
+            isAtKeyframe = findsKeyframes && finder.isKeyframe(packet, bytes: bytes.bytes, header: header)
             guard overdueTicks >= 0 else { return false }
             let hasTimedOut = alwaysEnds && overdueTicks >= StreamCutter.keyframeTimeoutMicroseconds * 9 / 100
             guard hasTimedOut || finder.isKeyframe(packet, bytes: bytes.bytes, header: header) else {

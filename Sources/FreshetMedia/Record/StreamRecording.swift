@@ -8,6 +8,7 @@ final class StreamRecording {
         var segmentMicroseconds: Int64 = 0
         var durationNanoseconds: Int64 = 0
         var isListed = false
+        var sidecars: SidecarRecorder?
     }
 
     /// A longer time between two packets is a pause of the input.
@@ -21,6 +22,7 @@ final class StreamRecording {
     /// `nil` from ``finish()`` until the next packet.
     @exclusivity(unchecked) private var file: QueuedFile?
     @exclusivity(unchecked) private var cutter: StreamCutter
+    @exclusivity(unchecked) private var sidecars: SidecarRecorder?
     /// The cutter only measures the duration, since the recording has neither segments nor a limit.
     private let isUncut: Bool
     @exclusivity(unchecked) private var begun: Instant?
@@ -36,6 +38,8 @@ final class StreamRecording {
         let segment = options.segmentMicroseconds > 0 ? options.segmentMicroseconds : nil
         var cutter = StreamCutter(lengthMicroseconds: segment)
         cutter.alwaysEnds = true
+        cutter.findsKeyframes = options.sidecars != nil
+        sidecars = options.sidecars
         self.cutter = cutter
         isUncut = segment == nil && !options.isListed && options.durationNanoseconds == 0
     }
@@ -60,6 +64,7 @@ final class StreamRecording {
             return file.append(bytes)
         }
         var written = 0
+        sidecars?.begin(packet, now: now)
         for place in stride(from: 0, to: bytes.count, by: TransportStreamProbe.packetByteCount) {
             let one = UnsafeRawBufferPointer(
                 rebasing: bytes[place..<place + TransportStreamProbe.packetByteCount])
@@ -68,10 +73,14 @@ final class StreamRecording {
                 isComplete = true
                 return file.append(UnsafeRawBufferPointer(rebasing: bytes[written..<place]))
             }
-            guard isCut else { continue }
+            guard isCut else {
+                sidecars?.take(at: file.byteCount + Int64(place - written), of: file, cutter: cutter)
+                continue
+            }
             file.append(UnsafeRawBufferPointer(rebasing: bytes[written..<place]))
             written = place
             file = beginNextFile(now: now)
+            sidecars?.take(at: 0, of: file, cutter: cutter)
         }
         file.append(UnsafeRawBufferPointer(rebasing: bytes[written...]))
     }
@@ -97,12 +106,13 @@ final class StreamRecording {
     /// Completes the file. A later packet begins the next one.
     func finish() {
         cutter.cutAtOutage()
+        sidecars?.interrupt()
         complete()
     }
 
     private func openFile() -> QueuedFile {
         if let file { return file }
-        let next = disk.makeFile()
+        let next = disk.makeFile(sidecar: sidecars?.makeWriter())
         file = next
         return next
     }
@@ -119,6 +129,7 @@ final class StreamRecording {
     /// Lists the file: in the stream's own time, by arrival where that tells nothing.
     private func complete() {
         guard let file = file.take() else { return }
+        sidecars?.end(file)
         let played = cutter.playedMicroseconds.map { max(0, $0 - startMicroseconds) }
         let span = played ?? (latest - (fileBegun ?? latest)).count / 1000
         fileBegun = nil

@@ -1,0 +1,87 @@
+import FreshetCore
+
+/// Turns a span of a channel's recording into one MP4 file. It waits for the disk, and is for one thread at a time.
+///
+/// An MP4 file has one header. So it first looks at each place where the tracks may change, and writes only if all fit.
+package final class ClipRemuxer {
+    /// What comes of the span. Anything but bytes is the last.
+    package enum Output: Sendable {
+        case bytes([UInt8])
+        case end
+        /// The span has no frames.
+        case empty
+        /// At this Unix millisecond the tracks change in a way that the file cannot follow.
+        case trackChange(at: Int64)
+        case failure(String)
+    }
+
+    private let index: RewindIndex
+    private let span: Range<Int64>
+    /// `nil` once all places have been looked at.
+    private var survey: RecordingReader?
+    /// The time of the keyframe whose tracks the survey is reading, and the tracks so far.
+    private var surveyedTime: Int64?
+    private var formats: [(time: Int64, format: MediaFormat)] = []
+    private var reader: RecordingReader
+    private lazy var writer = ClipWriter(
+        into: ForwardedBytes { [weak self] more in
+            self?.bytes += more
+            return true
+        })
+    private var bytes: [UInt8] = []
+    private var isDone = false
+
+    /// A remuxer of `span`, which is in Unix milliseconds, from the keyframe before its start.
+    package init(of index: RewindIndex, span: Range<Int64>, view: RewindView) {
+        self.index = index
+        self.span = span
+        let cursor = RecordingCursor(in: index, at: span.lowerBound, view: view)
+        survey = RecordingReader(cursor)
+        reader = RecordingReader(cursor)
+    }
+
+    /// Reads about a second of what `view` has, and returns what comes of that; `nil` when all is done.
+    package func advance(view: RewindView) -> [Output]? {
+        if isDone { return nil }
+        reader.cursor.view = view
+        let last = survey == nil ? write() : look()
+        isDone = last != nil
+        return (bytes.isEmpty ? [] : [.bytes(exchange(&bytes, with: []))]) + (last.map { [$0] } ?? [])
+    }
+
+    /// Reads the next step that tells the tracks after a possible change.
+    private func look() -> Output? {
+        while let step = survey?.cursor.next(), step.entry.start < span.upperBound {
+            let isStart = step.isStart || step.entry.flags.contains(.newTables)
+            guard isStart || surveyedTime != nil else { continue }
+            let time = isStart ? step.entry.start : surveyedTime ?? 0
+            surveyedTime = time
+            survey?.read(RecordingCursor.Step(entry: step.entry, isStart: isStart)) { () throws(StageError) in
+                ClosureWriter { [weak self] event in
+                    guard case .format(let format) = event, self?.surveyedTime == time else { return }
+                    self?.formats.append((time, format))
+                    self?.surveyedTime = nil
+                }
+            }
+            guard formats.count > 1, let (time, next) = formats.popLast() else { return nil }
+            return next.tracks.elementsEqual(formats[0].format.tracks, by: ClipWriter.fits)
+                ? nil : .trackChange(at: time)
+        }
+        survey = nil
+        return nil
+    }
+
+    private func write() -> Output? {
+        guard let step = reader.cursor.next(), step.entry.start < span.upperBound else { return complete() }
+        if step.entry.end > span.upperBound { writer.end(after: (span.upperBound - step.entry.start) * 1000) }
+        reader.read(step) { () throws(StageError) in InterleavingWriter(into: writer) }
+        return writer.failure.map { .failure($0.message) }
+    }
+
+    private func complete() -> Output {
+        reader.finish()
+        if writer.hasLeftOutTrack { index.report("a clip lacks a track that begins or changes within it") }
+        do { try writer.complete() } catch { return .failure(error.message) }
+        return writer.failure.map { .failure($0.message) } ?? (bytes.isEmpty ? .empty : .end)
+    }
+}

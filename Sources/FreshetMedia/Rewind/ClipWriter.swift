@@ -1,0 +1,66 @@
+import CFFmpeg
+import FreshetCore
+
+/// Writes the frames of a recording as one fragmented MP4, on a timeline that goes on across outages.
+final class ClipWriter: FrameWriter {
+    /// Why it cannot go on.
+    private(set) var failure: StageError?
+    /// A track that the header lacks has been left out.
+    private(set) var hasLeftOutTrack = false
+    private let output: MuxedBytes
+    private var header: MediaFormat?
+    private var muxer: MediaMuxer?
+    private var timeline = Timeline()
+    /// For each track of the present format, its number in the header.
+    private var numbers: [Int?] = []
+    /// The decoding time of the last frame, and how long the clip goes on after that; in microseconds.
+    private var latest: Int64?
+    private var remaining: Int64?
+    private var end = Int64.max
+
+    init(into output: MuxedBytes) { self.output = output }
+
+    /// True when the frames of `track` fit the header of `other`. H.264 has its parameter sets in each keyframe.
+    static func fits(_ track: MediaTrack, _ other: MediaTrack) -> Bool {
+        track.isCoded(like: other) || track.codec == AV_CODEC_ID_H264 && other.codec == track.codec
+    }
+
+    /// Takes the frames of a further `microseconds`, and no later ones.
+    func end(after microseconds: Int64) {
+        remaining = microseconds
+        end = latest.map { $0 + microseconds } ?? .max
+    }
+
+    override func take(_ event: FrameEvent) throws(StageError) -> Bool {
+        do throws(StageError) {
+            if case .format(let format) = event { begin(format) }
+            if case .frame(let sample) = event, !sample.mayBeCutShort, failure == nil { try write(sample) }
+        } catch { failure = error }
+        return true
+    }
+
+    /// Ends the file. A reader's own end does not, since another may follow.
+    func complete() throws(StageError) { try muxer?.finish() }
+
+    private func begin(_ format: MediaFormat) {
+        if muxer == nil { header = format }
+        timeline.begin(format)
+        numbers = format.tracks.map { track in header?.tracks.firstIndex { ClipWriter.fits(track, $0) } }
+        if numbers.contains(nil) { hasLeftOutTrack = true }
+    }
+
+    private func write(_ sample: Sample) throws(StageError) {
+        let time = timeline.place(sample).decode
+        guard let header, let number = numbers[sample.track], time <= end else { return }
+        if muxer == nil {
+            guard number == 0, sample.isKeyframe else { return }
+            var options = MediaMuxer.Options(container: .fragmentedMP4, zeroMicroseconds: time)
+            options.advice = "a clip is not transcoded"
+            muxer = try MediaMuxer(header.tracks[0].ffmpeg, header, into: output, options)
+            if let remaining { end = time + remaining }
+        }
+        if number == 0 { latest = time }
+        sample.track = number
+        try muxer?.write(sample)
+    }
+}

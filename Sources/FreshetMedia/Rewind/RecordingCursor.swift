@@ -1,0 +1,91 @@
+import FreshetWire
+import Glibc
+
+/// One reader's place in a channel's recording. It passes over what the reader may not see, and what cannot be read.
+/// It waits for the disk.
+struct RecordingCursor {
+    /// The next bytes to read.
+    struct Step {
+        let entry: SidecarEntry
+        /// It begins with a keyframe, and does not continue the step before.
+        let isStart: Bool
+    }
+
+    var view: RewindView
+    /// A segment was damaged or deleted, until that is taken.
+    var hasSkipped = false
+    private let index: RewindIndex
+    /// The time at which to begin, until the first segment has been opened.
+    private var wantedTime: Int64?
+    private var segment: SegmentList.Segment?
+    private var entries: ArraySlice<SidecarEntry> = []
+    private var needsKeyframe = true
+
+    /// A cursor at the last keyframe up to `time`, or else at the next one.
+    init(in index: RewindIndex, at time: Int64, view: RewindView) {
+        self.index = index
+        self.view = view
+        wantedTime = time
+    }
+
+    /// The next step; `nil` at the end of the recording.
+    mutating func next() -> Step? {
+        let view = index.narrowed(view)
+        repeat {
+            while let entry = entries.popFirst() {
+                if entry.flags.contains(.discontinuity) || !view.allows(entry) { needsKeyframe = true }
+                guard view.allows(entry), !needsKeyframe || entry.flags.contains(.keyframe) else { continue }
+                return Step(entry: entry, isStart: exchange(&needsKeyframe, with: false))
+            }
+        } while openSegment(for: view)
+        return nil
+    }
+
+    /// The bytes of the last `step`; `nil` if they are damaged, and the cursor goes on at a keyframe.
+    mutating func read(_ step: Step) -> [UInt8]? {
+        let entry = step.entry
+        let bytes = Sidecar.bytes(of: segment?.path ?? "", at: entry.offset, count: entry.byteCount)
+        let starts = stride(from: 0, to: bytes.count, by: TSPacket.byteCount)
+        // The source itself may have sent a few such packets.
+        let isDamaged =
+            starts.count { bytes[$0] != TSPacket.syncByte } * TSPacket.byteCount * 50 > bytes.count
+        guard isDamaged || bytes.count < entry.byteCount else { return bytes }
+        skip(because: "it is damaged or cut short")
+        return nil
+    }
+
+    /// Goes on at the next keyframe, and tells the operator.
+    mutating func skip(because problem: String) {
+        needsKeyframe = true
+        hasSkipped = true
+        guard let path = segment?.path else { return }
+        guard stat.of(path) == nil else { return index.report("viewers skip a part of \(path): \(problem)") }
+        entries = []
+        index.remove([path])
+        index.report("viewers skip \(path), which has been deleted")
+    }
+
+    private mutating func openSegment(for view: RewindView) -> Bool {
+        let former = segment
+        let time = wantedTime.take()
+        let next = index.withList { list in
+            if let time { return list.segment(at: time, for: view) }
+            return former.flatMap { list.segment(after: $0, for: view) }
+        }
+        guard let next else { return false }
+        segment = next
+        entries = RewindScanner.entries(of: next.path, for: index).prefix { $0.endOffset <= next.byteCount }
+        if entries.isEmpty { skip(because: "its keyframes cannot be read") }
+        if let former, former.path == next.path {
+            entries = entries.drop { $0.offset < former.byteCount }
+        } else if let former, abs(next.start - former.end) > SegmentList.gapMilliseconds {
+            needsKeyframe = true
+        }
+        if let time,
+            let first = entries.lastIndex(where: { $0.start <= time && $0.flags.contains(.keyframe) })
+        {
+            entries = entries[first...]
+        }
+        return true
+    }
+}

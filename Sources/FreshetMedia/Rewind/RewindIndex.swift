@@ -1,0 +1,106 @@
+package import FreshetCore
+import Synchronization
+
+/// What one channel has recorded for viewers who rewind. It outlasts the channel's runs, and no call waits for the disk.
+///
+/// The recorder adds what it writes, and a ``RewindScanner`` what earlier runs have left. Times are in Unix milliseconds.
+package final class RewindIndex: Sendable {
+    private struct State {
+        var list = SegmentList()
+        var rule = FileRule.unrestricted
+        var window: Int64 = 0
+        var hiddenBefore: Int64 = 0
+        var isLoaded = false
+        /// Counts the recordings that it has followed, so that the scanner of a former one adds nothing.
+        var generation = 0
+    }
+
+    let channel: String
+    /// Gets the lines for the operator, on any thread.
+    let report: @Sendable (String) -> Void
+    private let state = Mutex(State())
+    private let openNanoseconds = Atomic(Instant.distantFuture.nanoseconds)
+
+    /// An empty index of the closed `channel`.
+    package init(channel: String, report: @escaping @Sendable (String) -> Void) {
+        self.channel = channel
+        self.report = report
+    }
+
+    /// Media that arrives from this time on is recorded as open. While viewers need a token, it is in the distant future.
+    package var openSince: Instant {
+        get { Instant(nanoseconds: openNanoseconds.load(ordering: .relaxed)) }
+        set { openNanoseconds.store(newValue.nanoseconds, ordering: .relaxed) }
+    }
+
+    /// How far back it reaches, in milliseconds; 0 while the channel has no `rewind`.
+    package var window: Int64 { state.withLock { $0.window } }
+    /// True once the sidecars of earlier runs have been read.
+    package var isLoaded: Bool { state.withLock { $0.isLoaded } }
+    var rule: FileRule { state.withLock { $0.rule } }
+
+    /// Hides all before `time` from every view.
+    package func hide(before time: Int64) { state.withLock { $0.hiddenBefore = time } }
+
+    /// Forgets all segments, and follows `recording` for `window`. Returns the scanner that finds its earlier segments.
+    package func follow(_ recording: Recorder.Options?, window: Nanoseconds) -> RewindScanner? {
+        let generation = state.withLock { state in
+            state.list = SegmentList()
+            state.window = recording == nil ? 0 : window.count / 1_000_000
+            state.rule = recording?.fileRule ?? .unrestricted
+            state.isLoaded = false
+            state.generation += 1
+            return state.generation
+        }
+        return recording.map { RewindScanner(of: $0, for: self, generation: generation) }
+    }
+
+    /// What `view` has of the recording. The first span may begin before the window, which moves all the time.
+    package func spans(for view: RewindView) -> [Range<Int64>] {
+        state.withLock { state in
+            let earliest = RewindView.now - state.window
+            return state.list.spans(for: view.starting(at: state.hiddenBefore)).filter {
+                $0.upperBound > earliest
+            }
+        }
+    }
+
+    /// The bytes a second of the recording at `time`.
+    package func rate(at time: Int64) -> Int {
+        let segment = state.withLock { $0.list.segment(at: time, for: .everything) }
+        return segment.map { Int($0.byteCount * 1000 / max(1000, $0.end - $0.start)) } ?? 0
+    }
+
+    /// `view` within what every viewer may see now.
+    func narrowed(_ view: RewindView) -> RewindView {
+        state.withLock { view.starting(at: max($0.hiddenBefore, RewindView.now - $0.window)) }
+    }
+
+    func withList<Result: Sendable>(_ body: (SegmentList) -> Result) -> Result {
+        state.withLock { body($0.list) }
+    }
+
+    /// The recorder has written `entries` of the segment at `path`.
+    func append(_ entries: [SidecarEntry], to path: String) {
+        state.withLock { if $0.window > 0 { $0.list.append(entries, to: path) } }
+    }
+
+    /// The scanner of `generation` has found `segments`. Returns false if that is outdated.
+    func insert(_ segments: [SegmentList.Segment], generation: Int) -> Bool {
+        state.withLock { state in
+            guard generation == state.generation else { return false }
+            if !segments.isEmpty { state.list.insert(segments) }
+            state.isLoaded = true
+            return true
+        }
+    }
+
+    /// Forgets the segments at `paths`, and those that have left the window.
+    func remove(_ paths: Set<String>) {
+        state.withLock { state in
+            let earliest = RewindView.now - state.window
+            guard !paths.isEmpty || state.list.segments.first?.end ?? .max < earliest else { return }
+            state.list.removeAll { $0.end < earliest || paths.contains($0.path) }
+        }
+    }
+}

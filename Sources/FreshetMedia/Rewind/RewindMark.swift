@@ -1,0 +1,31 @@
+import CLinux
+import Glibc
+
+/// An extended attribute of a channel's complete segment, with what its bytes cannot tell when its sidecar is rebuilt.
+struct RewindMark {
+    private static let attribute = "user.freshet.rewind"
+
+    /// When its first and its last packet have arrived, in Unix milliseconds.
+    var start: Int64
+    var end: Int64
+    /// The channel has needed no token for all of that time.
+    var isOpen: Bool
+    var channel: String
+
+    /// Marks the file at `path`, which has `byteCount` bytes.
+    func write(to path: String, byteCount: Int64) {
+        let text = "\(byteCount) \(start) \(end) \(isOpen ? "open" : "closed") \(channel)"
+        setxattr(path, Self.attribute, text, text.utf8.count, 0)
+    }
+}
+
+extension RewindMark {
+    /// The mark of the file at `path`; `nil` when it has none, or has grown since.
+    init?(of path: String, byteCount: Int64) {
+        let fields = SegmentMark.read(Self.attribute, of: path, fieldCount: 5)
+        guard !fields.isEmpty, Int64(fields[0]) ?? -1 >= byteCount, let start = Int64(fields[1]),
+            let end = Int64(fields[2]), 0 <= start, start <= end, end < RewindView.latestTime
+        else { return nil }
+        self.init(start: start, end: end, isOpen: fields[3] == "open", channel: fields[4])
+    }
+}

@@ -1,0 +1,118 @@
+import FreshetCore
+import Glibc
+
+/// Keeps a ``RewindIndex`` in step with the disk: finds the segments of earlier runs, rebuilds missing sidecars, and notices
+/// deletions. It waits for the disk, and is for one thread at a time.
+package final class RewindScanner: @unchecked Sendable {
+    // Safe to share: its owner lets one call end before the next begins.
+    /// So many segments are looked for in one call.
+    private static let checkLimit = 500
+    /// One call rebuilds sidecars for so long, and then lets the index have them.
+    private static let rebuildMilliseconds: Int64 = 2000
+
+    private let recording: Recorder.Options
+    private let index: RewindIndex
+    private let generation: Int
+    /// The segments that need a new sidecar, the newest last; `nil` before the first call.
+    private var unindexed: [String]?
+    private var nextChecked = 0
+
+    init(of recording: Recorder.Options, for index: RewindIndex, generation: Int) {
+        self.recording = recording
+        self.index = index
+        self.generation = generation
+    }
+
+    /// Does what is due. Returns true when more is to be done at once.
+    package func advance() -> Bool {
+        guard unindexed != nil else { return index.insert(load(), generation: generation) }
+        removeDeleted()
+        let deadline = RewindView.now + Self.rebuildMilliseconds
+        var rebuilt: [SegmentList.Segment] = []
+        // The recorder from before a reload may still have the newest segment.
+        while RewindView.now < deadline,
+            let place = unindexed?.lastIndex(where: { !WriterLock.isHeld(path: $0) }),
+            let path = unindexed?.remove(at: place)
+        {
+            if let segment = Self.segment(path, Self.entries(of: path, for: index)) {
+                rebuilt.append(segment)
+            }
+        }
+        return index.insert(rebuilt, generation: generation) && RewindView.now >= deadline
+    }
+
+    /// The entries of the segment at `path`. Its sidecar is rebuilt if it is missing or short.
+    static func entries(of path: String, for index: RewindIndex) -> [SidecarEntry] {
+        guard let status = stat.of(path), status.fileType == S_IFREG, index.rule.allows(path, for: .input)
+        else { return [] }
+        let (sidecar, mark, isWhole) = inspect(path, status)
+        guard sidecar?.channel ?? mark?.channel ?? index.channel == index.channel else { return [] }
+        if isWhole || WriterLock.isHeld(path: path) { return sidecar?.entries ?? [] }
+        let rebuilt = Sidecar.rebuild(of: path, status: status, mark: mark, channel: index.channel)
+        do { _ = try rebuilt.write(beside: path, rule: index.rule) } catch {
+            index.report("a segment's keyframes are not saved: \(error.message)")
+        }
+        if mark == nil {
+            index.report(
+                "some segments do not say whether the channel was open, so rewinding into them needs a token; "
+                    + "freshet token --since makes one")
+        }
+        return rebuilt.entries
+    }
+
+    /// A segment that a crash has cut short has no mark, and its sidecar lacks the last second.
+    private static func inspect(_ path: String, _ status: stat) -> (Sidecar?, RewindMark?, isWhole: Bool) {
+        let size = Int64(status.st_size)
+        let sidecar = Sidecar.read(of: path)
+        let listedCount = sidecar?.entries.last?.endOffset ?? 0
+        let mark = listedCount < size ? RewindMark(of: path, byteCount: size) : nil
+        return (sidecar, mark, sidecar != nil && mark == nil)
+    }
+
+    private static func segment(_ path: String, _ entries: [SidecarEntry]) -> SegmentList.Segment? {
+        var segment = SegmentList.Segment(path: path)
+        segment.append(entries)
+        return entries.isEmpty ? nil : segment
+    }
+
+    /// The channel's segments in the window that have a whole sidecar. The others are noted.
+    private func load() -> [SegmentList.Segment] {
+        let earlier = EarlierFiles(recording)
+        let earliest = RewindView.now - index.window
+        lazy var listed = Set(earlier.listed { _ in }.map(\.path))
+        var found: [SegmentList.Segment] = []
+        var waiting: [(time: Int64, path: String)] = []
+        for path in earlier.folder.ownNames() {
+            guard let status = stat.of(path), status.modificationMilliseconds >= earliest,
+                recording.fileRule.allows(path, for: .input)
+            else { continue }
+            let (sidecar, mark, isWhole) = Self.inspect(path, status)
+            // Another channel's files may have names that fit this recording too.
+            let owner = sidecar?.channel ?? mark?.channel
+            guard
+                owner.map({ $0 == index.channel }) ?? (listed.contains(path) || WriterLock.isHeld(path: path))
+            else { continue }
+            if !isWhole {
+                waiting.append((status.modificationMilliseconds, path))
+            } else if let segment = Self.segment(path, sidecar?.entries ?? []) {
+                found.append(segment)
+            }
+        }
+        unindexed = waiting.sorted(by: <).map(\.path)
+        return found
+    }
+
+    /// Retention deletes the oldest segments, and a person any.
+    private func removeDeleted() {
+        let segments = index.withList(\.segments)
+        if nextChecked >= segments.count { nextChecked = 0 }
+        let checked = segments[nextChecked...].prefix(Self.checkLimit)
+        nextChecked = checked.endIndex
+        func isGone(_ segment: SegmentList.Segment) -> Bool {
+            stat.of(segment.path) == nil && errno == ENOENT
+        }
+        let gone = Set((segments.prefix(while: isGone) + checked.filter(isGone)).map(\.path))
+        for path in gone where recording.fileRule.allows(path, for: .output) { Sidecar.remove(of: path) }
+        index.remove(gone)
+    }
+}

@@ -1,0 +1,96 @@
+import FreshetCore
+import Glibc
+
+/// The file beside a segment that lists its keyframes: a line with the format and the channel, and a line for each
+/// ``SidecarEntry``. Every call may wait for the disk.
+struct Sidecar {
+    private static let format = "freshet-keyframes 1 "
+    private static let byteLimit = 16 << 20
+    private static let readByteCount: Int64 = 188 << 12
+
+    let channel: String
+    var entries: [SidecarEntry] = []
+
+    /// The path of the sidecar of `segment`.
+    static func path(of segment: String) -> String { segment + ".keyframes" }
+
+    /// Deletes the sidecar of `segment`, if there is one.
+    static func remove(of segment: String) { unlink(path(of: segment)) }
+
+    /// Writes a new file beside `segment`, which more entries may follow.
+    func write(beside segment: String, rule: FileRule) throws(StageError) -> FileOutput {
+        Sidecar.remove(of: segment)
+        guard let file = try FileOutput.create(path: Sidecar.path(of: segment), rule: rule) else {
+            throw .exists(Sidecar.path(of: segment))
+        }
+        try file.write(text: "\(Sidecar.format)\(channel)\n" + entries.map(\.line).joined())
+        return file
+    }
+
+    /// Reads the sidecar of `segment` up to its first damaged line; `nil` if it has no header.
+    static func read(of segment: String) -> Sidecar? {
+        let (bytes, offset) = FileTail.read(path(of: segment), byteCount: byteLimit)
+        let lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).dropLast()
+        guard offset == 0, let header = lines.first, header.starts(with: format.utf8) else { return nil }
+        var sidecar = Sidecar(channel: String(decoding: header.dropFirst(format.utf8.count), as: UTF8.self))
+        for line in lines.dropFirst() {
+            guard let entry = SidecarEntry(line), entry.offset >= sidecar.entries.last?.endOffset ?? 0,
+                entry.start >= sidecar.entries.last?.start ?? 0
+            else { break }
+            sidecar.entries.append(entry)
+        }
+        return sidecar
+    }
+
+    /// Makes the sidecar of `segment` from its bytes. Without a `mark`, the segment counts as recorded while `channel`
+    /// was closed, and as ending at its last write.
+    static func rebuild(of segment: String, status: stat, mark: RewindMark?, channel: String) -> Sidecar {
+        var sidecar = Sidecar(channel: channel)
+        var cutter = StreamCutter(lengthMicroseconds: nil)
+        cutter.findsKeyframes = true
+        var builder = SidecarBuilder(continues: true)
+        let size = TransportStreamProbe.packetByteCount
+        var offset: Int64 = 0
+        while case let block = bytes(of: segment, at: offset, count: readByteCount), block.count >= size {
+            block.withUnsafeBytes { block in
+                for place in stride(from: 0, through: block.count - size, by: size) {
+                    _ = cutter.cutsBefore(UnsafeRawBufferPointer(rebasing: block[place..<place + size]))
+                    let time = (cutter.playedMicroseconds ?? 0) / 1000
+                    if let entry = builder.take(at: offset, time: time, cutter: cutter) {
+                        sidecar.entries.append(entry)
+                    }
+                    offset += Int64(size)
+                }
+            }
+        }
+        if let entry = builder.end(at: offset) { sidecar.entries.append(entry) }
+        let played = max(1, sidecar.entries.last?.end ?? 0)
+        let end = mark?.end ?? status.modificationMilliseconds
+        let start = mark?.start ?? max(0, end - played)
+        let scale = Double(end - start) / Double(played)
+        for (index, entry) in sidecar.entries.enumerated() {
+            sidecar.entries[index].start = start + Int64(Double(entry.start) * scale)
+            sidecar.entries[index].end = start + Int64(Double(entry.end) * scale)
+            if mark?.isOpen == true { sidecar.entries[index].flags.insert(.open) }
+        }
+        return sidecar
+    }
+
+    /// Up to `count` bytes of `segment` from `offset` on; none if it cannot be read.
+    static func bytes(of segment: String, at offset: Int64, count: Int64) -> [UInt8] {
+        let descriptor = NamedPipe.openAtOnce(segment, O_RDONLY)
+        guard descriptor >= 0 else { return [] }
+        defer { close(descriptor) }
+        return [UInt8](unsafeUninitializedCapacity: Int(count)) { buffer, readCount in
+            readCount = max(0, pread(descriptor, buffer.baseAddress, Int(count), off_t(offset)))
+        }
+    }
+}
+
+extension stat {
+    /// When the file was last written, in Unix milliseconds.
+    var modificationMilliseconds: Int64 {
+        min(max(0, Int64(st_mtim.tv_sec)), RewindView.latestTime / 1000 - 1) * 1000
+            + Int64(st_mtim.tv_nsec / 1_000_000)
+    }
+}
