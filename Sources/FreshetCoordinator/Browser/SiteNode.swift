@@ -13,7 +13,7 @@ package final class SiteNode {
     package enum Output: Equatable, Sendable {
         case send(PeerMessage, to: PageID)
         case pad(PageID, byteCount: Int)
-        /// Look at ``grant(of:)`` for the pages that had none.
+        /// Look at ``grant(of:)`` for the pages that had none, and at ``replayGrant(of:)``.
         case wake
     }
 
@@ -72,6 +72,7 @@ package final class SiteNode {
     package func remove(_ id: PageID, at now: Instant) {
         roster.remove(id, at: now)
         budget.table.remove(id)
+        noteReplay(nil, of: id, at: now)
         reconsider(id)
     }
 
@@ -145,8 +146,21 @@ package final class SiteNode {
         return budget.grant(of: id, isContinuing: request == .continuation, at: updatedAt)
     }
 
+    /// Page `id` has this `demand` for a replay; `nil` for none. A refusal lasts until then.
+    package func noteReplay(_ demand: ReplayDemand?, of id: PageID, at now: Instant) {
+        let followsBudget = roster.pages[id]?.share.followsBudget == true
+        if budget.replays.note(followsBudget ? demand : nil, of: id, at: now) { hasChanged = true }
+    }
+
+    /// Whether page `id` may have the replay that it has asked for.
+    package func replayGrant(of id: PageID) -> ReplayGrant {
+        guard roster.pages[id]?.share.followsBudget == true else { return .granted(byteLimit: .max) }
+        return budget.replays.grant(of: id, budget.table.meter(of: id), at: updatedAt)
+    }
+
     /// Where page `id` gets the stream, with its parent and its depth.
     package func position(of id: PageID) -> (state: PageState, parent: PageID?, depth: Int) {
+        if budget.replays.isGranted(id) { return (.replay, nil, 0) }
         if roster.pages[id]?.retryDeadline != nil, budget.table.feeds[id] == nil { return (.waiting, nil, 0) }
         if let obstacle = roster.pages[id]?.obstacle { return (obstacle, nil, 0) }
         switch roster.director.position(of: id) {
@@ -288,7 +302,7 @@ package final class SiteNode {
         }
         candidates = Set(demands.map(\.page))
         output += actions.padding.map { .pad($0, byteCount: $1) }
-        if actions.hasNewGrants { output.append(.wake) }
+        if actions.hasNewGrants || !budget.replays.isEmpty { output.append(.wake) }
         if let root = actions.slowRoot, roster.director.replaceRoot(root, at: now) {
             budget.table.feeds[root] = nil
         }

@@ -25,6 +25,8 @@ package enum PageState: String, CaseIterable, Sendable {
     case paused
     /// It needs a copy of its own, and its site's uplink is full.
     case waiting
+    /// It plays the recording.
+    case replay
 }
 
 /// What a page watches.

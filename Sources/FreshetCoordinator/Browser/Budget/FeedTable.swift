@@ -82,6 +82,13 @@ struct FeedTable {
 
     func isHealthy(_ page: PageID, at now: Instant) -> Bool { healthySince(page, at: now) != nil }
 
+    /// True while the chunks of the feed of `page` wait in a queue, or its acknowledgements do.
+    func isQueueing(_ page: PageID, at now: Instant) -> Bool {
+        let meter = meter(of: page)
+        return meter.hasQueue && meter.hasRecentSample(at: now)
+            || meter.transitTime(at: now) > meter.roundTrip + Self.promptTime
+    }
+
     func isTreeCatchingUp(at now: Instant) -> Bool {
         feeds.contains { $1.demand.viewerCount > 1 && meter(of: $0).isCatchingUp(at: now) }
     }

@@ -3,7 +3,7 @@ internal import FreshetCore
 /// Grants the copies that enter one site, for all channels together. Rates are in bytes a second.
 ///
 /// Every page gets its copy until a limit is stated, or an experiment has shown that fewer copies help. Copies that serve
-/// more pages come first, then those that are healthy, and then those that were granted earlier.
+/// more pages come first, then those that are healthy, and then those that were granted earlier. Replays come last.
 struct SiteBudget {
     typealias PageID = BrowserDirector.PageID
 
@@ -25,6 +25,7 @@ struct SiteBudget {
 
     var limit = StatedLimit()
     var table = FeedTable()
+    var replays = ReplayBudget()
     private(set) var step = SiteStep()
     private(set) var state = UplinkState.open
     private var estimate = UplinkEstimate()
@@ -84,6 +85,7 @@ struct SiteBudget {
         var actions = Actions()
         if pending == nil, now >= settlingDeadline {
             switch detector.judge(table, isMeasured: ceiling != nil, at: now) {
+            case .congested where replays.withdrawAll(): settlingDeadline = now + Self.settlingTime
             case .congested(let behind): beginExperiment(for: behind, among: demands, at: now)
             case .slowRoot(let page): actions.slowRoot = page
             case nil: break
@@ -105,12 +107,23 @@ struct SiteBudget {
         let wanted = lasting.reduce(0) { $0 + $1.rate(atStep: 0) }
         let isShort = budget != nil && table.load(atStep: step.count, where: \.demand.isLasting) < wanted
         estimate.update(table, holdsBack: isShort, at: now)
+        updateReplays(isShort: isShort, at: now)
         // The uplink is not called full before the proof.
         guard pending == nil else { return actions }
         if isShort { fullDeadline = max(fullDeadline, now + Self.settlingTime) }
         state = now < fullDeadline ? .full : ceiling == nil ? .open : .limited
         actions.padding = probe(for: isShort ? wanted : 0, among: lasting, at: now)
         return actions
+    }
+
+    /// Replays get nothing while a live page waits or has stepped down for the uplink.
+    private mutating func updateReplays(isShort: Bool, at now: Instant) {
+        if replays.isEmpty { return }
+        if isShort || pending != nil || now < fullDeadline { replays.withdrawAll() }
+        let lateCount = table.viewerCount { !detector.isExempt($0) && table.isQueueing($0, at: now) }
+        replays.update(
+            table, spareRate: budget.map { $0 - table.load(atStep: step.count) },
+            areLate: lateCount > 0 && 2 * lateCount >= table.viewerCount(), at: now)
     }
 
     /// Gives the feeds their present demands, and returns all demands in the order in which they are served.
