@@ -26,6 +26,7 @@ import { overviewPath } from "./query.js";
  * @property {boolean} onDemand
  * @property {boolean} http
  * @property {boolean} peers
+ * @property {number} [rewind]
  * @property {boolean} tree
  * @property {string} [join]
  * @property {Output[]} outputs
@@ -138,6 +139,7 @@ export function describeChannel(channel, base) {
       tree: channel.tree ? `${path}/tree` : undefined,
       link: http || channel.tree ? `${path}/link` : undefined,
       sites: http ? `${path}/sites` : undefined,
+      spans: channel.rewind ? `${path}/spans` : undefined,
       viewers: http ? `${path}/viewers` : undefined,
     },
   };

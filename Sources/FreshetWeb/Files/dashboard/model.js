@@ -50,7 +50,7 @@
  * @property {string} trouble
  * @property {Totals} totals
  * @property {Fact[]} facts
- * @property {{ tree?: string, sites?: string, link?: string, viewers?: string, log?: string }} paths Where the API has more.
+ * @property {Partial<Record<"tree" | "sites" | "link" | "viewers" | "log" | "spans", string>>} paths Where the API has more.
  * @property {Link[]} [links]
  * @property {string[][]} [tracks]
  * @property {string[][]} [renditions]

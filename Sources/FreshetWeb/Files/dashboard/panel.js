@@ -8,12 +8,14 @@ import { html, setText } from "../player/page.js";
 import { Plots } from "./plots.js";
 import { Poller } from "./poller.js";
 import { Preview } from "./preview.js";
+import { showSpans } from "./recording.js";
 import { showAudience, showLog, showOutputs } from "./sections.js";
 import { Viewers } from "./viewers.js";
 
 /** @import { Point } from "./history.js" */
 /** @import { ViewersLink } from "./links.js" */
 /** @import { Backend, Detail } from "./model.js" */
+/** @import { Span } from "./recording.js" */
 /** @import { Audience, Line } from "./sections.js" */
 /** @import { Tree } from "./tree.js" */
 
@@ -123,7 +125,7 @@ export class Panel {
     byId("actions").hidden = !this.#isAuthorized;
     byId("edit").hidden = byId("remove").hidden = !detail.isEditable;
     this.#preview.show(byId("sections").offsetParent ? detail : undefined);
-    this.#plots.add(detail.totals);
+    this.#plots.add(detail.totals, detail.isPlayable ? detail.viewerCount : undefined);
     setFacts(byId("facts"), detail.facts);
     setTable(byId("tracks"), detail.tracks ?? []);
     setTable(byId("renditions"), detail.renditions ?? []);
@@ -140,7 +142,7 @@ export class Panel {
     this.#link = undefined;
     this.#viewers.reset();
     showAudience(undefined, undefined, 0);
-    byId("log").hidden = true;
+    byId("log").hidden = byId("recording").hidden = true;
     byId("sections").inert = false;
     byId("sections").scrollTop = 0;
   }
@@ -149,8 +151,8 @@ export class Panel {
    * @param {Detail} detail
    * @param {() => boolean} isCurrent
    */
-  async #readSections({ paths, viewerCount, totals, links = [], isClosed = false }, isCurrent) {
-    const { log, viewers, tree, sites, link } = paths;
+  async #readSections({ name, paths, viewerCount, totals, links = [], isClosed = false }, isCurrent) {
+    const { log, viewers, tree, sites, link, spans } = paths;
     if (!byId("sections").offsetParent) return;
     /** @type {(id: string, isWanted: unknown, read: () => Promise<void>) => Promise<void>} */
     const section = async (id, isWanted, read) => {
@@ -168,6 +170,11 @@ export class Panel {
       const made = await request(path);
       if (isCurrent()) showLinks(links, isClosed, this.#link = made);
     };
+    const readSpans = async () => {
+      /** @type {{ spans: Span[] }} */
+      const recorded = spans ? await request(spans) : { spans: [] };
+      if (isCurrent()) showSpans(recorded.spans, new URL(`./${name}/`, location.href), this.#isAuthorized ? link : undefined);
+    };
     const readAudience = async () => {
       /** @type {[Tree | undefined, Audience | undefined]} */
       const [members, audience] = await Promise.all([
@@ -182,6 +189,7 @@ export class Panel {
     if (!listsViewers) this.#viewers.reset();
     await Promise.all([
       link && this.#isAuthorized && section("links", isOutdated(this.#link, isClosed), () => readLink(link)),
+      section("recording", byId("recording").hidden || isInSight("recording"), readSpans),
       log && section("log", isInSight("log"), () => readLog(log)),
       section("tree", ["tree", "sites", "tree-sites"].some(isInSight) || mayAppear, readAudience),
       listsViewers && section("viewers", isInSight("viewers"), () => this.#viewers.load(viewers, isCurrent)),

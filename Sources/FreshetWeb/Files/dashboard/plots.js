@@ -1,5 +1,5 @@
 // @ts-check
-// Plots of the last minute of a channel's rate, loss and repair.
+// Plots of the last minute of a channel's rate, viewers, loss and repair.
 import { bitRate, count } from "./format.js";
 import { axisTop, CounterSeries, Series, SPAN_SECONDS } from "./history.js";
 import { html, setText, svg } from "../player/page.js";
@@ -91,10 +91,12 @@ class Plot {
 export class Plots {
   #plots = [
     new Plot("rate", "Rate", { text: bitRate, unit: 1e6, least: 1e5 }),
+    new Plot("viewers", "Viewers", { text: count, unit: 1, least: 4 }),
     new Plot("lost", "Lost packets", { text: packets, unit: 1, least: 4 }),
     new Plot("repaired", "Repaired packets", { text: packets, unit: 1, least: 4 }),
   ];
   #rate = new Series();
+  #viewers = new Series();
   #lost = new CounterSeries();
   #repaired = new CounterSeries();
 
@@ -109,14 +111,20 @@ export class Plots {
    */
   reset(rates) {
     [this.#rate, this.#lost, this.#repaired] = [new Series(rates), new CounterSeries(), new CounterSeries()];
+    this.#viewers = new Series();
   }
 
-  /** @param {Totals} totals */
-  add({ seconds, rate, lost, repaired }) {
+  /**
+   * @param {Totals} totals
+   * @param {number} [viewerCount] None for what has no HTTP viewers.
+   */
+  add({ seconds, rate, lost, repaired }, viewerCount) {
     const now = performance.now() / 1000;
     this.#rate.add(now, rate);
     this.#lost.addTotal(now, seconds, lost);
     this.#repaired.addTotal(now, seconds, repaired);
-    [this.#rate, this.#lost, this.#repaired].forEach((series, index) => this.#plots[index].draw(series, now));
+    this.#viewers.add(now, viewerCount ?? 0);
+    this.#plots[1].element.hidden = viewerCount === undefined;
+    [this.#rate, this.#viewers, this.#lost, this.#repaired].forEach((series, index) => this.#plots[index].draw(series, now));
   }
 }

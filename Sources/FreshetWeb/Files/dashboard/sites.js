@@ -23,6 +23,7 @@
 /** Why pages take a copy of their own. @type {Record<string, string>} */
 const REASONS = {
   waiting: "waiting for the uplink",
+  replay: "watching the recording",
   unreachable: "cannot reach other pages: UDP may be blocked",
   insecure: "loaded without HTTPS",
   unsupported: "in a browser without WebRTC or Ed25519",

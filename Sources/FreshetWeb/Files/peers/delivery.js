@@ -11,6 +11,7 @@ import { Upstream } from "./upstream.js";
 /** @import { Chunk } from "../player/chunk.js" */
 /** @import { Disconnection, Run } from "../player/feed.js" */
 /** @import { Gateway, QualityMessage } from "../player/gateways.js" */
+/** @import { ReplayMessage } from "../player/rewind.js" */
 /** @import { Status } from "../player/sentences.js" */
 /** @import { PlaybackReport } from "./reports.js" */
 
@@ -22,6 +23,8 @@ import { Upstream } from "./upstream.js";
  * @property {(run: Run) => void} run
  * @property {(chunk: Chunk) => void} chunk
  * @property {(message: QualityMessage) => void} quality
+ * @property {(message: ReplayMessage) => void} replay
+ * @property {(chunk: Chunk) => void} replayChunk
  * @property {() => PlaybackReport} report
  */
 
@@ -85,6 +88,7 @@ export class Delivery {
       run: (run) => this.#description.change ? this.#description.run = run : listener.run(run),
       chunk: (chunk) => this.#takeFromGateway(chunk),
       quality: (message) => message.type === "switch" ? this.#description = { change: message } : listener.quality(message),
+      replay: (message) => listener.replay(message),
       instruction: (instruction) => this.#peers?.take(instruction),
     });
   }
@@ -123,6 +127,11 @@ export class Delivery {
     if (!this.#peers?.depth) return 0;
     const roundTrip = Math.min(this.#peers.feed.clock.roundTrip ?? 0, ROUND_TRIP_LIMIT);
     return Liveness.TIMEOUT + roundTrip + REPLACEMENT_SLACK + (this.#peers.depth - 1) * LEVEL_SLACK;
+  }
+
+  /** The gateway's Unix time; undefined while that is not known. */
+  get unixTime() {
+    return this.#gateways.active?.feed.clock.unixTime;
   }
 
   /**
@@ -164,6 +173,14 @@ export class Delivery {
   request(request) {
     this.#upstream.noteRequest();
     this.#gateways.active?.feed.send(request);
+  }
+
+  /**
+   * Sends a message about a replay, which leaves the live feed as it is until the replay begins.
+   * @param {object} message
+   */
+  requestReplay(message) {
+    this.#gateways.active?.feed.send(message);
   }
 
   close() {
@@ -230,6 +247,7 @@ export class Delivery {
   /** @param {Chunk} chunk */
   #takeFromGateway(chunk) {
     if (this.#gateways.active !== this.#gateways.home) this.#reports.localBytes += chunk.bytes.length;
+    if (chunk.isReplay) return this.#listener.replayChunk(chunk);
     if (!chunk.isInitialization) return this.#upstream.takeFromGateway(chunk, now());
     const { change, run } = this.#description;
     this.#description = {};

@@ -6,11 +6,14 @@ import { now } from "./clock.js";
 
 /** One follows after so many seconds, of the clock or of the stream. */
 const INTERVAL = 0.19;
+/** In a replay, one also follows after so many bytes. The gateway lets few be on their way. */
+const REPLAY_BYTES = 8 << 10;
 
 export class Acknowledgements {
   /** The gateway has named the feature. */
   isOn = false;
   #bytes = 0;
+  #acknowledgedBytes = 0;
   #time = -Infinity;
   #mediaTime = -Infinity;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
@@ -32,7 +35,8 @@ export class Acknowledgements {
     const mediaTime = chunk?.mediaTime ?? this.#mediaTime;
     // A keyframe is the longest burst, and so shows the link's rate best.
     const isKeyframe = chunk?.isKeyframe && chunk.video.length > 0;
-    if (isKeyframe || now() - this.#time >= INTERVAL || mediaTime - this.#mediaTime >= INTERVAL) this.#send(mediaTime);
+    const isDue = now() - this.#time >= INTERVAL || mediaTime - this.#mediaTime >= INTERVAL;
+    if (isKeyframe || isDue || (chunk?.isReplay && this.#bytes - this.#acknowledgedBytes >= REPLAY_BYTES)) this.#send(mediaTime);
     else this.#timer ??= setTimeout(() => this.#send(mediaTime), 2 * INTERVAL * 1000);
   }
 
@@ -41,7 +45,7 @@ export class Acknowledgements {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     this.isOn = false;
-    this.#bytes = 0;
+    this.#bytes = this.#acknowledgedBytes = 0;
   }
 
   /** @param {number} mediaTime */
@@ -50,6 +54,7 @@ export class Acknowledgements {
     this.#timer = undefined;
     this.#time = now();
     this.#mediaTime = mediaTime;
+    this.#acknowledgedBytes = this.#bytes;
     this.#request({ type: "received", bytes: this.#bytes });
   }
 }

@@ -32,6 +32,9 @@ export class Buffers {
   #keyframes = [];
   /** It has begun at a recovery point. @type {boolean | undefined} */
   #hasOpenStart;
+  /** No chunk follows those in the queue. */
+  #isEnding = false;
+  #source = new (/** @type {typeof MediaSource} */ (Source))();
   #video;
   #listener;
   #closing = new AbortController();
@@ -47,7 +50,7 @@ export class Buffers {
     this.#video = video;
     this.#initialization = initialization;
     this.#listener = listener;
-    const source = new (/** @type {typeof MediaSource} */ (Source))();
+    const source = this.#source;
     const { signal } = this.#closing;
     const url = URL.createObjectURL(source);
     signal.addEventListener("abort", () => URL.revokeObjectURL(url));
@@ -68,6 +71,7 @@ export class Buffers {
     // A tab that has never been shown does not open its source.
     if (this.#tracks.length === 0 && chunk.isKeyframe) this.#queue = [];
     this.#queue.push(chunk);
+    this.#isEnding = false;
     if (this.#isIdle) this.#attempt(() => this.#write());
   }
 
@@ -90,6 +94,16 @@ export class Buffers {
     return true;
   }
 
+  /** Lets the video play to the end of what it has been given. */
+  end() {
+    this.#isEnding = true;
+    if (this.#isIdle) this.#attempt(() => this.#write());
+  }
+
+  get hasEnded() {
+    return this.#source.readyState === "ended";
+  }
+
   /** The browser has dropped the recovery point that it was given first, and all that follows. */
   get hasRefusedStart() {
     const video = this.#tracks.find(({ kind }) => kind === "video");
@@ -107,7 +121,7 @@ export class Buffers {
   #update() {
     if (!this.#isIdle) return;
     this.#listener.updated();
-    this.#attempt(() => this.#trim() || this.#write());
+    if (this.#isIdle) this.#attempt(() => this.#trim() || this.#write());
   }
 
   #write() {
@@ -125,6 +139,7 @@ export class Buffers {
       const parts = chunks.map((chunk) => chunk[kind]).filter((part) => part.length > 0);
       if (parts.length > 0) buffer.appendBuffer(joined(parts));
     }
+    if (this.#isEnding && this.#isIdle && !this.hasEnded) this.#source.endOfStream();
   }
 
   /** Removes what has been played, up to a keyframe: a removal also takes all frames that depend on it. */

@@ -7,10 +7,11 @@
  * @property {boolean} isKeyframe
  * @property {boolean} isRecoveryPoint Its keyframe is no IDR picture, and Chromium does not begin at it.
  * @property {boolean} isSigned
+ * @property {boolean} isReplay
  * @property {number} run
  * @property {number} number
  * @property {number} mediaTime Its decoding time, in seconds.
- * @property {number} gatewayTime The gateway's time for `mediaTime`, in seconds.
+ * @property {number} gatewayTime The gateway's time for `mediaTime`, in seconds. In a replay, that is Unix time.
  * @property {Uint8Array<ArrayBuffer>} video
  * @property {Uint8Array<ArrayBuffer>} audio
  * @property {Uint8Array<ArrayBuffer>} bytes The whole message.
@@ -39,6 +40,7 @@ export function parseChunk(message) {
     isKeyframe: (view.getUint8(1) & 1) === 1,
     isRecoveryPoint: (view.getUint8(1) & 2) === 2,
     isSigned,
+    isReplay: (view.getUint8(1) & 8) === 8,
     run: view.getUint32(2),
     number: view.getUint32(6),
     mediaTime: Number(view.getBigInt64(10)) / 1e6,

@@ -7,6 +7,8 @@ const SAMPLE_COUNT = 10;
 export const now = () => performance.now() / 1000;
 
 export class ClockOffset {
+  /** The gateway's Unix time minus its own clock. @type {number | undefined} */
+  unixOffset;
   /** @type {{ offset: number, roundTrip: number }[]} */
   #samples = [];
 
@@ -19,6 +21,12 @@ export class ClockOffset {
   add(sent, gatewayTime, received) {
     const sample = { offset: (sent + received) / 2 - gatewayTime, roundTrip: received - sent };
     this.#samples = [...this.#samples.slice(1 - SAMPLE_COUNT), sample];
+  }
+
+  /** The gateway's Unix time now; undefined while that is not known. */
+  get unixTime() {
+    const offset = this.toLocal(0);
+    return offset === undefined || this.unixOffset === undefined ? undefined : now() - offset + this.unixOffset;
   }
 
   /** The shortest recent round trip; undefined before the first. */

@@ -1,7 +1,9 @@
 // @ts-check
 // The player's elements: the video, its title and sentence, and controls for mouse, touch and keyboard.
 import { html, setText, svg } from "./page.js";
+import { SeekBar } from "./seekbar.js";
 
+/** @import { Past } from "./seekbar.js" */
 /** @typedef {{ offers: { name: string }[], current: string, choice: string }} Qualities */
 
 const SPEAKER = "M3 9v6h4l5 5V4L7 9z";
@@ -33,6 +35,9 @@ function setButton(button, name, label) {
 
 export class Controls {
   video = html("video", { playsinline: "" });
+  seekBar;
+  /** It shows the last picture behind the video, while that gets another source. */
+  #lastPicture = html("canvas", { hidden: "", "aria-hidden": "true" });
   #title = html("h2", { class: "title" });
   #sentence = html("p", { id: "word", role: "status" });
   #unmute = html("button", { class: "large unmute", type: "button" }, icon("muted"), "Turn sound on");
@@ -70,9 +75,11 @@ export class Controls {
     this.#onTitle = onTitle;
     element.classList.add("player");
     element.tabIndex = 0;
-    const right = html("span", { class: "right" }, this.#share, this.#quality, this.#fullScreen);
-    const bar = html("div", { class: "bar" }, this.#pause, this.#mute, this.#volume, right);
-    element.append(this.video, this.#title, this.#sentence, this.#unmute, this.#start, this.#login, bar);
+    const { row, speed, link, replay, notice } = this.seekBar = new SeekBar(element);
+    const right = html("span", { class: "right" }, this.#share, speed, this.#quality, link, this.#fullScreen);
+    const bar = html("div", { class: "bar" }, row, this.#pause, this.#mute, this.#volume, right);
+    element.append(this.#lastPicture, this.video, this.#title, this.#sentence);
+    element.append(this.#unmute, this.#start, this.#login, replay, notice, bar);
     this.#pause.onclick = () => this.#togglePause();
     this.#share.onclick = () => this.onShare();
     this.#quality.onchange = () => this.onQuality(this.#quality.value);
@@ -88,21 +95,31 @@ export class Controls {
     this.video.onvolumechange = element.onfullscreenchange = () => this.#draw();
     element.onpointermove = element.onpointerdown = () => this.#wake();
     element.onkeydown = (event) => this.#press(event);
+    element.onkeyup = () => this.seekBar.commit();
+    this.video.onseeked = this.video.onplaying = () => this.#lastPicture.hidden = true;
     this.#wake();
     this.#draw();
+  }
+
+  /** The video is about to get another source. */
+  keepPicture() {
+    const { videoWidth: width, videoHeight: height, readyState } = this.video;
+    if (readyState < 2 || width === 0) return;
+    Object.assign(this.#lastPicture, { width, height, hidden: false }).getContext("2d")?.drawImage(this.video, 0, 0);
   }
 
   /**
    * Without `isSharing`, there is no switch for it.
    * @param {{
    *   title?: string, hasAudio?: boolean, hasVideo?: boolean, isPaused?: boolean, isSharing?: boolean, sentence?: string,
-   *   isBlocked?: boolean, isWaiting?: boolean, needsLogin?: boolean, quality?: Qualities,
+   *   isBlocked?: boolean, isWaiting?: boolean, needsLogin?: boolean, quality?: Qualities, past?: Past,
    * }} state
    */
   show(state) {
     const { title, hasAudio = false, hasVideo = true, isSharing, sentence = "", quality } = state;
     const { isPaused = false, isBlocked = false, isWaiting = false, needsLogin = false } = state;
     this.#showQuality(quality ?? { offers: [], current: "", choice: "" });
+    this.seekBar.show(state.past);
     if (title !== undefined && this.#onTitle) {
       setText(this.#title, title);
       this.#onTitle(title);
@@ -138,7 +155,8 @@ export class Controls {
     const lacksClick = navigator.userActivation?.hasBeenActive === false && this.video.played.length === 0;
     this.#login.hidden = !(needsLogin && sentence);
     this.#start.hidden = !isBlocked || !this.#login.hidden;
-    const lacksSound = sentence ? isWaiting && (muted || lacksClick) : hasAudio && muted;
+    if (!this.#start.hidden || !this.#login.hidden) this.seekBar.replay.hidden = true;
+    const lacksSound = sentence ? isWaiting && (muted || lacksClick) && this.seekBar.replay.hidden : hasAudio && muted;
     this.#unmute.hidden = this.#hasChosenSound || !lacksSound || !this.#start.hidden || !this.#login.hidden;
     // The button stays without audio, since a silent slate may come before the programme.
     this.#volume.hidden = !hasAudio;
@@ -163,7 +181,8 @@ export class Controls {
     this.#wake();
     const key = event.key.toLowerCase();
     const isButtons = key === " " && event.target instanceof HTMLButtonElement;
-    if (event.ctrlKey || event.metaKey || event.altKey || isButtons || event.target === this.#quality) return;
+    if (event.ctrlKey || event.metaKey || event.altKey || isButtons || event.target instanceof HTMLSelectElement) return;
+    if (event.target !== this.#volume && this.seekBar.press(key, event.shiftKey)) return event.preventDefault();
     if (key === " " || key === "k") this.#togglePause();
     else if (key === "m") this.#setMuted(!this.video.muted);
     else if (key === "f") this.#toggleFullScreen();

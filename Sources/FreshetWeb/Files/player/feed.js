@@ -186,7 +186,8 @@ export class Feed {
       return chunk && this.#listener.chunk(chunk);
     }
     const message = JSON.parse(data);
-    if (message.type === "time") this.clock.add(message.id / 1e6, message.microseconds / 1e6, performance.now() / 1000);
-    else this.#listener.message(message);
+    if (message.type !== "time") return this.#listener.message(message);
+    this.clock.add(message.id / 1e6, message.microseconds / 1e6, performance.now() / 1000);
+    if (message.unixMicroseconds) this.clock.unixOffset = (message.unixMicroseconds - message.microseconds) / 1e6;
   }
 }

@@ -6,8 +6,10 @@ import { Feed } from "./feed.js";
 /** @import { Chunk } from "./chunk.js" */
 /** @import { Disconnection, Run } from "./feed.js" */
 /** @import { Instruction } from "../peers/peers.js" */
+/** @import { ReplayMessage } from "./rewind.js" */
 /** @import { Status } from "./sentences.js" */
-/** @typedef {{ gateway: string | null, token?: string, key: string | null, stun: string, budget?: boolean }} Site */
+/** @typedef {{ token?: string, rewindToken?: string }} Tokens They admit the page at a gateway that cannot verify its link. */
+/** @typedef {{ gateway: string | null, key: string | null, stun: string, budget?: boolean } & Tokens} Site */
 /** @typedef {{ type: "padding" } | { type: "switch", rendition: string, shift: number }} QualityMessage */
 
 /**
@@ -30,6 +32,7 @@ import { Feed } from "./feed.js";
  * @property {(run: Run) => void} run
  * @property {(chunk: Chunk) => void} chunk
  * @property {(message: QualityMessage) => void} quality
+ * @property {(message: ReplayMessage) => void} replay
  * @property {(instruction: Instruction) => void} instruction
  */
 
@@ -105,7 +108,8 @@ export class Gateways {
             return listener.uplink();
           }
           if (gateway !== this.active) return;
-          if (message.type === "run") listener.run(message);
+          if (message.replay !== undefined) listener.replay(message);
+          else if (message.type === "run") listener.run(message);
           else if (message.type === "switch" || message.type === "padding") listener.quality(message);
           else listener.instruction(message);
         },
@@ -124,7 +128,7 @@ export class Gateways {
     if (message.type === "site") gateway.site = message;
     else gateway.status = message;
     gateway.hasRefused ||= gateway.status?.refused;
-    if (gateway === this.home) this.#follow(gateway.site?.gateway ?? undefined, gateway.site?.token);
+    if (gateway === this.home) this.#follow(gateway.site?.gateway ?? undefined, gateway.site);
     this.#choose();
     if (this.active !== before || !gateway.status) return;
     this.#listener.site();
@@ -134,11 +138,12 @@ export class Gateways {
   /**
    * Connects to the site's gateway at `base`; to none without one.
    * @param {string} [base]
-   * @param {string} [token] Admits the page at a gateway that cannot verify the token of its link.
+   * @param {Tokens} [tokens]
    */
-  #follow(base, token) {
+  #follow(base, { token, rewindToken } = {}) {
     let url = base === undefined ? undefined : this.#url(base);
     if (url && token) url += `${url.includes("?") ? "&" : "?"}site-token=${encodeURIComponent(token)}`;
+    if (url && token && rewindToken) url += `&rewind-token=${encodeURIComponent(rewindToken)}`;
     if (url === this.#local?.url) return;
     clearInterval(this.#checking);
     this.#local?.feed.close();

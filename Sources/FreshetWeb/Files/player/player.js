@@ -3,6 +3,7 @@
 import { Controls } from "./controls.js";
 import { parseQuality } from "./quality.js";
 import { Session } from "./session.js";
+import { parseMoment } from "./spans.js";
 import { parseDelay } from "./target.js";
 
 export class Player {
@@ -14,7 +15,7 @@ export class Player {
   #session;
 
   /**
-   * A player in `element`. It takes `token`, `delay` and `quality` from the page's own query.
+   * A player in `element`. It takes `token`, `delay`, `quality` and `at` from the page's own query.
    * @param {HTMLElement} element
    * @param {{ isPreview?: boolean, onTitle?: (title: string) => void }} options A preview is muted, and has no peers.
    */
@@ -40,7 +41,8 @@ export class Player {
       new URL((gateway ? `${gateway}${name}/` : folder) + file + search, location.href).href;
     try {
       const delay = parseDelay(query.get("delay")), quality = parseQuality(query.get("quality"));
-      this.#session = new Session(this.#controls, url, delay, quality, this.#isPreview);
+      const time = this.#isPreview ? undefined : parseMoment(query.get("at"));
+      this.#session = new Session(this.#controls, url, { delay, quality, time, isPreview: this.#isPreview });
     } catch (error) {
       this.#controls.show({ sentence: /** @type {Error} */ (error).message });
     }

@@ -3,8 +3,9 @@
 
 /** @import { Track } from "./codecs.js" */
 /** @import { Ladder } from "./quality.js" */
+/** @import { Recording } from "./spans.js" */
 /** @typedef {"waiting" | "live" | "away" | "ended" | "unavailable"} State */
-/** @typedef {{ title: string, state: State, reason: string, refused?: boolean } & Ladder} Status */
+/** @typedef {{ title: string, state: State, reason: string, refused?: boolean } & Ladder & Recording} Status */
 
 /**
  * @typedef {object} Facts
@@ -19,11 +20,12 @@
  * @property {boolean} hasPlayed The page has had media. A gateway that has restarted does not know that.
  * @property {boolean} isFrozen Playback stands still while the programme runs.
  * @property {boolean} isUplinkFull
+ * @property {boolean} [isRewound] The picture is not the live one.
  * @property {boolean} hasDeclined The viewer has switched sharing off.
  */
 
 /** @param {string} text */
-const capitalized = (text) => text.replace(/^./, (letter) => letter.toUpperCase()).replace(/\.?$/, ".");
+export const capitalized = (text) => text.replace(/^./, (letter) => letter.toUpperCase()).replace(/\.?$/, ".");
 
 /**
  * One or two sentences; "" while all is well.
@@ -34,7 +36,8 @@ export function sentence(facts) {
   if (isPlayingOn && !isFrozen) return "";
   if (facts.needsLogin) return "Your login has expired.";
   if (refusal) return capitalized(refusal);
-  if (status?.state === "ended") return "The programme has ended.";
+  if (facts.isRewound && isConnected) return "";
+  if (status?.state === "ended" && !facts.isRewound) return "The programme has ended.";
   if (!status) return "Connecting…";
   if (!isConnected) return "The connection is lost. Reconnecting…";
   if (status.state === "waiting" && !hasPlayed) return "The programme has not begun. It will play here by itself.";

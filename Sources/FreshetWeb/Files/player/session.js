@@ -8,6 +8,7 @@ import { Codecs } from "./codecs.js";
 import { PlainPlayback } from "./plain.js";
 import { Playback } from "./playback.js";
 import { Quality } from "./quality.js";
+import { Rewind } from "./rewind.js";
 import { sentence } from "./sentences.js";
 import { StallMeter } from "./stalls.js";
 import { AdaptiveTarget, FixedTarget } from "./target.js";
@@ -44,6 +45,7 @@ export class Session {
   #url;
   #target;
   #delivery;
+  #rewind;
   #consents;
   #codecs = new Codecs((type) => Source?.isTypeSupported(type) ?? false);
   #closing = new AbortController();
@@ -83,29 +85,37 @@ export class Session {
   /**
    * @param {Controls} controls
    * @param {(file: string, gateway?: string) => string} url Gives the URL of a file of the channel.
-   * @param {number | undefined} delay
-   * @param {string} quality
-   * @param {boolean} isPreview
+   * @param {{ delay?: number, quality: string, time?: number, isPreview: boolean }} options It begins at `time`, or live.
    */
-  constructor(controls, url, delay, quality, isPreview) {
+  constructor(controls, url, { delay, quality, time, isPreview }) {
     this.#controls = controls;
     this.#video = controls.video;
     this.#url = url;
     this.#target = delay === undefined ? new AdaptiveTarget() : new FixedTarget(delay);
     const isViewer = !isPreview && Boolean(Source);
     this.#consents = consent();
+    this.#rewind = this.#makeRewind(time);
     const feedURL = (/** @type {string | undefined} */ gateway) => gateway && !isViewer ? undefined : url("live", gateway);
     this.#delivery = new Delivery(feedURL, isViewer ? this.#consents : undefined, {
       connected: () => {
         [this.#isConnected, this.#refusal, this.#needsLogin] = [true, "", false];
+        this.#rewind.noteDisconnected();
         this.#usePlain(!Source);
         if (this.#quality.wanted !== "source") this.#delivery.requestQuality(this.#quality.request);
         this.#request();
       },
       disconnected: (disconnection) => this.#noteDisconnection(disconnection),
-      status: (status) => this.#noteStatus(status),
+      status: (status) => {
+        if (isViewer) this.#rewind.noteStatus(status);
+        this.#noteStatus(status);
+      },
       run: (run) => this.#begin(run),
-      chunk: (chunk) => this.#take(chunk),
+      chunk: (chunk) => {
+        this.#take(chunk);
+        this.#keep(chunk);
+      },
+      replay: (message) => this.#rewind.takeMessage(message),
+      replayChunk: (chunk) => this.#rewind.takeChunk(chunk),
       quality: (message) => this.#noteQuality(message),
       report: () => this.#report(),
     });
@@ -134,8 +144,48 @@ export class Session {
     this.#plain?.close();
     this.#delivery.close();
     this.#playback?.close();
+    this.#rewind.close();
+    this.#emptyVideo();
+  }
+
+  #emptyVideo() {
     this.#video.removeAttribute("src");
     this.#video.load();
+  }
+
+  /** @param {number} [time] */
+  #makeRewind(time) {
+    const controls = this.#controls;
+    const rewind = new Rewind(this.#video, this.#codecs, time, {
+      time: () => this.#delivery.unixTime,
+      send: (message) => this.#delivery.requestReplay(message),
+      request: (isFresh) => {
+        if (isFresh) this.#restartOrder();
+        this.#request();
+      },
+      leaving: () => {
+        controls.keepPicture();
+        this.#stop();
+      },
+      attached: () => this.#isPaused || this.#isSuspended || this.#play(),
+      returned: (hasLiveChunks) => {
+        this.#emptyVideo();
+        this.#isPaused = this.#isBlocked = false;
+        this.#takeStalls();
+        if (hasLiveChunks) this.#takeBacklog();
+        this.#show();
+      },
+      notice: (text) => controls.seekBar.say(text),
+    });
+    /** @type {(action: (value: number) => void) => (value?: number) => void} */
+    const showing = (action) => (value = 0) => {
+      action(value);
+      this.#show();
+    };
+    controls.seekBar.onSeek = showing((chosen) => rewind.seek(chosen));
+    controls.seekBar.onLive = showing(() => rewind.goLive());
+    controls.seekBar.onSpeed = showing((speed) => rewind.setSpeed(speed));
+    return rewind;
   }
 
   /** Asks for chunks: those that follow the last one, if there was one. */
@@ -144,12 +194,14 @@ export class Session {
     this.#quality.restart();
     const last = this.#isPlayable ? this.#run?.order : undefined;
     const request = { type: "play", transcode: this.#transcoding, run: last?.run, from: last?.next };
-    this.#delivery.request(this.#isPaused ? { type: "stop" } : request);
+    this.#delivery.request(this.#rewind.usesLive ? request : { type: "stop" });
+    this.#rewind.noteRequest();
   }
 
   /** @param {Disconnection} disconnection */
   #noteDisconnection({ refusal = "", needsLogin = false, status }) {
     this.#isConnected = Boolean(status);
+    this.#rewind.noteDisconnected();
     this.#refusal = refusal;
     this.#needsLogin = needsLogin;
     if (!status) return this.#show();
@@ -165,21 +217,33 @@ export class Session {
   }
 
   get #hasAudio() {
-    return this.#run?.tracks.some(({ kind }) => kind === "audio") ?? true;
+    return (this.#rewind.tracks ?? this.#run?.tracks)?.some(({ kind }) => kind === "audio") ?? true;
   }
 
   #notePause() {
     const { paused, muted } = this.#video;
     if (!paused || !document.hidden || (this.#hasAudio && !muted)) return this.#setPaused(paused);
     this.#isSuspended = true;
-    this.#stop();
+    if (this.#rewind.isActive) this.#rewind.setPaused(true);
+    else this.#stop();
   }
 
   #endSuspension() {
     if (!this.#isSuspended) return;
     this.#isSuspended = false;
     this.#plain?.restart();
+    if (!this.#rewind.isActive) return this.#takeBacklog();
+    this.#rewind.setPaused(this.#isPaused);
+    if (!this.#isPaused) this.#play();
+  }
+
+  /** Playback goes on at the next keyframe that comes. */
+  #restartOrder() {
     if (this.#run) this.#run.order = new ChunkOrder(this.#run.run);
+  }
+
+  #takeBacklog() {
+    this.#restartOrder();
     for (const chunk of this.#delivery.backlog.since()) this.#take(chunk);
   }
 
@@ -188,11 +252,19 @@ export class Session {
     if (isPaused === this.#isPaused) return;
     this.#isPaused = isPaused;
     this.#isBlocked &&= isPaused;
+    if (this.#rewind.setPaused(isPaused, this.#isBlocked ? undefined : this.#pictureTime)) return this.#show();
     // It goes on at the live edge.
-    if (this.#run) this.#run.order = new ChunkOrder(this.#run.run);
+    this.#restartOrder();
     this.#request();
     this.#plain?.restart();
     this.#show();
+  }
+
+  /** When the gateway had the live picture, in Unix seconds; undefined for a channel without `rewind`. */
+  get #pictureTime() {
+    const { time } = this.#rewind;
+    if (time === undefined || this.#origin === undefined || !this.#playback || this.#video.played.length === 0) return undefined;
+    return time - now() + this.#origin + this.#video.currentTime;
   }
 
   /** @param {Status} status */
@@ -264,7 +336,8 @@ export class Session {
       run.initialization = chunk;
       if (!this.#isPlayable || !this.#playback?.change(run.tracks, chunk, this.#offset)) this.#stop();
     }
-    if (chunk.isInitialization || this.#isPaused || !run?.initialization) return;
+    if (chunk.isInitialization || !run?.initialization) return;
+    if (this.#isPaused || this.#rewind.isActive) return void (this.#rewind.usesLive && run.order.accepts(chunk));
     if (!(this.#playback || this.#isPlayable) || !run.order.accepts(chunk) || this.#isSuspended) return;
     if (!this.#playback) {
       this.#playback = new Playback(this.#video, run.tracks, run.initialization, this.#target, (failure) => {
@@ -289,8 +362,16 @@ export class Session {
     this.#quality.noteChunk({ ...arrival, hasLinks, isUnreachable }, now());
   }
 
+  /** @param {Chunk} chunk */
+  #keep(chunk) {
+    const run = this.#run, { time } = this.#rewind;
+    if (time === undefined || chunk.isInitialization || !run?.initialization || !this.#isPlayable) return;
+    this.#rewind.keep({ chunk, run, time: time - this.#delivery.age(chunk) });
+  }
+
   #measure() {
     const video = this.#video;
+    this.#rewind.openLink();
     const isUplinkFull = this.#delivery.uplink === "full";
     // Video without sound may rest for long, as a shared screen does.
     const expectsFrames = this.#hasAudio || isUplinkFull || this.#lastChunk.isLate || !this.#delivery.isResponsive;
@@ -299,8 +380,9 @@ export class Session {
     const isWaiting = isUplinkFull && !this.#isPaused && !this.#isSuspended;
     const isWatching = this.#hasMedia && !video.paused ? !awaitsTarget : isWaiting;
     const wasFrozen = this.#stalls.isFrozen;
-    this.#stalls.note(now(), video.currentTime, this.#status?.state === "live" && isWatching && expectsFrames);
-    if (wasFrozen || this.#stalls.isFrozen) this.#show();
+    const isLive = this.#status?.state === "live" && !this.#rewind.isActive;
+    this.#stalls.note(now(), video.currentTime, isLive && isWatching && expectsFrames);
+    if (wasFrozen || this.#stalls.isFrozen || this.#status?.rewind) this.#show();
   }
 
   /** The stalls since the last call, and their seconds. */
@@ -331,7 +413,8 @@ export class Session {
   }
 
   #show() {
-    const tracks = this.#run?.tracks;
+    const { spans, position, speed, isActive: isRewound } = this.#rewind;
+    const tracks = this.#rewind.tracks ?? this.#run?.tracks;
     this.#controls.show({
       title: this.#status?.title,
       hasAudio: this.#hasAudio,
@@ -341,7 +424,8 @@ export class Session {
       isBlocked: this.#isBlocked,
       needsLogin: this.#needsLogin,
       isSharing: this.#delivery.offersSharing ? this.#consents : undefined,
-      quality: this.#plain ? undefined : this.#quality,
+      quality: this.#plain || isRewound ? undefined : this.#quality,
+      past: spans && { spans, position, speed, isLive: this.#status?.state === "live" },
       sentence: sentence({
         status: this.#status,
         refusal: this.#refusal,
@@ -349,7 +433,8 @@ export class Session {
         isConnected: this.#isConnected,
         undecodable: this.#codecs.undecodable(this.#run?.source ?? []),
         isHopeless: this.#isHopeless,
-        isPlayingOn: !this.#isPaused && Boolean((this.#plain ?? this.#playback)?.hasMoreToPlay),
+        isPlayingOn: !this.#isPaused && (this.#plain ?? this.#playback ?? this.#rewind).hasMoreToPlay,
+        isRewound,
         hasMedia: this.#isPaused || this.#hasMedia,
         hasPlayed: this.#hasPlayed,
         isFrozen: this.#stalls.isFrozen,

@@ -1,0 +1,118 @@
+// @ts-check
+// The recorded spans of a channel, and their places on the seek bar. Times are Unix seconds.
+
+/** @typedef {{ rewind?: number, spans?: { from: number, to?: number }[] }} Recording As in the status, in milliseconds. */
+
+/** A gap takes at most this share of the recorded time on the bar, and all gaps together at most the second. */
+const GAP_SHARE = 0.04, ALL_GAPS_SHARE = 0.5;
+/** A longer gap separates two programmes. */
+const PROGRAMME_GAP = 600;
+
+export class Spans {
+  /** Each with its position on the bar, in seconds. @type {{ from: number, to: number, place: number }[]} */
+  #spans = [];
+  #length = 0;
+
+  /**
+   * @param {Recording} recording
+   * @param {number} now The gateway's time.
+   */
+  constructor({ rewind = 0, spans = [] }, now) {
+    const kept = spans
+      .map(({ from, to }) => ({ from: Math.max(from / 1000, now - rewind / 1000), to: to === undefined ? now : to / 1000 }))
+      .filter(({ from, to }) => from < to);
+    const total = kept.reduce((sum, { from, to }) => sum + to - from, 0);
+    const widestGap = total * Math.min(GAP_SHARE, ALL_GAPS_SHARE / kept.length);
+    for (const { from, to } of kept) {
+      this.#length += Math.min(from - (this.#spans.at(-1)?.to ?? from), widestGap);
+      this.#spans.push({ from, to, place: this.#length });
+      this.#length += to - from;
+    }
+  }
+
+  get isEmpty() {
+    return this.#spans.length === 0;
+  }
+
+  get start() {
+    return this.#spans[0]?.from ?? Infinity;
+  }
+
+  get end() {
+    return this.#spans.at(-1)?.to ?? -Infinity;
+  }
+
+  /** Where the last programme begins. */
+  get programmeStart() {
+    return this.#spans.findLast(({ from }, index) => from - (this.#spans[index - 1]?.to ?? -Infinity) > PROGRAMME_GAP)?.from;
+  }
+
+  /** The recorded parts of the bar, from 0 to 1. */
+  get parts() {
+    return this.#spans.map(({ from, to }) => [this.fraction(from), this.fraction(to)]);
+  }
+
+  /**
+   * `time` if that is recorded, or else the next time that is; undefined after the end.
+   * @param {number} time
+   */
+  next(time) {
+    const span = this.#spans.find(({ to }) => time < to);
+    return span && Math.max(time, span.from);
+  }
+
+  /**
+   * The place of `time` on the bar, from 0 to 1.
+   * @param {number} time
+   */
+  fraction(time) {
+    const span = this.#spans.findLast(({ from }) => from <= time);
+    return span ? (span.place + Math.min(time, span.to) - span.from) / this.#length : 0;
+  }
+
+  /**
+   * The time at that place. In a gap, it is the gap's end.
+   * @param {number} fraction
+   */
+  timeAt(fraction) {
+    const place = fraction * this.#length;
+    const span = this.#spans.find((each) => place <= each.place + each.to - each.from);
+    return span ? span.from + Math.max(0, place - span.place) : this.end;
+  }
+
+  /**
+   * The time that lies so many recorded `seconds` from `time`.
+   * @param {number} time
+   * @param {number} seconds
+   */
+  moved(time, seconds) {
+    let rest = seconds + this.#spans.reduce((sum, { from, to }) => sum + Math.max(0, Math.min(time, to) - from), 0);
+    for (const { from, to } of this.#spans) {
+      if (rest < to - from) return from + Math.max(0, rest);
+      rest -= to - from;
+    }
+    return this.end;
+  }
+}
+
+/**
+ * A time for the viewer, with its day unless that is today.
+ * @param {number} time
+ */
+export function timeText(time) {
+  const date = new Date(time * 1000);
+  const day = date.toLocaleDateString(undefined, { month: "short", day: "numeric" });
+  return `${date.toDateString() === new Date().toDateString() ? "" : `${day}, `}${date.toLocaleTimeString()}`;
+}
+
+/**
+ * The time that `?at=` names; undefined without it. Throws an Error with a sentence.
+ * @param {string | null} text
+ */
+export function parseMoment(text) {
+  if (text === null) return undefined;
+  const hasForm = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/i.test(text);
+  const time = hasForm ? Date.parse(text.toUpperCase().replace(" ", "T")) : NaN;
+  if (time >= 0 && time < 9e12) return time / 1000;
+  throw new Error("The time in this link must have a zone, as in at=2030-05-17T14:30:00Z.");
+}
