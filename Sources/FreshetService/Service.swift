@@ -45,7 +45,7 @@ package final class Service {
         clinux_prepare_service()
         ProcessUsage.raiseDescriptorLimit()
         let configuration = try ServiceConfiguration(path: path, read: read)
-        resources = try ChannelResources(configuration.fixed)
+        resources = try ChannelResources(configuration)
         directory = ChannelDirectory(configuration, wakeup: resources.wakeup)
         channels = ChannelSet(resources, directory)
     }

@@ -56,6 +56,8 @@ package struct StageTraits: OptionSet, Sendable {
     package static let decrypts = StageTraits(rawValue: 1 << 24)
     /// It takes only packets that were signed before.
     package static let needsSignatures = StageTraits(rawValue: 1 << 25)
+    /// It writes a channel's own recording for viewers who rewind.
+    package static let recordsForRewind = StageTraits(rawValue: 1 << 26)
 }
 
 /// The rules of a built-in stage that depend on its arguments.

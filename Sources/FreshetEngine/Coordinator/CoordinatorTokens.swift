@@ -44,9 +44,13 @@ extension ControlCertificate {
 
 extension CoordinatorOptions {
     /// A token that a coordinator with these options accepts until the Unix second `expiry`.
-    package func makeToken(stream: String, role: ScopedToken.Role, expiry: Int64, _ sodium: Sodium)
+    package func makeToken(
+        stream: String, role: ScopedToken.Role, expiry: Int64, since: Int64? = nil, _ sodium: Sodium
+    )
         throws(ControlError) -> ScopedToken
     {
-        ScopedToken(stream: stream, role: role, expiry: expiry, key: try certificate().tokenKey(), sodium)
+        ScopedToken(
+            stream: stream, role: role, expiry: expiry, since: since, key: try certificate().tokenKey(),
+            sodium)
     }
 }

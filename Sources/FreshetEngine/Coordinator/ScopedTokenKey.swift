@@ -5,6 +5,9 @@ package import FreshetWire
 
 /// Makes and checks the tokens of `freshet token` outside a coordinator, with the key that a coordinator would use.
 package struct ScopedTokenKey: Sendable {
+    /// A token's role, its expiry, and the earliest time of the recording that it opens; in Unix seconds.
+    package typealias Claims = (role: TokenRole, expiry: Int64, since: Int64?)
+
     private let key: [UInt8]
     private let signingKey: KeyPair
     private let sodium: Sodium
@@ -23,28 +26,30 @@ package struct ScopedTokenKey: Sendable {
     /// True when `text` has the form of an expiring token.
     package static func hasForm(_ text: String) -> Bool { ScopedToken(parsing: text) != nil }
 
-    /// The role of the token `text`, and the Unix second of its expiry; `nil` unless it was made for `stream`.
-    package func claims(of text: String, stream: String) -> (role: TokenRole, expiry: Int64)? {
+    /// What the token `text` allows; `nil` unless it was made for `stream`.
+    package func claims(of text: String, stream: String) -> Claims? {
         guard let token = ScopedToken(parsing: text), token.isAuthentic(stream: stream, key: key, sodium)
         else { return nil }
-        return (token.role, token.expiry)
+        return (token.role, token.expiry, token.since)
     }
 
     /// A viewer's token for `stream` that is valid until the Unix second `expiry`.
-    package func viewerToken(stream: String, expiry: Int64) -> String {
-        ScopedToken(stream: stream, role: .viewer, expiry: expiry, key: key, sodium).text
+    package func viewerToken(stream: String, expiry: Int64, since: Int64? = nil) -> String {
+        ScopedToken(stream: stream, role: .viewer, expiry: expiry, since: since, key: key, sodium).text
     }
 
     /// The public key that verifies its signed tokens.
     package var signer: SignerKey { SignerKey(signingKey, sodium) }
 
     /// A viewer's token for `stream` at a service that knows only ``signer``.
-    package func signedToken(stream: String, expiry: Int64) -> String {
-        SignedToken.make(stream: stream, expiry: expiry, key: signingKey, sodium)
+    package func signedToken(stream: String, expiry: Int64, since: Int64? = nil) -> String {
+        SignedToken.make(stream: stream, expiry: expiry, since: since, key: signingKey, sodium)
     }
 
-    /// The expiry of the token `text`; `nil` unless the service with the key `other` has signed it for `stream`.
-    package func expiry(of text: String, stream: String, signedBy other: SignerKey) -> Int64? {
-        SignedToken.expiry(of: text, stream: stream, signer: other, sodium)
+    /// What the token `text` allows; `nil` unless the service with the key `other` has signed it for `stream`.
+    package func claims(of text: String, stream: String, signedBy other: SignerKey) -> Claims? {
+        SignedToken.times(of: text, stream: stream, signer: other, sodium).map {
+            (.viewer, $0.expiry, $0.since)
+        }
     }
 }

@@ -76,7 +76,7 @@ package final class OutputThread {
         let writeCount = stage.health?.writeCount.load(ordering: .relaxed) ?? 0
         writing.update(
             progress: isWorking ? writeCount : -1,
-            hasWork: isWorking && hasInput && stage.planned.has(.records), at: now)
+            hasWork: isWorking && hasInput && stage.planned.has([.records, .recordsForRewind]), at: now)
         stage.health?.setStall(isStalled ? "cannot write \(name): packets come, and nothing is written" : nil)
     }
 

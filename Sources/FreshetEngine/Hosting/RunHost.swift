@@ -18,6 +18,8 @@ package final class RunHost: Sendable {
         get { rule.withLock { $0 } }
         set { rule.withLock { $0 = newValue } }
     }
+    /// What its recordings tell viewers who rewind, and where it has its own recording for them.
+    let rewind: (index: RewindIndex, folder: RewindFolder)?
     /// What the input `publish:` reads.
     let publishPoint: PublishPoint?
     /// The name of the channel, if its viewers need a token. Its trees then admit only those.
@@ -50,8 +52,10 @@ package final class RunHost: Sendable {
     /// A host whose stream goes to `board`.
     package init(
         board: StreamBoard, fileRule: FileRule, publishPoint: PublishPoint? = nil,
-        closedChannel: String? = nil, sites: CurrentSites? = nil
+        closedChannel: String? = nil, sites: CurrentSites? = nil,
+        rewind: (index: RewindIndex, folder: RewindFolder)? = nil
     ) {
+        self.rewind = rewind
         self.sites = sites
         closed = Mutex(closedChannel)
         self.publishPoint = publishPoint

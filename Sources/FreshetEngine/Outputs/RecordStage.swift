@@ -38,6 +38,9 @@ public struct RecordStage: Stage, ~Copyable {
                 StageParameter(
                     "streams", .text, default: "",
                     "which streams, as specifiers such as v:0,a:1; left out: all"),
+                StageParameter(
+                    "rewind", .seconds, default: "0",
+                    "in a channel: let viewers go back so far in these segments of MPEG-TS; 0: not at all"),
             ] + TranscodeStage.parameters(mode: "transcode"),
             mayBlock: true, batchInterval: .milliseconds(200),
             example:
@@ -56,15 +59,24 @@ public struct RecordStage: Stage, ~Copyable {
     /// A stage with the given parameters; reserves its files and changes nothing on disk.
     public init(arguments: StageArguments) throws(StageError) {
         var options = try RecordStage.options(arguments)
-        if let health = arguments.health {
-            options.onWrite = { health.writeCount.add(1, ordering: .relaxed) }
-        }
         // A channel restarts by itself, and must not replace what it recorded before.
         if let host = arguments.host {
             options.keepsExisting = true
             options.fileRule = host.fileRule
             options.onComplete = { host.add($0) }
+        } else if options.writesSidecars {
+            throw .usage("record: rewind works only in a channel of freshet serve")
         }
+        try self.init(options, arguments: arguments)
+    }
+
+    /// A stage that records by `options`, and reports to the channel of `arguments`.
+    init(_ options: Recorder.Options, arguments: StageArguments) throws(StageError) {
+        var options = options
+        if let health = arguments.health {
+            options.onWrite = { health.writeCount.add(1, ordering: .relaxed) }
+        }
+        options.rewindIndex = arguments.host?.rewind?.index
         recorder = try Recorder(options)
     }
 
@@ -85,7 +97,8 @@ public struct RecordStage: Stage, ~Copyable {
         return IdleRetention(options)
     }
 
-    private static func options(_ arguments: StageArguments) throws(StageError) -> Recorder.Options {
+    /// What a stage with `arguments` records.
+    package static func options(_ arguments: StageArguments) throws(StageError) -> Recorder.Options {
         var options = Recorder.Options(path: arguments.text("output"))
         options.formatName = arguments.text("format")
         options.segment = arguments.duration("segment") ?? .zero
@@ -103,6 +116,10 @@ public struct RecordStage: Stage, ~Copyable {
         options.retention.sizeText = arguments.text("keep-size")
         if options.retention.isSet, options.indexPath.isEmpty || options.segment == .zero {
             throw .usage("record: keep and keep-size need segment and index; only listed files are deleted")
+        }
+        options.writesSidecars = arguments.duration("rewind") ?? .zero > .zero
+        if options.writesSidecars, !options.isRewindable {
+            throw .usage("record: rewind needs segment and MPEG-TS, without streams and transcode=all")
         }
         return options
     }

@@ -9,24 +9,44 @@ internal import FreshetWire
 enum BrowserMessage {
     private enum Kind: UInt8 { case chunk = 1, initialization, padding }
 
-    /// The description of run number `run`, and its initialisation segments.
-    static func beginning(of run: UInt32, _ header: ChunkHeader) -> [WebSocketMessage] {
+    /// The description of run number `run`, and its initialisation segments. It may belong to the request `replay`.
+    static func beginning(of run: UInt32, _ header: ChunkHeader, replay: Int64? = nil) -> [WebSocketMessage] {
         let description = text("run") { writer in
             writer.member("run", run)
+            if let replay { writer.member("replay", replay) }
             writer.member("transcode", header.transcoding.rawValue)
             writer.array("source") { write(header.source, into: &$0) }
             writer.array("tracks") { write(header.tracks, into: &$0) }
         }
         let segments = MediaChunk(
             isKeyframe: false, microseconds: 0, video: header.video, audio: header.audio)
-        return [description, binary(.initialization, segments, run: run, number: 0, time: .zero)]
+        return [
+            description,
+            binary(.initialization, segments, run: run, number: 0, time: 0, isReplay: replay != nil),
+        ]
     }
 
     /// Chunk `number` of `run`, for which the gateway has the `time`; signed if there is a `key`.
     static func chunk(_ chunk: MediaChunk, run: UInt32, number: Int, time: Instant, key: KeyPair? = nil)
         -> WebSocketMessage
     {
-        binary(.chunk, chunk, run: run, number: number, time: time, key: key)
+        binary(.chunk, chunk, run: run, number: number, time: time.nanoseconds / 1000, key: key)
+    }
+
+    /// Chunk `number` of a replay's `run`, which was live at the Unix microsecond `time`.
+    static func replayChunk(_ chunk: MediaChunk, run: UInt32, number: Int, time: Int64) -> WebSocketMessage {
+        binary(.chunk, chunk, run: run, number: number, time: time, isReplay: true)
+    }
+
+    /// What has become of the replay `id`.
+    static func replay(_ id: Int64, state: String, refusal: RewindOffer.Refusal? = nil) -> WebSocketMessage {
+        text("replay") { writer in
+            writer.member("replay", id)
+            writer.member("state", state)
+            guard let refusal else { return }
+            writer.member("status", refusal.status)
+            writer.member("reason", SafeText.line(refusal.reason))
+        }
     }
 
     /// What the programme is doing.
@@ -37,6 +57,7 @@ enum BrowserMessage {
             writer.member("reason", status.reason)
             if let ticket { writer.member("ticket", ticket) }
             if status.isRefusal { writer.member("refused", true) }
+            status.recording?.write(into: &writer)
             if status.offers.isEmpty { return }
             writer.member("rendition", status.rendition.description)
             RenditionOffer.write(status.offers, into: &writer)
@@ -45,10 +66,13 @@ enum BrowserMessage {
     }
 
     /// What holds for a page's site. With a `key`, the page may share.
-    static func site(gateway: String?, token: String?, key: [UInt8]?, stun: String) -> WebSocketMessage {
+    static func site(gateway: String?, tokens: SiteTokens?, key: [UInt8]?, stun: String) -> WebSocketMessage {
         text("site") { writer in
             writer.member("gateway", orNull: gateway)
-            if gateway != nil, let token { writer.member("token", token) }
+            if gateway != nil, let tokens {
+                writer.member("token", tokens.live)
+                if let token = tokens.rewind { writer.member("rewindToken", token) }
+            }
             writer.member("key", orNull: key.map(Base64URL.encode))
             writer.member("stun", stun)
             writer.member("budget", true)
@@ -75,6 +99,7 @@ enum BrowserMessage {
         text("time") { writer in
             writer.member("id", id)
             writer.member("microseconds", now.nanoseconds / 1000)
+            writer.member("unixMicroseconds", WallTime.now.nanoseconds / 1000)
         }
     }
 
@@ -103,75 +128,22 @@ enum BrowserMessage {
     }
 
     private static func binary(
-        _ kind: Kind, _ chunk: MediaChunk, run: UInt32, number: Int, time: Instant, key: KeyPair? = nil
-    )
-        -> WebSocketMessage
-    {
-        let flags: UInt8 = (chunk.isKeyframe ? 1 : 0) | (chunk.isRecoveryPoint ? 2 : 0) | (key == nil ? 0 : 4)
+        _ kind: Kind, _ chunk: MediaChunk, run: UInt32, number: Int, time: Int64, key: KeyPair? = nil,
+        isReplay: Bool = false
+    ) -> WebSocketMessage {
+        var flags: UInt8 = (chunk.isKeyframe ? 1 : 0) | (chunk.isRecoveryPoint ? 2 : 0) | (key == nil ? 0 : 4)
+        if isReplay { flags |= 8 }
         var bytes = [kind.rawValue, flags]
         bytes.reserveCapacity(30 + chunk.video.count + chunk.audio.count + KeyPair.signatureByteCount)
         func append(_ field: some FixedWidthInteger) { withUnsafeBytes(of: field.bigEndian) { bytes += $0 } }
         append(run)
         append(UInt32(truncatingIfNeeded: number))
         append(chunk.microseconds)
-        append(time.nanoseconds / 1000)
+        append(time)
         append(UInt32(chunk.video.count))
         bytes += chunk.video
         bytes += chunk.audio
         if let key { bytes += key.sign(bytes) }
         return WebSocketMessage(bytes)
-    }
-}
-
-/// A message of a client on `/NAME/live`.
-enum BrowserRequest: Equatable {
-    /// Chunks from the newest keyframe on, or from chunk `from` of `run` while that is kept.
-    case play(ChunkRemuxer.Transcoding, run: UInt32, from: Int?)
-    /// Chunks of this rendition while it is offered, from a keyframe on.
-    case rendition(Rendition)
-    /// So many bytes of padding, for a probe.
-    case padding(byteCount: Int)
-    /// No more chunks.
-    case stop
-    /// The gateway's time.
-    case time(id: Int64)
-    /// No more chunks of `run`, which a parent delivers. The next run begins when its first chunk is `hold` old.
-    case park(run: UInt32, hold: Nanoseconds)
-    /// The next chunk is sent when it is `hold` old. With a `run`, that is chunk `from` or the newest keyframe.
-    case resume(run: UInt32?, from: Int?, hold: Nanoseconds)
-    case peer(PeerRequest)
-
-    /// Reads `text`. A newer page may send a type that is unknown here, which gives `nil`.
-    init?(parsing text: RawSpan) throws(JSONError) {
-        let fields = try JSONFields(try JSONParser.parse(text), of: "request")
-        func run() throws(JSONError) -> UInt32 { try fields.integer("run", in: 0...UInt32.max, default: 0) }
-        func from() throws(JSONError) -> Int? {
-            fields.has("from") ? try fields.integer("from", in: 0...Int(UInt32.max)) : nil
-        }
-        func hold() throws(JSONError) -> Nanoseconds {
-            .milliseconds(try fields.integer("hold", in: 0...2000, default: 0))
-        }
-        switch try fields.string("type") {
-        case "play":
-            let name = try fields.string("transcode", default: "off")
-            guard let transcoding = ChunkRemuxer.Transcoding(rawValue: name) else {
-                throw JSONError("'transcode' is not off, audio or all")
-            }
-            self = .play(transcoding, run: try run(), from: try from())
-        case "park": self = .park(run: try run(), hold: try hold())
-        case "resume":
-            self = .resume(run: fields.has("run") ? try run() : nil, from: try from(), hold: try hold())
-        case "rendition":
-            guard let rendition = Rendition(try fields.string("rendition")) else {
-                throw JSONError("'rendition' is neither source nor a name such as 360p")
-            }
-            self = .rendition(rendition)
-        case "padding": self = .padding(byteCount: try fields.integer("bytes", in: 1...1 << 30))
-        case "stop": self = .stop
-        case "time": self = .time(id: try fields.integer("id", in: 0...Int64.max))
-        case let type:
-            guard let request = try PeerRequest(type: type, fields) else { return nil }
-            self = .peer(request)
-        }
     }
 }

@@ -13,11 +13,15 @@ package struct Programme: Sendable {
     /// The server is about to stop, and waits for its clients to leave.
     let isClosing: Bool
     let peers: PeerSettings
+    let rewind: RewindOffer?
 
     /// A programme called `title`, which may be empty.
-    package init(title: String, hasEnded: Bool, isClosing: Bool = false, peers: PeerSettings = PeerSettings())
-    {
+    package init(
+        title: String, hasEnded: Bool, isClosing: Bool = false, peers: PeerSettings = PeerSettings(),
+        rewind: RewindOffer? = nil
+    ) {
         (self.title, self.hasEnded, self.isClosing, self.peers) = (title, hasEnded, isClosing, peers)
+        self.rewind = rewind
     }
 }
 
@@ -34,6 +38,7 @@ final class BrowserSession: WebSocketSession {
     private var transcoding: ChunkRemuxer.Transcoding?
     private var wanted = Rendition.source
     private let reader: FeedReader
+    private let replays: ReplayFeed
     /// The sizes of the padding that is still to be sent.
     private var padding: [Int] = []
     private var paddingLimit = RateLimit(interval: .milliseconds(30), burst: 16)
@@ -57,11 +62,12 @@ final class BrowserSession: WebSocketSession {
         (self.feed, self.slot, self.programme) = (feed, slot, programme)
         member = AudienceMember(of: feed.audience, at: address)
         reader = FeedReader(feed)
+        replays = ReplayFeed(for: member, at: address, on: feed.board)
     }
 
     var isAborted: Bool { slot.viewer.isDisconnected }
 
-    var signal: StreamSignal? { reader.signal }
+    var signal: StreamSignal? { replays.signal ?? reader.signal }
 
     var ownSignal: StreamSignal? { member.signal }
 
@@ -77,11 +83,16 @@ final class BrowserSession: WebSocketSession {
         case .play(let next, let run, let number):
             (transcoding, statusDeadline) = (next, .zero)
             reader.stop()
+            replays.stop()
             reader.cursor = number.map { ChunkRing.Cursor(run: run, number: $0) } ?? ChunkRing.Cursor()
             member.feedRequest = number == nil ? .start : .continuation
         case .stop:
-            (transcoding, statusDeadline) = (nil, .zero)
-            reader.stop()
+            stopLive()
+            replays.stop()
+        case .replay(let request):
+            replays.play(request)
+            statusDeadline = .zero
+        case .position(let time): replays.notePosition(time)
         case .rendition(let rendition): (wanted, statusDeadline) = (rendition, .zero)
         case .padding(let byteCount):
             // A probe takes a little more than the source's rate, for a tenth of a second at a time.
@@ -117,7 +128,7 @@ final class BrowserSession: WebSocketSession {
         }
         // A page asks for chunks at its first status, and must know its site by then.
         if let message = member.nextMessage(at: now) ?? statusMessage.take() { return .message(message) }
-        guard let message = nextOfRun(now: now) ?? nextPadding(now: now) else {
+        guard let message = nextOfReplay(now: now) ?? nextOfRun(now: now) ?? nextPadding(now: now) else {
             return isClosing && !reader.isReading ? .close(code: CloseCode.goingAway.rawValue) : .later
         }
         board.sentByteCount.add(message.bytes.count, ordering: .relaxed)
@@ -133,6 +144,17 @@ final class BrowserSession: WebSocketSession {
         guard socket?.usesBBR == false, now >= pathDeadline, let path = socket?.path else { return }
         pathDeadline = now + BrowserSession.pathInterval
         if let finding = lossLimit.note(path) { member.noteLossLimit(finding, at: now) }
+    }
+
+    private func stopLive() {
+        (transcoding, statusDeadline) = (nil, .zero)
+        reader.stop()
+    }
+
+    /// A page keeps its live feed until its replay begins, so a refusal costs it nothing.
+    private func nextOfReplay(now: Instant) -> WebSocketMessage? {
+        defer { if replays.hasBegun, transcoding != nil { stopLive() } }
+        return replays.next(now: now)
     }
 
     private func nextOfRun(now: Instant) -> WebSocketMessage? {
@@ -159,6 +181,7 @@ final class BrowserSession: WebSocketSession {
     private func update(_ programme: Programme, now: Instant) {
         statusDeadline = now + BrowserSession.statusInterval
         isClosing = programme.isClosing
+        replays.update(programme.rewind)
         var next = BrowserStatus(programme, feed.board, at: now)
         var selection = PageSelection()
         selection.transcoding = isRefused ? nil : transcoding?.rawValue

@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetNet
 internal import FreshetWire
 internal import Synchronization
@@ -16,6 +17,40 @@ struct BrowserStatus: Equatable {
         case unavailable
     }
 
+    /// What a viewer can rewind to. Times are in Unix milliseconds.
+    struct Recording: Equatable {
+        /// A span that has ended less than this long ago is growing, if the stream is live.
+        private static let growingMilliseconds: Int64 = 5000
+
+        private let window: Int64
+        /// The start and the end of each span. The last one has no end while it grows, so the status stays the same.
+        /// They are `nil` until the recording has been read.
+        private let times: [Int64]?
+
+        /// That of `offer`; `nil` where the viewer can only watch live.
+        init?(_ offer: RewindOffer?, isLive: Bool) {
+            guard let offer, !offer.view.isEmpty else { return nil }
+            let isLoaded = offer.index.isLoaded
+            let all = offer.index.spans(for: offer.view).flatMap { [$0.lowerBound, $0.upperBound] }
+            let isGrowing = isLive && RewindView.now - (all.last ?? 0) < Self.growingMilliseconds
+            window = offer.index.window
+            times = isLoaded ? all.dropLast(isGrowing ? 1 : 0) : nil
+        }
+
+        func write(into writer: inout JSONWriter) {
+            writer.member("rewind", window)
+            guard let times else { return }
+            writer.array("spans") { writer in
+                for index in stride(from: 0, to: times.count, by: 2) {
+                    writer.object { writer in
+                        writer.member("from", times[index])
+                        if index + 1 < times.count { writer.member("to", times[index + 1]) }
+                    }
+                }
+            }
+        }
+    }
+
     var title: String
     var state: State
     var reason = ""
@@ -25,6 +60,7 @@ struct BrowserStatus: Equatable {
     var offers: [RenditionOffer] = []
     var rendition = Rendition.source
     var shared: [Rendition] = []
+    var recording: Recording?
 }
 
 extension BrowserStatus {
@@ -44,5 +80,6 @@ extension BrowserStatus {
             state = .waiting
         }
         offers = board.offers
+        recording = Recording(programme.rewind, isLive: state == .live)
     }
 }

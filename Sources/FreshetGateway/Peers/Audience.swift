@@ -76,6 +76,11 @@ package final class Audience: Sendable {
         }
     }
 
+    /// True while the uplink of `site` is full.
+    package func isFull(_ site: SiteTable.Site) -> Bool {
+        state.withLock { MonotonicClock.now < $0.fullSites[site.id]?.expiry ?? .zero }
+    }
+
     /// Adds the page at `address` and `place`, and returns its number. It keeps a `former` one.
     func add(_ former: Int?, at address: SocketAddress, place: SharedSite.Page, site: SiteTable.Site) -> Int {
         state.withLock { state in

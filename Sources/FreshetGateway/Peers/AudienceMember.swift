@@ -111,6 +111,17 @@ final class AudienceMember {
         return place.site.grant(of: place.id, waits: feedRequest != .parked)
     }
 
+    /// Whether the page may have the replay that has this `demand`.
+    func grant(for demand: ReplayDemand, at now: Instant) -> ReplayGrant {
+        guard let place else { return .granted(byteLimit: .max) }
+        withNode(at: now) { $0.noteReplay(demand, of: $1, at: $2) }
+        _ = place.site.advance(to: now)
+        return place.site.replayGrant(of: place.id)
+    }
+
+    /// The page needs no replay any more.
+    func endReplay(at now: Instant) { withNode(at: now) { $0.noteReplay(nil, of: $1, at: $2) } }
+
     /// The page is sent a chunk or padding of `byteCount` bytes, which the gateway has had since `dueAt`.
     func noteMedia(_ byteCount: Int, dueAt: Instant, at now: Instant) {
         mediaByteCount += byteCount
@@ -196,7 +207,7 @@ final class AudienceMember {
         if new == terms, nextSite.id == site.id { return }
         terms = new
         outbox.append(
-            BrowserMessage.site(gateway: new.gateway, token: next.siteToken, key: key, stun: new.stun))
+            BrowserMessage.site(gateway: new.gateway, tokens: next.siteTokens, key: key, stun: new.stun))
         // The page loses its links, and gets new ones.
         leaveSite(at: now)
     }

@@ -75,6 +75,14 @@ final class SharedSite: Sendable {
         }
     }
 
+    /// Whether page `id` may have its replay. It is signalled at the next update.
+    func replayGrant(of id: SiteNode.PageID) -> ReplayGrant {
+        state.withLock { state in
+            state.ungranted.insert(id)
+            return state.node.replayGrant(of: id)
+        }
+    }
+
     /// Does what is due, and signals the pages that have something new. Removes and returns what waits for page `id`.
     func advance(to now: Instant, collecting id: SiteNode.PageID? = nil) -> Outbox? {
         state.withLock { state in

@@ -102,14 +102,14 @@ package struct PeerSettings: Equatable, Sendable {
     let stun: String
     let registry: SiteRegistry
     /// What admits this page at the gateway of its site.
-    let siteToken: String?
+    let siteTokens: SiteTokens?
 
     /// Pages forward if `isOn`. They ask `stun` for their addresses: a `stun:` URL, or a port of the gateway's host.
     package init(
         isOn: Bool = false, sites: SiteTable = .empty, stun: String = "",
-        registry: SiteRegistry = SiteRegistry(), siteToken: String? = nil
+        registry: SiteRegistry = SiteRegistry(), siteTokens: SiteTokens? = nil
     ) {
-        self.siteToken = siteToken
+        self.siteTokens = siteTokens
         self.isOn = isOn
         self.sites = sites
         self.stun = stun
@@ -119,5 +119,19 @@ package struct PeerSettings: Equatable, Sendable {
     /// True for the same settings and the very same table.
     package static func == (a: PeerSettings, b: PeerSettings) -> Bool {
         a.isOn == b.isOn && a.sites === b.sites && a.stun == b.stun
+    }
+}
+
+/// What admits a page at the gateway of its site.
+package struct SiteTokens: Sendable {
+    /// Every release accepts this one, for watching live.
+    package let live: String
+    /// This one also has the earliest time of the viewer's own token.
+    package let rewind: String?
+
+    /// The tokens of one page.
+    package init(live: String, rewind: String?) {
+        self.live = live
+        self.rewind = rewind
     }
 }

@@ -5,9 +5,11 @@ internal import Synchronization
 /// Limits the clients of one or several streams. No single address gets all places: see ``SharedPlaces``.
 package final class ClientLimit: Sendable {
     private let places: Mutex<SharedPlaces>
+    private let noun: String
 
-    /// Room for `limit` clients.
-    package init(_ limit: Int) {
+    /// Room for `limit` clients, which messages call `noun`.
+    package init(_ limit: Int, of noun: String = "clients") {
+        self.noun = noun
         places = Mutex(SharedPlaces(limit: limit))
     }
 
@@ -21,16 +23,16 @@ package final class ClientLimit: Sendable {
     func refusal(of address: SocketAddress) -> String? {
         places.withLock { places in
             guard places.count < places.limit else {
-                return "the limit of \(places.limit) clients is reached; try again later"
+                return "the limit of \(places.limit) \(noun) is reached; try again later"
             }
             // A proxy on this host speaks for many.
             if places.hasRoom(for: address) || address.isLoopback { return nil }
-            return "too many clients from your address; try again later"
+            return "too many \(noun) from your address; try again later"
         }
     }
 
-    fileprivate func add(_ address: SocketAddress) { places.withLock { $0.take(for: address) } }
-    fileprivate func remove(_ address: SocketAddress) { places.withLock { $0.giveBack(from: address) } }
+    func add(_ address: SocketAddress) { places.withLock { $0.take(for: address) } }
+    func remove(_ address: SocketAddress) { places.withLock { $0.giveBack(from: address) } }
 }
 
 /// Counts a client of a stream, also against its limits, while it lives.

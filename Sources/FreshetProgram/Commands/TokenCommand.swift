@@ -24,6 +24,12 @@ enum TokenCommand {
                 ),
                 Option("expires", .seconds, default: "24h", "how long the token is valid"),
                 Option(
+                    "since", .text, value: "TIME",
+                    "how far back a viewer may rewind: a duration such as 2h, or a time of RFC 3339 "
+                        + "(default with --service: now)"
+                )
+                .with(\.takesFile, false).with(\.allowsEmpty, false),
+                Option(
                     "service", .text, value: "FILE",
                     "use the key of the service that runs with this file, and print the channel's link"
                 )
@@ -46,6 +52,7 @@ enum TokenCommand {
                 "freshet coordinate --require-token",
                 "freshet token --stream show --role viewer --expires 2h",
                 "freshet token --service /etc/freshet/service.json5 --stream show",
+                "freshet token --service /etc/freshet/service.json5 --stream show --since 24h",
             ])
     }
 
@@ -58,6 +65,7 @@ enum TokenCommand {
             throw .usage("token: --expires must be a year at most")
         }
         let role = given.text("role").flatMap(ScopedToken.Role.init) ?? .viewer
+        let since = try earliestTime(given, role: role)
         var options = CoordinatorOptions()
         (options.certificatePath, options.keyPath) = (given.text("certificate"), given.text("key"))
         var notices: [String?] = []
@@ -83,7 +91,10 @@ enum TokenCommand {
         let sodium: Sodium
         do { sodium = try Sodium() } catch { throw PipelineError(error, at: nil) }
         let token: String
-        do { token = try options.makeToken(stream: stream, role: role, expiry: expiry, sodium).text } catch {
+        do {
+            token = try options.makeToken(stream: stream, role: role, expiry: expiry, since: since, sodium)
+                .text
+        } catch {
             throw PipelineError(error)
         }
         Terminal.print(token)
@@ -92,6 +103,26 @@ enum TokenCommand {
             Terminal.error(SafeText.exempt("freshet: watch at \(links.link(to: stream, token: token))"))
         }
         return CommandLineTool.Status.done
+    }
+
+    /// The earliest Unix second of the recording that the token opens. A token for a coordinator has none unless that is
+    /// asked for, so that coordinators of earlier releases accept it.
+    private static func earliestTime(_ given: Arguments, role: ScopedToken.Role) throws(PipelineError)
+        -> Int64?
+    {
+        let isForWatching = role == .viewer || role == .relay
+        let now = WallTime.now.unixSeconds
+        guard let text = given.text("since") else {
+            return isForWatching && given.text("service") != nil ? now : nil
+        }
+        guard isForWatching else { throw .usage("token: --since is only for the roles viewer and relay") }
+        if let span = ParameterReader.seconds(String(text.trimmingPrefix("-"))) {
+            return max(0, now - span.count / 1_000_000_000)
+        }
+        do {
+            return try WallTime(parsing: text, name: "token: --since, unless it is a duration such as 2h,")
+                .unixSeconds
+        } catch { throw PipelineError(error, at: nil) }
     }
 
     /// What is unexpected about `stream` of the service file at `path`.

@@ -54,7 +54,8 @@ enum AccessRefusal: String, Error, CaseIterable {
 extension HTTPRequest {
     /// The tokens of the query and of the `Authorization` header. A proxy may add one to the client's.
     var tokens: [String] {
-        [query["token"] ?? "", bearerToken ?? "", query["site-token"] ?? ""].filter { !$0.isEmpty }
+        [query["token"] ?? "", bearerToken ?? "", query["site-token"] ?? "", query["rewind-token"] ?? ""]
+            .filter { !$0.isEmpty }
     }
 
     /// `token=…` for the URLs in a playlist; empty when the query has no token.

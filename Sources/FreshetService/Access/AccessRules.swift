@@ -1,4 +1,6 @@
 import FreshetEngine
+import FreshetGateway
+import FreshetMedia
 import FreshetNet
 import FreshetTrust
 import FreshetWire
@@ -91,25 +93,40 @@ struct AccessRules: Sendable {
         }
     }
 
-    /// A token that opens the outputs of the channel `name` until the Unix second `expiry`; `nil` if they need none.
-    func viewerToken(for name: String, expiry: Int64) -> String? {
-        isClosed(channel: name) ? key?.viewerToken(stream: name, expiry: expiry) : nil
+    /// A token that opens the outputs of the channel `name` until the Unix second `expiry`, and its recording from `since` on.
+    func viewerToken(for name: String, expiry: Int64, since: Int64) -> String? {
+        key?.viewerToken(stream: name, expiry: expiry, since: since)
     }
 
-    /// What admits the holder of `tokens` to the channel `name` at the gateway of a site, for as long as here.
-    func siteToken(for tokens: [String], of name: String, at now: Int64) -> String? {
+    /// What the holder of `tokens` may see of the recording of the channel `name`, and the Unix second until which that holds.
+    func rewindView(for tokens: [String], of name: String, at now: Int64) -> (view: RewindView, expiry: Int64)
+    {
+        if hasAPIToken(tokens) { return (.everything, .max) }
+        let widest = widestClaims(of: tokens, for: name, at: now)
+        let since = widest?.since.map { min(max(0, $0), RewindView.latestTime / 1000) * 1000 }
+        let view = RewindView(openSince: isClosed(channel: name) ? since : 0, closedSince: since)
+        return (view, widest?.expiry ?? .max)
+    }
+
+    /// What admits the holder of `tokens` to the channel `name` at the gateway of a site, for as long and as far back as here.
+    func siteTokens(for tokens: [String], of name: String, at now: Int64) -> SiteTokens? {
         // The API's token does not expire. Whole days keep the page's URL the same when it reconnects.
-        let expiry =
-            hasAPIToken(tokens)
-            ? (now / Self.secondsPerDay + 2) * Self.secondsPerDay
-            : try? expiry(of: tokens, for: name, roles: [.viewer, .relay], at: now)
-        return expiry.flatMap { key?.signedToken(stream: name, expiry: $0) }
+        let own: ScopedTokenKey.Claims? =
+            hasAPIToken(tokens) ? (.viewer, (now / Self.secondsPerDay + 2) * Self.secondsPerDay, 0) : nil
+        guard let key,
+            let expiry = own?.expiry
+                ?? (try? expiry(of: tokens, for: name, roles: [.viewer, .relay], at: now))
+        else { return nil }
+        let widest = own ?? widestClaims(of: tokens, for: name, at: now)
+        return SiteTokens(
+            live: key.signedToken(stream: name, expiry: expiry),
+            rewind: widest.map { key.signedToken(stream: name, expiry: $0.expiry, since: $0.since) })
     }
 
     /// True when the service whose gateway this one is has signed `token` for the channel `name`, and it is valid `now`.
     func isSigned(_ token: String?, for name: String, at now: Int64) -> Bool {
         guard let token, let tokenSigner else { return false }
-        return now < key?.expiry(of: token, stream: name, signedBy: tokenSigner) ?? 0
+        return now < key?.claims(of: token, stream: name, signedBy: tokenSigner)?.expiry ?? 0
     }
 
     /// True when one of `tokens` was made for the channel `name`, whatever its role and expiry.
@@ -127,15 +144,25 @@ struct AccessRules: Sendable {
         }
     }
 
+    private func claims(of tokens: [String], for name: String) -> [ScopedTokenKey.Claims] {
+        tokens.compactMap { token in
+            key?.claims(of: token, stream: name)
+                ?? tokenSigner.flatMap { key?.claims(of: token, stream: name, signedBy: $0) }
+        }
+    }
+
+    /// Those of the valid token that reaches furthest into the recording; `nil` if none reaches into it.
+    private func widestClaims(of tokens: [String], for name: String, at now: Int64) -> ScopedTokenKey.Claims?
+    {
+        claims(of: tokens, for: name)
+            .filter { $0.since != nil && now < $0.expiry && [.viewer, .relay].contains($0.role) }
+            .min { $0.since ?? 0 < $1.since ?? 0 }
+    }
+
     private func expiry(of tokens: [String], for name: String, roles: [TokenRole], at now: Int64)
         throws(AccessRefusal) -> Int64
     {
-        let claims = tokens.compactMap { token in
-            key?.claims(of: token, stream: name)
-                ?? tokenSigner.flatMap { key?.expiry(of: token, stream: name, signedBy: $0) }.map {
-                    (role: .viewer, expiry: $0)
-                }
-        }
+        let claims = claims(of: tokens, for: name)
         if claims.isEmpty { throw .invalid }
         guard let expiry = claims.filter({ roles.contains($0.role) }).map(\.expiry).max() else { throw .role }
         if now >= expiry { throw .expired }

@@ -68,9 +68,10 @@ package struct ServiceLinks {
         closedByAPI = Set(saved.records.filter(\.requiresToken).map(\.name))
     }
 
-    /// True when the file closes the service, a channel or a list. The service then has a key.
+    /// True when the file closes the service, a channel or a list, or has `rewind`. The service then has a key.
     package var usesTokens: Bool {
         isClosed || (channels.map(\.value) + (root["import"]?.items ?? [])).contains(where: isClosed)
+            || channels.contains { $0.value.hasAny(of: ["rewind"]) }
     }
 
     /// The stream called `name`: a channel, or else a channel's tree.

@@ -65,13 +65,14 @@ struct ChannelMerge {
         }
     }
 
-    /// The secrets of publishers and of a tree, where `settings` have no such part.
+    /// The secrets of publishers and of a tree, and `rewind-from`, where `settings` have no such part.
     private func unusedSecrets(in settings: JSON5Value) -> [String] {
         if settings["pipeline"] != nil { return original?["publish-key"] == nil ? ["publish-key"] : [] }
         let isPublished =
             settings["source"]?.items.contains { $0.scalarText == PublishSettings.source } == true
         let ofTree = settings.hasAny(of: ["tree", "name"]) ? [] : ["token", "require-token"]
-        return (isPublished ? [] : ["publish-key"]) + ofTree
+        let ofRewind = settings.hasAny(of: ["rewind"]) ? [] : ["rewind-from"]
+        return (isPublished ? [] : ["publish-key"]) + ofTree + ofRewind
     }
 
     /// The option of an output that an error at `location` is about, if the channel can do without it.

@@ -4,7 +4,7 @@ import FreshetCore
 enum ProtectedSetting: Equatable {
     /// One of its values closes something.
     case flag
-    /// Clients must know its value.
+    /// Clients must know its value, or it hides a part of the recording from them.
     case secret
     /// It turns an output on.
     case output
@@ -12,14 +12,14 @@ enum ProtectedSetting: Equatable {
     case keyFile(outputs: [String])
 
     /// The settings that mean the same for a channel that is a pipeline.
-    static let ofPipelines: Set = ["access", "http", "publish-key", "srt-passphrase"]
+    static let ofPipelines: Set = ["access", "http", "publish-key", "srt-passphrase", "rewind-from"]
 
     /// The kind of `setting`; `nil` if it protects nothing.
     init?(_ setting: String) {
         switch setting {
         case "access", "http", "require-token": self = .flag
-        case "publish-key", "srt-passphrase", "token": self = .secret
-        case "to", "tree", "name", "island", "serve", "announce", "peers", "record": self = .output
+        case "publish-key", "srt-passphrase", "token", "rewind-from": self = .secret
+        case "to", "tree", "name", "island", "serve", "announce", "peers", "record", "rewind": self = .output
         case "encrypt": self = .keyFile(outputs: ["to", "tree", "name"])
         case "token-file": self = .keyFile(outputs: ["tree", "name"])
         default: return nil

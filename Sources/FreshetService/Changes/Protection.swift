@@ -223,6 +223,10 @@ struct Protection {
             default: result.set(setting, to: entry.value)
             }
         }
+        // Whoever has turned the recording off does not want one for the service file's `rewind` in its place.
+        if settings["record"] != nil, result["record"] == nil, !result.isRequested("rewind") {
+            result.set("rewind", to: nil)
+        }
         if entries["token"] != nil, result.hasAny(of: ["tree", "name"]) { result.set("token-file", to: nil) }
         return result
     }

@@ -39,7 +39,8 @@ final class Channel {
     init(_ definition: ChannelDefinition, _ resources: ChannelResources) {
         self.resources = resources
         policy = ChannelPolicy(definition, resources)
-        status = ChannelStatus(definition: definition, routes: policy.routes)
+        status = ChannelStatus(
+            definition: definition, routes: policy.routes, rewindIndex: policy.rewind.index)
         outputs = ChannelOutputs(definition.plan)
         status.outputs = outputs.reports
         reporter = ChannelReporter(definition: definition, resources: resources)
@@ -129,7 +130,8 @@ final class Channel {
         let terms = ViewerTerms(definition, isClosed: isClosed, servicePassphrase: servicePassphrase)
         let former = policy.terms
         reporter.log(policy.adopt(terms, plan: definition.plan))
-        guard let former, former != terms else { return }
+        guard let former else { return policy.protectRecording(openingAt: .zero) }
+        guard former != terms else { return }
         let isOpened = former.isClosed && !isClosed
         // A transcoder holds frames until later ones come, and so does the muxer of a source that has stopped.
         if isOpened, isSilent || definition.plan.holdsMedia { stop(isRestarting: true) }
@@ -146,6 +148,7 @@ final class Channel {
         }
         // A run that is ending may still have packets of its former source.
         policy.withholdMedia(since: former, before: run?.isStopping == true ? nil : cutoff)
+        policy.protectRecording(openingAt: run?.isStopping == true ? nil : cutoff)
     }
 
     /// True when neither its source nor its backup sends.
@@ -221,7 +224,7 @@ final class Channel {
             board: board, fileRule: definition.fileRule(of: resources.files),
             publishPoint: status.publishPoint,
             closedChannel: policy.terms?.isClosed == false ? nil : definition.name,
-            sites: resources.sites)
+            sites: resources.sites, rewind: (policy.rewind.index, policy.rewind.folder))
         do {
             let keys = KeyFileWatch(definition.plan)
             let hosted = try HostedRun(
@@ -347,6 +350,7 @@ final class Channel {
     func sample(at now: Instant) {
         policy.routes.releaseIdle()
         expireIdleRecordings(at: now)
+        policy.rewind.advance(to: now)
         noteClients(at: now)
         let sample = run?.hosted.sample()
         for line in statistics.sample(sample?.totals, into: &status, at: now) {

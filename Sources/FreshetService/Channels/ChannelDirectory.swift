@@ -56,6 +56,7 @@ final class ChannelDirectory: Sendable {
     /// The state file lacks changes of the API, because its disk is full.
     let hasUnsavedChanges = Atomic(false)
     let siteRegistry = SiteRegistry()
+    let rewindWorkers = RewindWorkers()
     private let publicationCount = Atomic(0)
     private let requests = Mutex<[Request]>([])
 

@@ -1,15 +1,19 @@
 import FreshetCore
 import FreshetEngine
 import FreshetGateway
+import FreshetMedia
 import Synchronization
 
 /// Who may watch a channel over HTTP, and what they may cost. A change restarts nothing.
 struct ChannelPolicy {
     /// Pages that forward start and recover at a keyframe, so a longer GOP is a warning.
     private static let longestGOPMilliseconds = 4500
+    /// The recorder takes its packets in batches, and so a little later than HTTP clients get them.
+    private static let recorderDelay = Nanoseconds.milliseconds(500)
 
     /// They last as long as the channel.
     let routes: StreamRoutes
+    var rewind: ChannelRewind
     /// `nil` until the service has said whether its viewers need a token.
     private(set) var terms: ViewerTerms?
     /// All media of the present run is withheld from new clients.
@@ -22,6 +26,7 @@ struct ChannelPolicy {
     init(_ definition: ChannelDefinition, _ resources: ChannelResources) {
         clientLimit = ClientLimit(definition.clientLimit)
         routes = resources.routes(for: definition, limit: clientLimit)
+        rewind = ChannelRewind(definition, board: routes.board, resources)
         if definition.plan.hidesHTTP { routes.withholdMedia(before: .distantFuture) }
     }
 
@@ -29,6 +34,7 @@ struct ChannelPolicy {
         from former: ChannelDefinition, to next: ChannelDefinition, _ resources: ChannelResources
     ) {
         clientLimit.limit = next.clientLimit
+        rewind.follow(next, files: resources.files)
         if next.bufferByteCount != former.bufferByteCount {
             routes.board.resize(to: next.ringByteCount, policy: resources.bufferPolicy(for: next))
         }
@@ -67,8 +73,19 @@ struct ChannelPolicy {
         awaitsEndOfRun = cutoff == nil
     }
 
+    /// Has the recording marked by the terms. Where they have opened the channel, that begins at `cutoff`, or without one
+    /// after the present run.
+    func protectRecording(openingAt cutoff: Instant?) {
+        if terms?.isOpen != true {
+            rewind.index.openSince = .distantFuture
+        } else if rewind.index.openSince == .distantFuture, let cutoff {
+            rewind.index.openSince = cutoff + (cutoff == .zero ? .zero : Self.recorderDelay)
+        }
+    }
+
     /// The channel's run has ended.
     mutating func noteEndOfRun(at now: Instant) {
+        protectRecording(openingAt: now)
         if exchange(&awaitsEndOfRun, with: false) { routes.board.withholdMedia(before: now) }
     }
 

@@ -24,6 +24,7 @@ final class ChannelResources {
     /// The channels of the service file and the API, at the last start or reload.
     var channelCount = 0
     let sites = CurrentSites()
+    var rewindFolders: RewindFolders
     let admission = ChannelAdmission()
     let transcodes = TranscodeLimit(1)
     /// HTTP buffers grow into half of the memory that admission leaves free.
@@ -35,7 +36,9 @@ final class ChannelResources {
     let threadLimit: Int
     private var loops: [SharedLoop] = []
 
-    init(_ fixed: ServiceConfiguration.Fixed) throws(PipelineError) {
+    init(_ configuration: ServiceConfiguration) throws(PipelineError) {
+        let fixed = configuration.fixed
+        rewindFolders = RewindFolders(statePath: configuration.defaultStatePath)
         do { wakeup = try Wakeup() } catch { throw PipelineError(.failure, error.description) }
         hooks = HookRunner(log: log)
         publishing = Publishing(log: log, wakeup: wakeup)

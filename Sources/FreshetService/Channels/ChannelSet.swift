@@ -57,7 +57,7 @@ final class ChannelSet {
         }
         let needsKey =
             configuration.usesTokens || lineup.imports.closedCount > 0
-            || lineup.channels.contains { $0.access == .token }
+            || lineup.channels.contains(where: \.usesTokens)
         // Neither a reload that closes a channel nor a channel that the API has closed fails for want of a key.
         if viewerKey.key != nil {
             try viewerKey.reload(using: editor.reserve)
@@ -254,7 +254,7 @@ final class ChannelSet {
             return Outcome(status: 204)
         }
         _ = put(result)
-        if result.access == .token { viewerKey.loadIfMissing(using: editor.reserve) }
+        if result.usesTokens { viewerKey.loadIfMissing(using: editor.reserve) }
         if case .revert = edit {
             resources.log.write(.info, "the service file's settings apply again", channel: name)
             editor.logProtection(of: name)
@@ -359,6 +359,7 @@ final class ChannelSet {
     /// Publishes every channel's counters.
     func sample(at now: Instant) {
         for channel in channels { channel.sample(at: now) }
+        if let warning = resources.rewindFolders.advance(to: now) { resources.log.write(.warning, warning) }
         editor.saveAgain()
         directory.hasUnsavedChanges.store(editor.hasUnsavedChanges, ordering: .relaxed)
         let lackedKey = viewerKey.isMissed

@@ -24,6 +24,7 @@ struct ChannelStatus: Sendable {
 
     var definition: ChannelDefinition
     let routes: StreamRoutes
+    let rewindIndex: RewindIndex
     /// That of the current run.
     var host: RunHost?
     /// Where encoders publish to it.
@@ -86,6 +87,7 @@ struct ChannelStatus: Sendable {
         writer.member("http", definition.plan.servesHTTP)
         writer.member("peers", definition.plan.hasPeers)
         writer.member("recording", definition.plan.has(.records))
+        writer.member("rewind", thousandths: Int(definition.plan.rewindWindow.count / 1_000_000))
         writer.member("to", definition.plan.destinations.map(location))
         writer.array("outputs") { writer in
             for output in outputs

@@ -6,9 +6,12 @@ struct ViewerTerms: Equatable {
     let hidesHTTP: Bool
     let publishKey: String?
     let srtPassphrase: String?
+    /// Anybody can watch it over HTTP.
+    let isOpen: Bool
 
     init(_ definition: ChannelDefinition, isClosed: Bool, servicePassphrase: String?) {
         self.isClosed = isClosed
+        isOpen = !isClosed && definition.plan.servesHTTP
         hidesHTTP = definition.plan.hidesHTTP
         publishKey = definition.publishKey
         srtPassphrase = definition.srtPassphrase ?? servicePassphrase

@@ -130,6 +130,17 @@ struct ChannelComposer {
     private var outputs: [Value] {
         [("http", "\(options.servesHTTP)")] + targets.map { ("to", $0) } + pushTargets.map { ("push.to", $0) }
             + options.recording.map { (ChannelForm.parameter(ofRecording: $0.name), $0.text) }
+            + (text("rewind").flatMap { isRecordingRewindable ? [("record.rewind", $0)] : nil } ?? [])
+    }
+
+    /// True when viewers can rewind in the channel's `record`, so that they need no recording of their own.
+    private var isRecordingRewindable: Bool {
+        func given(_ name: String) -> String { options.recording.last { $0.name == name }?.text ?? "" }
+        var recording = Recorder.Options(path: given("output"))
+        recording.formatName = given("format")
+        recording.segment = ParameterReader.seconds(given("segment")) ?? .zero
+        recording.streams = given("streams")
+        return recording.isRewindable && given("transcode") != "all"
     }
 
     /// Nothing behind the receiver keeps time, so it reads many packets at once.

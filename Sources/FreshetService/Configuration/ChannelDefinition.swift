@@ -61,6 +61,8 @@ struct ChannelDefinition: Sendable {
     let srtPassphrase: String?
     /// Whether its viewers need a token; `nil`: as the service says. Only the service file can make it `open`.
     let access: Access?
+    /// Viewers cannot rewind to what was recorded before this time.
+    let rewindStart: WallTime?
     let plan: ChannelPlan
     /// The paths of its recordings and their indexes.
     let recordedPaths: [String]
@@ -97,6 +99,9 @@ struct ChannelDefinition: Sendable {
         srtPassphrase = try SRTOptions.passphrase(&settings)
         let access: Access? = try settings.choice("access")
         self.access = access == .open && value.isRequested("access") ? nil : access
+        rewindStart = try settings.value("rewind-from") { text throws(StageError) in
+            try WallTime(parsing: text, name: "rewind-from")
+        }
         var rule: FolderRule?
         var reader: ServiceConfiguration.FileReader?
         switch author {
@@ -122,6 +127,9 @@ struct ChannelDefinition: Sendable {
         }
         publishKey = try PublishSettings.key(key, of: name, at: location, plan: plan)
         try ChannelDefinition.check(plan, isOnDemand: linger != nil, at: location)
+        if rewindStart != nil, plan.isComposed, plan.rewindStage == nil {
+            throw .usage("rewind-from needs rewind", at: value["rewind-from"]?.location)
+        }
         plan.hidesHTTP = hidesHTTP
         self.plan = plan
         self.restart = restart ?? (plan.readsFiles && linger == nil ? .onFailure : .always)
@@ -131,6 +139,9 @@ struct ChannelDefinition: Sendable {
         stagesText = PipelineDiagram.text(plan.pipeline.stages)
         redaction = Redaction(plan.pipeline.stages)
     }
+
+    /// True when it is closed, or has a recording that may be from a time when it was.
+    var usesTokens: Bool { access == .token || plan.rewindStage != nil }
 
     /// The pipeline as text, without the secrets that its stages declare.
     var shownStages: String { PipelineDiagram.text(plan.pipeline.stages, masksSecrets: true) }

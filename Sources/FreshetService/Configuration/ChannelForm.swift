@@ -14,7 +14,7 @@ enum ChannelForm: String, CaseIterable {
         uniqueKeysWithValues: allCases.map { ($0, read("channel/\($0)")) })
 
     /// The part that records.
-    static let recording = read("outputs/record")
+    static let recording = read("outputs/record", isIncluded: true)
     /// The options of a recording, without its `output`.
     static let recordingNames = recording.parameters.map(\.name).filter { $0 != "output" }
 
@@ -30,8 +30,12 @@ enum ChannelForm: String, CaseIterable {
             }.map(\.name)
         })
 
-    private static func read(_ part: String) -> PipelineDescription {
-        do { return try PipelineFile.read(part: part, name: "channel") } catch {
+    /// A part that `isIncluded` in others may have optional names, which a pipeline may not.
+    private static func read(_ part: String, isIncluded: Bool = false) -> PipelineDescription {
+        do throws(PipelineError) {
+            guard isIncluded else { return try PipelineFile.read(part: part, name: "channel") }
+            return try PipelineFile.read("{ stages: { include: '\(part)' } }", name: "channel", file: "")
+        } catch {
             preconditionFailure("the part \(part) cannot be read: \(error)")
         }
     }

@@ -9,7 +9,7 @@ struct ChannelOptions {
 
     /// The settings that `false` turns off.
     static let optionalParts = [
-        "record", "to", "backup", "fallback", "renditions", "sdp", "cache", "island", "filter",
+        "record", "to", "backup", "fallback", "renditions", "sdp", "cache", "island", "filter", "rewind",
     ]
 
     private let name: String
@@ -38,6 +38,7 @@ struct ChannelOptions {
         (servesHTTP, requiresHTTP) = (http != .flag(false), http == .flag(true))
         let (record, tree) = (settings.take("record"), try settings.textOrFlag("tree"))
         others = try settings.rest(among: ChannelForm.settingNames)
+        others.removeAll { $0.name == "rewind" && ParameterReader.duration($0.text) == .zero }
         for setting in others where ChannelForm.textNames.contains(setting.name) { try setting.checkIsText() }
         if sources.isEmpty { throw .usage("channel \(name) needs a source or a pipeline", at: location) }
         if isPublished, sources.count > 1 {

@@ -19,7 +19,7 @@ enum ChannelPart: CaseIterable {
             [.policy],
             [
                 "clients", "http-buffer", "peers", "on-demand", "restart", "hook", "publish-key",
-                "srt-passphrase", "logo", "group", "number", "tvg-id", "tvg-name",
+                "srt-passphrase", "logo", "group", "number", "tvg-id", "tvg-name", "rewind-from",
             ]
         ),
         ([.policy, .announcement], ["title"]),
@@ -45,7 +45,7 @@ enum ChannelPart: CaseIterable {
         ([.source, .backup, .destinations], ["ca-file", "insecure"]),
         ([.backup], ["backup", "backup-after"]),
         ([.http], ["http"]),
-        ([.recording], ["record", "duration", "segment", "index", "keep-size"]),
+        ([.recording], ["record", "duration", "segment", "index", "keep-size", "rewind"]),
         ([.destinations, .announcement], ["to", "ttl", "sdp", "plain"]),
         (trees, ["tree", "name", "listen", "wait-viewers", "token", "require-token", "island", "parity"]),
         (trees.union([.source]), ["children", "token-file"]),
@@ -61,7 +61,7 @@ enum ChannelPart: CaseIterable {
 
     /// True for a setting that an output other than HTTP uses, and that is no output itself.
     static func isOptionOfOutput(_ setting: String) -> Bool {
-        !["to", "tree", "name", "record", "access", "title"].contains(setting)
+        !["to", "tree", "name", "record", "rewind", "access", "title"].contains(setting)
             && bySetting[setting]?.isDisjoint(with: senders.union([.recording])) == false
     }
 

@@ -123,6 +123,14 @@ struct ChannelPlan: Sendable {
         return (latencies.map { $0 ?? .seconds(1) }.max() ?? .zero) + remuxing
     }
 
+    /// The stage in whose recording viewers can rewind.
+    var rewindStage: PlannedStage? {
+        allStages.first { $0.has([.records, .recordsForRewind]) && $0.arguments.duration("rewind") != .zero }
+    }
+
+    /// How far back viewers can go.
+    var rewindWindow: Nanoseconds { rewindStage?.arguments.duration("rewind") ?? .zero }
+
     /// The stages of all branches.
     var allStages: [PlannedStage] { pipeline.stages.flattened }
 

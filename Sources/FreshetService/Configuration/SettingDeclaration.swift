@@ -149,6 +149,9 @@ extension [SettingDeclaration] {
             "peers", default: "false",
             "With `true`, the viewers' browsers forward the stream to each other (P2P)."),
         Element(
+            "rewind-from",
+            "A time such as `2030-05-17T14:30:00Z`. Nobody can rewind to what was recorded before it."),
+        Element(
             "on-demand", default: "false",
             "With `true`, the channel starts for its first viewer and stops 10 s after the last. A "
                 + "duration changes that wait."),
@@ -215,6 +218,10 @@ extension [SettingDeclaration] {
             "keep",
             "How long the recording's segments are kept. In a channel with `cache` or `serve`, it is "
                 + "how much of the stream the cache keeps."),
+        Element(
+            "rewind",
+            "How far back viewers can go, such as `2h`. They use the channel's `record` if that has segments "
+                + "of MPEG-TS, and otherwise a recording in the state folder."),
         Element(
             "interface",
             "The network interface for the channel's multicast groups, by name or address. "

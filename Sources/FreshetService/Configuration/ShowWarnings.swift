@@ -39,7 +39,9 @@ enum ShowWarnings {
     /// The warnings about `channels`, which are those of `service` with the API's changes.
     static func of(_ channels: [ChannelDefinition], in service: ServiceConfiguration) -> [String] {
         lazy var ownPin = readOwnPin()
-        let onDemand = channels.filter { $0.linger != nil && !$0.recordedPaths.isEmpty }.map {
+        let onDemand = channels.filter {
+            $0.linger != nil && (!$0.recordedPaths.isEmpty || $0.plan.rewindStage != nil)
+        }.map {
             "channel \($0.name): with on-demand, it records only while somebody watches; remove on-demand to record always"
         }
         let ofAccess: [String] = channels.compactMap { channel in
@@ -57,7 +59,13 @@ enum ShowWarnings {
                 "channel \(channel.name): it cannot verify the links of the service that it takes the stream from; "
                 + "as the gateway of a site, it needs token-signer"
         }
-        return onDemand + ofAccess
+        let ofRewind: [String] = channels.compactMap { channel in
+            guard let stage = channel.plan.rewindStage, stage.has(.records),
+                let keep = stage.arguments.duration("keep"), keep > .zero, keep < channel.plan.rewindWindow
+            else { return nil }
+            return "channel \(channel.name): keep is shorter than rewind, so viewers cannot go back that far"
+        }
+        return onDemand + ofAccess + ofRewind
     }
 
     /// That of this service's key, which an earlier set-up has copied from the first service.

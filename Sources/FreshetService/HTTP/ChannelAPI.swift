@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetEngine
 import FreshetGateway
+import FreshetMedia
 import FreshetNet
 import FreshetWire
 import Synchronization
@@ -68,6 +69,11 @@ struct ChannelAPI {
             if let refusal = refusal(of: request) { return refusal }
             return self.viewers(of: name, try ListRange(request.query))
         }
+        func link() throws(StageError) -> HTTPAnswer {
+            if let refusal = refusal(of: request) { return refusal }
+            guard let text = request.query["since"] else { return self.link(to: name, since: nil) }
+            return self.link(to: name, since: try WallTime(parsing: text, name: "since").unixSeconds)
+        }
         switch path {
         case []:
             return [
@@ -82,7 +88,8 @@ struct ChannelAPI {
                 .get: { refusal(of: request) ?? settings(of: name) },
                 .delete: { ask(.edit(name, .revert), about: name) },
             ]
-        case ["link"]: return [.get: { refusal(of: request) ?? link(to: name) }]
+        case ["link"]: return [.get: link]
+        case ["spans"]: return [.get: { spans(of: name, for: request.tokens) }]
         case ["restart"]: return [.post: { ask(.restart(name), about: name) }]
         case ["viewers"]: return [.get: viewers]
         default:
@@ -117,7 +124,8 @@ struct ChannelAPI {
         guard let definition = try? directory.configuration.imports[name]?.definition() else { return nil }
         let board = StreamBoard(ringByteCount: definition.ringByteCount)
         return ChannelStatus(
-            definition: definition, routes: StreamRoutes(board, limits: []), state: .idle,
+            definition: definition, routes: StreamRoutes(board, limits: []),
+            rewindIndex: RewindIndex(channel: name) { _ in }, state: .idle,
             outputs: ChannelOutputs(definition.plan).reports)
     }
 
@@ -135,12 +143,33 @@ struct ChannelAPI {
         }
     }
 
-    /// Without `public-url`, the link is relative to the service's root.
-    private func link(to name: String) -> HTTPAnswer {
+    private func spans(of name: String, for tokens: [String]) -> HTTPAnswer {
+        withStatus(of: name) { channel in
+            let spans = RewindPermit(tokens, to: channel, in: directory).offer()?.spans ?? []
+            return ChannelAPI.object { writer in
+                writer.array("spans") { writer in
+                    for span in spans {
+                        writer.object { writer in
+                            writer.member("from", WallTime(milliseconds: span.lowerBound).text)
+                            writer.member("to", WallTime(milliseconds: span.upperBound).text)
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    /// Without `public-url`, the link is relative to the service's root. With `since`, that of an open channel has a token
+    /// too, which opens what was recorded while the channel was closed.
+    private func link(to name: String, since: Int64?) -> HTTPAnswer {
         withStatus(of: name) { _ in
-            let expiry = WallTime.now.unixSeconds + ChannelAPI.linkLifetimeSeconds
-            let token = directory.access.viewerToken(for: name, expiry: expiry)
-            if token == nil, directory.access.isClosed(channel: name) {
+            let now = WallTime.now.unixSeconds
+            let expiry = now + ChannelAPI.linkLifetimeSeconds
+            let needsToken = since != nil || directory.access.isClosed(channel: name)
+            let token =
+                needsToken
+                ? directory.access.viewerToken(for: name, expiry: expiry, since: since ?? now) : nil
+            if needsToken, token == nil {
                 return ChannelAPI.error(503, "the service has no key for viewers' tokens; its log says why")
             }
             let page = (directory.configuration.publicURL ?? "") + PercentText.encode(name) + "/"

@@ -24,6 +24,8 @@ struct ChannelRoutes {
             respond = { group(request.rawPath, scheme: String(parts[0]), for: request) }
         } else if parts.count == 2, StreamRoutes.has(String(parts[1])) || parts[1] == "live" {
             respond = { open(String(parts[1]), .source, of: String(parts[0]), for: request) }
+        } else if parts.count == 2, parts[1] == ClipDownload.file {
+            respond = { clip(of: String(parts[0]), for: request) }
         } else if parts.count == 3, StreamRoutes.has(String(parts[2])), let rendition = Rendition(parts[1]) {
             respond = { open(String(parts[2]), rendition, of: String(parts[0]), for: request) }
         } else if parts.count == 1, hasPage(String(parts[0])) {
@@ -89,6 +91,18 @@ struct ChannelRoutes {
         }
     }
 
+    /// A download would take from the live viewers of a site whose uplink is full.
+    private func clip(of name: String, for request: HTTPRequest) -> HTTPAnswer {
+        guard let status = directory[name]?.status, status.definition.plan.servesHTTP else {
+            return .sentence(404, "there is no channel '\(name.prefix(64))' with rewind")
+        }
+        if status.routes.audience.isFull(directory.sites.table.site(of: request.client)) {
+            return .retryLater("your network's connection is full; try again later")
+        }
+        let permit = RewindPermit(request.tokens, to: status, in: directory)
+        return ClipDownload.answer(request, of: name, on: status.routes.board, offer: permit.offer)
+    }
+
     /// The client stays while the channel exists and serves HTTP.
     private func live(_ handle: ChannelHandle, _ routes: StreamRoutes, for request: HTTPRequest) -> HTTPAnswer
     {
@@ -96,7 +110,8 @@ struct ChannelRoutes {
         if request.query["status"] != nil { directory.demand(handle, atLeast: ChannelRoutes.hlsLinger) }
         let port = "\(server.port)"
         let name = handle.read(\.definition.name)
-        let siteToken = directory.access.siteToken(
+        let rewind = RewindPermit(request.tokens, to: handle.status, in: directory)
+        let siteTokens = directory.access.siteTokens(
             for: request.tokens, of: name, at: WallTime.now.unixSeconds)
         let isTrusted = directory.contents.withLock { contents in
             contents.configuration.publicURL.map(request.isFromOrigin) == true
@@ -114,7 +129,8 @@ struct ChannelRoutes {
                 hasEnded: status.state == .ended,
                 peers: PeerSettings(
                     isOn: definition.plan.hasPeers, sites: sites.table, stun: sites.stun ?? port,
-                    registry: directory.siteRegistry, siteToken: siteToken))
+                    registry: directory.siteRegistry, siteTokens: siteTokens),
+                rewind: rewind.offer())
         }
     }
 
