@@ -11,6 +11,7 @@ struct OfficeGateway {
     private var asking: Set<Int> = []
     /// What the sweep has been told.
     private var grants: [Int: FeedGrant] = [:]
+    private var replayGrants: [Int: ReplayGrant?] = [:]
     private var renditions: [Int: [Rendition]] = [:]
     /// The pages whose connections update their status in this step.
     private var due: Set<Int> = []
@@ -49,7 +50,13 @@ struct OfficeGateway {
             let due = Instant.zero + .microseconds(Int64(try number("due") ?? 0))
             node.noteSent(
                 try number("size") ?? 0, total: try number("total") ?? 0, dueAt: due, to: page, at: now)
+        case "replay":
+            let lead = Nanoseconds.milliseconds(Int64(try number("lead") ?? 0))
+            let demand = try number("rate").map { ReplayDemand(rate: $0, lead: lead) }
+            node.noteReplay(demand, of: page, at: now)
+            replayGrants[page] = demand.map { _ in replayGrants[page] ?? nil }
         case "remove":
+            replayGrants[page] = nil
             node.remove(page, at: now)
             selections[page] = nil
             asking.remove(page)
@@ -82,6 +89,7 @@ struct OfficeGateway {
                 }
             }
             writeGrants(into: &writer, at: now)
+            writeReplayGrants(into: &writer)
         }
         return writer.bytes
     }
@@ -95,6 +103,18 @@ struct OfficeGateway {
             writer.entry(for: page) { writer in
                 writer.member("rendition", rendition.description)
                 writer.member("shared", shared.map(\.description))
+            }
+        }
+    }
+
+    private mutating func writeReplayGrants(into writer: inout JSONWriter) {
+        for page in replayGrants.keys.sorted() {
+            let grant = node.replayGrant(of: page)
+            guard replayGrants.updateValue(grant, forKey: page) != grant else { continue }
+            switch grant {
+            case .waiting: break
+            case .refused: writer.entry(for: page) { $0.member("replay", "refused") }
+            case .granted(let byteLimit): writer.entry(for: page) { $0.member("replay", byteLimit) }
             }
         }
     }

@@ -152,7 +152,6 @@ const globals = {
   fetch,
   RTCPeerConnection,
   AbortSignal: { timeout() {} },
-  MediaSource: { isTypeSupported: () => true },
   performance: { now: () => time.now * 1000 },
   crypto: { subtle },
   location: { href: "https://gateway/show/", search: "" },

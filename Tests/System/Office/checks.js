@@ -21,7 +21,7 @@ function carries({ uplink, plan }, tab, rate) {
 
 /** The tabs that share one copy and those that need their own, if their connections can carry a copy. */
 function partition(office) {
-  const running = office.tabs.filter((tab) => !tab.frozenEvents);
+  const running = office.tabs.filter((tab) => !tab.frozenEvents && !tab.isReplaying);
   const able = running.filter((tab) => carries(office, tab, office.plan.renditions.at(-1).rate));
   const peers = able.filter((tab) => tab.canPeer);
   const forwarding = peers.filter((tab) => !tab.isMetered);
@@ -39,8 +39,8 @@ function expectedAlone(office) {
   return Math.min(alone.length, fitting(office, office.plan.renditions.at(-1).rate) - treeCount - slowCount);
 }
 
-function sample({ watching, gateway }) {
-  return { time: time.now, size: gateway.chunkSize, played: new Map(watching.map((tab) => [tab, tab.video.playedTime])) };
+function sample({ watching, gateway: { chunkSize: size, replaySize } }) {
+  return { time: time.now, size, replaySize, played: new Map(watching.map((tab) => [tab, tab.video.playedTime])) };
 }
 
 /** True when `tab` has not played steadily since the sample `first`. */
@@ -69,7 +69,8 @@ function otherProblem(office, first, needsSource) {
   const needed = treeCount + alone.length + slowCount;
   const copies = rate / plan.rate;
   if (copies > 1.1 * needed + 0.15) return `the uplink carries ${copies.toFixed(1)} copies, not ${needed}`;
-  if (rate * 8 > plan.limit * 1.1) return "the stated limit is exceeded";
+  const replayRate = (gateway.replaySize - first.replaySize) / (time.now - first.time);
+  if ((rate + replayRate) * 8 > plan.limit * 1.1) return "the stated limit is exceeded";
   // A hidden tab shows no picture, and does not probe for a better one.
   const shown = [...sharing, ...alone].filter((tab) => !tab.isHidden && carries(office, tab, plan.rate));
   // The large keyframes of other copies can fail the probes of a page that has stepped down by itself.
@@ -132,4 +133,29 @@ export async function expectSteady(office, seconds) {
   const steady = alone.filter(isSteady);
   if (steady.length < expected) throw new Error(`${steady.length} pages go on playing alone, not ${expected}`);
   if (sharing.length + steady.length === 0 && alone.length > 0) throw new Error("no page plays");
+}
+
+/**
+ * Throws unless the live pages play on beside the replays, and each viewer who went far back sees that time, or is live and
+ * has been told why. Where there is capacity, some replay must run. Returns how many do.
+ */
+export async function expectReplays(office) {
+  const { plan, gateway } = office;
+  const wasOpen = gateway.uplinkState === "open";
+  await expectSteady(office, 15);
+  if (wasOpen && gateway.uplinkState !== "open") throw new Error("replays have filled the uplink");
+  const wishing = office.watching.filter((tab) => tab.wish?.kind === "far");
+  for (const { number, wish, past, notice } of wishing) {
+    const played = past.position - wish.time;
+    if (past.position === undefined && !notice) throw new Error(`page ${number} has no replay, and is not told`);
+    if (played < -plan.gop || played > time.now - wish.madeAt) throw new Error(`page ${number} is ${played.toFixed(1)} s off`);
+  }
+  const { alone, treeCount, slowCount } = partition(office);
+  const usable = Math.min(fitting(office, plan.rate), plan.limit ? plan.limit / 8 / plan.rate : Infinity);
+  const isPlain = wasOpen && !plan.downloads && !plan.loss && !plan.homes;
+  const count = office.tabs.filter((tab) => tab.isReplaying).length;
+  if (isPlain && wishing.length > 0 && count === 0 && usable >= treeCount + alone.length + slowCount + 2) {
+    throw new Error("no replay runs, though the uplink has capacity");
+  }
+  return count;
 }

@@ -1,4 +1,5 @@
 // The gateway's connections. They move messages and chunks as the service does, and leave all decisions to the real node.
+import { RECORDING, Replay, UNIX_START } from "./recording.js";
 import { CHUNK_SECONDS, Run, SCALE } from "./stream.js";
 import { time } from "./time.js";
 import { TICK } from "./uplink.js";
@@ -19,6 +20,7 @@ class Session {
   run;
   runID;
   total = 0;
+  replay;
 
   constructor(gateway, socket) {
     Object.assign(this, { gateway, socket, tab: socket.connection.tab });
@@ -35,7 +37,10 @@ class Session {
     const { type, run, from } = message;
     if (!gateway.sessions.has(this)) return;
     gateway.trace(this, ">", message);
-    if (type === "time") return this.send({ ...message, microseconds: time.millisecond * 1000 });
+    if (type === "time") {
+      const microseconds = time.millisecond * 1000;
+      return this.send({ ...message, microseconds, unixMicroseconds: UNIX_START * 1e6 + microseconds });
+    }
     this.socket.connection.down(0);
     if (type === "share") this.page ??= gateway.numbered.push(this);
     if (message.reason === "forged") gateway.forgeryCount++;
@@ -46,8 +51,16 @@ class Session {
     } else if (type === "rendition") {
       this.wanted = message.rendition;
       this.update();
+    } else if (type === "position") {
+      if (this.replay) this.replay.position = message.at / 1000;
+      this.#tellReplay();
+    } else if (type === "play" && message.at) {
+      this.replay = Object.assign(new Replay(message, gateway.plan, gateway.key), { grant: this.replay?.grant ?? "waiting" });
+      gateway.replaying.add(this);
+      this.#tellReplay();
     } else if (["play", "stop", "park", "resume"].includes(type)) {
       const isNew = type === "play" || type === "stop";
+      if (isNew) this.#endReplay();
       if (isNew) Object.assign(this, { plays: type === "play", run: undefined, runID: from === undefined ? undefined : run });
       if (isNew || run === this.runID) Object.assign(this, { isParked: type === "park", number: from });
       this.#tell({ type: "request", request: type === "park" ? "parked" : from === undefined ? "start" : "continuation" });
@@ -60,6 +73,7 @@ class Session {
   close() {
     if (!this.gateway.sessions.delete(this)) return;
     this.gateway.granted.delete(this);
+    this.gateway.replaying.delete(this);
     this.#tell({ type: "remove" });
   }
 
@@ -77,7 +91,8 @@ class Session {
     if (!this.status) this.send({ type: "site", key: btoa(String.fromCharCode(this.gateway.key)), stun: "1", budget: true });
     this.status = status;
     const renditions = offers.map(({ name, rate }) => ({ name, rate: rate / SCALE }));
-    this.send({ type: "status", state, renditions, rendition: current, shared: this.shared });
+    const recording = this.gateway.plan.rewinding ? RECORDING : {};
+    this.send({ type: "status", state, renditions, rendition: current, shared: this.shared, ...recording });
   }
 
   pad(size) {
@@ -100,6 +115,40 @@ class Session {
       if (!this.hasStarted) byteLimit = 0;
       this.hasStarted = true;
     }
+  }
+
+  sendReplay() {
+    const { replay, gateway } = this;
+    if (replay.grant === "refused") return this.#endReplay({ state: "refused", reason: "no capacity for a replay" });
+    const total = this.total;
+    while (this.total < replay.grant && !replay.isAhead && this.socket.connection.queuedSize < gateway.plan.socketSize) {
+      if (replay.hasEnded) return this.#endReplay({ state: "ended" });
+      if (!replay.hasBegun) this.#beginReplay();
+      const [data, size] = replay.next();
+      gateway.replaySize += size;
+      this.#sendMedia(data, time.now);
+    }
+    if (this.total > total) this.#tellReplay();
+  }
+
+  #beginReplay() {
+    const { id, run } = this.replay;
+    this.replay.hasBegun = true;
+    Object.assign(this, { plays: false, run: undefined }).update();
+    this.send({ type: "run", run: run.id, replay: id, transcode: "off", source: TRACKS, tracks: TRACKS });
+    this.socket.deliver(run.initialization, run.initialization.byteLength * SCALE);
+  }
+
+  #endReplay(outcome) {
+    if (!this.replay) return;
+    if (outcome) this.send({ type: "replay", replay: this.replay.id, ...outcome });
+    this.replay = undefined;
+    this.gateway.replaying.delete(this);
+    this.#tell({ type: "replay" });
+  }
+
+  #tellReplay() {
+    if (this.replay) this.#tell({ type: "replay", rate: this.gateway.plan.rate, lead: Math.round(this.replay.lead * 1000) });
   }
 
   #follow(run) {
@@ -128,8 +177,9 @@ class Session {
 
 export class Gateway {
   key = 0;
-  /** The bytes of all chunks that it has sent. */
+  /** The bytes of all live chunks that it has sent, and of all replays. */
   chunkSize = 0;
+  replaySize = 0;
   forgeryCount = 0;
   isEncoding = false;
   trace = () => {};
@@ -143,7 +193,7 @@ export class Gateway {
 
   start() {
     Object.assign(this, { isRunning: true, sessions: new Set(), granted: new Set(), numbered: [], runs: [], offers: [] });
-    Object.assign(this, { state: "waiting", uplinkState: "open", chunkTime: undefined, key: this.key + 1 });
+    Object.assign(this, { state: "waiting", uplinkState: "open", chunkTime: undefined, key: this.key + 1, replaying: new Set() });
     this.events = [{ type: "start", firstLink: this.key * 1e6, limit: this.plan.limit }];
     if (this.isEncoding) this.startEncoder();
   }
@@ -176,6 +226,7 @@ export class Gateway {
     }
     if (this.#tickCount % 15 === 0 || (isChunkDue && this.runs[0]?.chunks.length === 1)) this.#updateStatus();
     for (const session of this.granted) session.sendChunks();
+    for (const session of this.replaying) session.sendReplay();
     if (!isChunkDue && this.events.length === 0) return;
     for (const answer of this.node.step(microseconds(time.now), this.events.splice(0))) this.#obey(answer);
   }
@@ -188,12 +239,13 @@ export class Gateway {
     for (const session of this.sessions) session.update();
   }
 
-  #obey({ page, message, padding, grant, rendition, shared }) {
+  #obey({ page, message, padding, grant, rendition, shared, replay }) {
     const session = this.numbered[page - 1];
     if (!this.sessions.has(session)) return;
     if (message?.type === "uplink") this.uplinkState = message.state;
     if (message) return session.send(message);
-    this.trace(session, "=", { padding, grant, rendition });
+    this.trace(session, "=", { padding, grant, rendition, replay });
+    if (replay !== undefined) return session.replay && Object.assign(session.replay, { grant: replay });
     if (padding) return session.pad(padding);
     if (rendition) return Object.assign(session, { rendition, shared }).update();
     session.grant = grant;

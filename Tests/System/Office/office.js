@@ -43,6 +43,22 @@ class Tab {
     return !this.isBlocked && !this.declines;
   }
 
+  /** True while it plays the gateway's recording, and takes no live stream. */
+  get isReplaying() {
+    return this.past?.position !== undefined && !this.session?.plays;
+  }
+
+  /** The viewer does `action`. */
+  act(seconds, action) {
+    time.after(seconds, this, action);
+  }
+
+  setPaused(isPaused) {
+    this.video.advance();
+    this.video.paused = isPaused;
+    this.video.fire(isPaused ? "pause" : "play");
+  }
+
   /** Its open peer connections. */
   get links() {
     return [...this.resources].filter(({ channel }) => channel?.readyState === "open");

@@ -1,6 +1,7 @@
 // What a seed draws: the office, the stream and the faults.
 import { DESCRIPTION_SIZE, HANDSHAKE_SIZE } from "./browser.js";
 import { PAGE_SIZE } from "./office.js";
+import { UNIX_START } from "./recording.js";
 import { randomOf, time } from "./time.js";
 
 /** The bytes that a page needs from the gateway for a new run, and for a new link. */
@@ -92,6 +93,44 @@ export const FAULTS = {
   },
 };
 
+/** What viewers do in an office with `rewind`. Each is a phase as a fault is. */
+export const REWINDS = {
+  /** Some go far back, some just beyond the page's minute and catch up, and some rewind briefly or pause. */
+  async rewind(office) {
+    const { random, plan } = office;
+    const tabs = victims(office, plan.rewinding);
+    for (const tab of tabs) {
+      const kind = random.pick(["far", "far", "far", "near", "brief", "pause"]), delay = random() * 2;
+      const distance = { far: random.between(600, 3000), near: random.between(65, 80), brief: random.between(5, 40) }[kind];
+      if (kind === "pause") {
+        tab.act(delay, () => tab.setPaused(true));
+        tab.act(random.between(2, 5), () => tab.setPaused(false));
+        continue;
+      }
+      tab.act(delay, () => {
+        tab.wish = { kind, time: UNIX_START + time.now - distance, madeAt: time.now };
+        tab.seekBar.onSeek(tab.wish.time);
+        if (kind === "near") tab.seekBar.onSpeed(2);
+      });
+    }
+    await time.pass(5);
+    return tabs.length * (3 * LINK_SIZE + RUN_SIZE);
+  },
+
+  async live(office) {
+    const tabs = office.tabs.filter((tab) => tab.past?.position !== undefined);
+    for (const tab of tabs) tab.act(office.random() * 2, () => tab.seekBar.onLive());
+    await time.pass(2);
+    return tabs.length * (LINK_SIZE + RUN_SIZE);
+  },
+};
+
+/** In a third of the offices, a share of the viewers rewind after the faults, meet one more, and return. */
+function drawRewinding(random, faults) {
+  const rewinding = random.pick([0, 0, 0, 0, 0.1, 0.5]);
+  return rewinding ? { rewinding, faults: [...faults, "rewind", random.pick(Object.keys(FAULTS)), "live"] } : {};
+}
+
 /** Each returns what differs from an ordinary `office`. */
 const VARIANTS = {
   office: () => ({}),
@@ -142,7 +181,7 @@ export function drawPlan(seed, fixed = {}) {
     socketSize: random.pick([100_000, 100_000, 1_000_000]),
     faults: Array.from({ length: 3 }, () => random.pick(Object.keys(FAULTS))),
   };
-  const drawn = { ...drawVariant(random, office), ...fixed };
+  const drawn = { ...drawVariant(random, office), ...drawRewinding(random, office.faults), ...fixed };
   const names = ["source", "480p", "240p"].slice(0, drawn.renditionCount);
   return {
     ...drawn,

@@ -1,7 +1,9 @@
-// Stands in for the two modules that need a real video element. The target and the steering are the page's own.
+// Stands in for the modules that need a real video element. The target, the steering and rewinding are the page's own.
 import { Steering } from "../../../Sources/FreshetWeb/Files/player/steering.js";
 import { CHUNK_SECONDS } from "./stream.js";
 import { time } from "./time.js";
+
+export const Source = { isTypeSupported: () => true };
 
 export class Video {
   paused = false;
@@ -34,6 +36,21 @@ export class Video {
     return this.currentTime < this.end - 0.001 ? 4 : 2;
   }
 
+  get buffered() {
+    return { length: this.end > this.start ? 1 : 0, start: () => this.start, end: () => this.end };
+  }
+
+  get played() {
+    return { length: this.playedTime > 0 ? 1 : 0 };
+  }
+
+  removeAttribute() {}
+
+  load() {
+    this.advance();
+    Object.assign(this, { start: 0, end: 0, currentTime: 0, paused: true, ended: false, playbackRate: 1 });
+  }
+
   advance() {
     const span = this.playbackRate && Math.min(time.now - this.#time, (this.end - this.#position) / this.playbackRate);
     this.#time = time.now;
@@ -48,12 +65,12 @@ export class Video {
     return Promise.resolve();
   }
 
-  addEventListener(name, action) {
-    (this.#listeners[name] ??= []).push(action);
+  addEventListener(name, action, { signal } = {}) {
+    (this.#listeners[name] ??= []).push(() => signal?.aborted || action());
   }
 
   fire(name) {
-    for (const action of this.#listeners[name] ?? []) action();
+    for (const action of [...this.#listeners[name] ?? []]) action();
   }
 }
 
@@ -61,10 +78,57 @@ export class Controls {
   constructor(tab) {
     this.tab = tab;
     this.video = tab.video;
+    this.seekBar = tab.seekBar = { say: (notice) => tab.notice = notice };
   }
 
-  show({ sentence }) {
-    this.tab.sentence = sentence;
+  show({ sentence, past }) {
+    Object.assign(this.tab, { sentence, past });
+  }
+
+  keepPicture() {}
+}
+
+/** The buffers of a replay. The video does not move before it has been given its first position. */
+export class Buffers {
+  hasEnded = false;
+  #isWaiting = false;
+  #watching = setInterval(() => this.#watch(), 100);
+
+  constructor(video, _tracks, _initialization, listener) {
+    Object.assign(this, { video, listener });
+    video.load();
+    this.#update();
+  }
+
+  append({ mediaTime }) {
+    const { video } = this;
+    video.advance();
+    if (video.end === 0) video.start = video.currentTime = mediaTime;
+    video.end = mediaTime + CHUNK_SECONDS;
+    this.hasEnded = false;
+    this.#update();
+  }
+
+  end() {
+    this.hasEnded = true;
+  }
+
+  close() {
+    clearInterval(this.#watching);
+    clearTimeout(this.updating);
+  }
+
+  #update() {
+    clearTimeout(this.updating);
+    this.updating = time.after(0, time.tab, () => this.listener.updated());
+  }
+
+  #watch() {
+    const { video } = this, isWaiting = video.end > 0 && video.readyState < 4;
+    video.ended = isWaiting && this.hasEnded;
+    if (video.ended) video.fire("ended");
+    else if (isWaiting && !this.#isWaiting) video.fire("waiting");
+    this.#isWaiting = isWaiting;
   }
 }
 

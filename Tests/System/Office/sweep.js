@@ -1,8 +1,8 @@
 // The office sweep: the viewer's page and the gateway's decisions behind a thin uplink, in virtual time.
-import { allowance, expectSteady, recovery } from "./checks.js";
+import { allowance, expectReplays, expectSteady, recovery } from "./checks.js";
 import { NodeProcess } from "./node.js";
 import { Office, PAGE_SIZE } from "./office.js";
-import { drawPlan, FAULTS, LINK_SIZE, RUN_SIZE } from "./plan.js";
+import { drawPlan, FAULTS, LINK_SIZE, REWINDS, RUN_SIZE } from "./plan.js";
 import { time } from "./time.js";
 import { Viewing } from "./viewing.js";
 
@@ -19,6 +19,8 @@ const node = new NodeProcess(program);
 const recoveries = {};
 /** For each seed, the share of their time that pages have played with the budget and without it. */
 const shares = [];
+/** For each office with `rewind`, how many replays have run. */
+const replayCounts = [];
 
 const percent = (share) => `${(100 * share).toFixed(2)} %`;
 const mean = (runs, index, kind) => runs.reduce((sum, each) => sum + each[index][kind], 0) / runs.length;
@@ -35,7 +37,7 @@ function trace(office) {
   const print = (...parts) => console.log(time.now.toFixed(2), ...parts);
   print(office.gateway.hasBudget ? "with the budget:" : "without the budget:", office.plan.summary);
   office.gateway.trace = ({ tab }, direction, message) => {
-    if (!["time", "report", "signal"].includes(message.type)) print(`page ${tab.number}`, direction, JSON.stringify(message));
+    if (!["time", "report", "signal", "position"].includes(message.type)) print(`page ${tab.number}`, direction, JSON.stringify(message));
   };
   time.every(1, () => {
     const feeds = [...office.gateway.granted].filter(({ isParked }) => !isParked).map(({ tab, run, socket }) =>
@@ -69,9 +71,10 @@ async function runFaults(office) {
   for (const fault of ["start", ...office.plan.faults]) {
     office.begin(fault);
     const start = time.now;
-    const size = await (FAULTS[fault] ?? open)(office);
+    const size = await (FAULTS[fault] ?? REWINDS[fault] ?? open)(office);
     const seconds = await recovery(office, allowance(office, fault, size));
     if (office.tabs.every((tab) => tab.canPeer)) (recoveries[fault] ??= []).push(seconds);
+    if (fault === "rewind") replayCounts.push(await expectReplays(office));
     await time.pass(start + SHORTEST_PHASE - time.now);
     ends.push(time.now);
   }
@@ -87,7 +90,7 @@ async function repeatFaults(plan, ends, hasBudget) {
   const viewing = new Viewing(office);
   for (const [index, fault] of ["start", ...office.plan.faults].entries()) {
     office.begin(fault);
-    await (FAULTS[fault] ?? open)(office);
+    await (FAULTS[fault] ?? REWINDS[fault] ?? open)(office);
     await time.pass(ends[index] - time.now);
   }
   // Pages that wait for a stated limit do what the operator wants. A stream's rate varies by 5 %.
@@ -145,6 +148,7 @@ const CHURN = {
   declining: 0,
   metered: 0,
   isLimitStated: false,
+  rewinding: 0,
   faults: 0,
 };
 const isChurn = words.includes("--churn");
@@ -168,6 +172,7 @@ for (const [fault, times] of Object.entries(recoveries).sort()) {
   const [median, high, longest] = [0.5, 0.9, 1].map((share) => times[Math.ceil(share * times.length) - 1]);
   console.log(`${fault}: recovery in ${median.toFixed(1)} s; 90 % in ${high.toFixed(1)} s; longest ${longest.toFixed(1)} s`);
 }
+console.log(`replays run in ${replayCounts.filter(Boolean).length} of ${replayCounts.length} offices whose viewers rewind`);
 if (shares.length > 0) console.log(comparison(shares));
 console.log(`office sweep: ${passedCount} of ${seeds.length} seeds passed`);
 Deno.exit(passedCount > 0 && passedCount === seeds.length ? 0 : 1);
