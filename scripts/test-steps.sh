@@ -132,14 +132,21 @@ step-media() {
 }
 step-media-core() { scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" 1..10 "${media_seeds[@]}"; }
 step-recording() {
-    Tests/System/Recording/power_cut.py "$release_program" 1 100 && Tests/System/Recording/players.py "$release_program"
+    Tests/System/Recording/power_cut.py "$release_program" 1 100 && Tests/System/Recording/players.py "$release_program" &&
+        Tests/System/Recording/rewind.py "$release_program"
 }
-step-recording-core() { Tests/System/Recording/power_cut.py "$release_program" 1 10; }
+step-recording-core() {
+    Tests/System/Recording/power_cut.py "$release_program" 1 10 &&
+        Tests/System/Recording/rewind.py "$release_program" a_clip_and_a_replay_have_the_span damage_is_skipped_and_told
+}
 step-protection() {
     local folder=Tests/System/Protection
-    $folder/sweep.py "$release_program" 1 1000 && $folder/media.py "$release_program" && $folder/pages.py "$release_program"
+    $folder/sweep.py "$release_program" 1 1000 && $folder/media.py "$release_program" && $folder/pages.py "$release_program" &&
+        $folder/past.py "$release_program"
 }
-step-protection-core() { Tests/System/Protection/sweep.py "$release_program" 1 100; }
+step-protection-core() {
+    Tests/System/Protection/sweep.py "$release_program" 1 100 && Tests/System/Protection/past.py "$release_program" seed_{1,2,3}
+}
 step-readme() {
     scripts/ordinary-host scripts/demo && scripts/ordinary-host Tests/System/Scripts/readme.py "$release_program"
 }

@@ -3,7 +3,7 @@
   scripts/bench browser
   --cases NAME,... (default delay,start,step,clients)   --seconds S (of the delay case, default 600)
   --clients N (default 2000)   --protocol rtmp|udp (from the encoder, default rtmp)   --browser chromium|firefox
-  --tree on|off (the channel also has a relay tree, default off)
+  --tree on|off (the channel also has a relay tree, default off)   --rewind on|off (and rewind, default off)
   --other on|off (delay and start also measure the last release, or else $FRESHET_OTHER; default off)
 
 FFmpeg encodes 640x360 at 30 frames a second and 2 Mbit/s (x264, zerolatency), with AAC. Each picture shows its number.
@@ -47,6 +47,8 @@ def broadcast(command: list[str], system: str, options: Options, kilobits: int =
         channel = {"source": "publish", "publish-key": "bench-key"}
     if options["tree"] == "on":
         channel["tree"] = True
+    if options["rewind"] == "on":
+        channel |= {"rewind": "1h", "record": {"output": "%05d.ts", "segment": "1m"}}
     settings: dict[str, object] = {"clients": 50_000, "publish": {"rtmp": 1935}, "channels": {"show": channel}}
     if system == "mediamtx":
         settings = {"rtsp": False, "hls": False, "srt": False, "webrtcLocalUDPAddress": ":8189",
@@ -188,7 +190,7 @@ def clients(command: list[str], options: Options) -> bool:
 
 def main(words: list[str]) -> int:
     defaults = {"cases": "delay,start,step,clients", "seconds": 600.0, "clients": 2000, "protocol": "rtmp",
-                "browser": "chromium", "tree": "off", "other": "off"}
+                "browser": "chromium", "tree": "off", "rewind": "off", "other": "off"}
     options = parse_options("browser", defaults, words, __doc__)
     cases = options["cases"].split(",")
     if not set(cases) <= set(str(defaults["cases"]).split(",")) or options["protocol"] not in ("rtmp", "udp"):

@@ -46,7 +46,8 @@ package struct RewindOffer: Sendable {
 
     /// The recorded spans within the window, oldest first.
     package var spans: [Range<Int64>] {
-        index.spans(for: view.starting(at: RewindView.now - index.window))
+        let earliest = RewindView.now - index.window
+        return index.spans(for: view).map { $0.clamped(to: earliest..<Int64.max) }
     }
 
     /// Throws unless something of `span` is recorded. `subject` names the span in the sentence.

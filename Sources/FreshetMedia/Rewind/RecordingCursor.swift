@@ -61,8 +61,7 @@ struct RecordingCursor {
         guard let path = segment?.path else { return }
         guard stat.of(path) == nil else { return index.report("viewers skip a part of \(path): \(problem)") }
         entries = []
-        index.remove([path])
-        index.report("viewers skip \(path), which has been deleted")
+        RewindScanner.noteDeletion(of: path, in: index)
     }
 
     private mutating func openSegment(for view: RewindView) -> Bool {

@@ -37,8 +37,8 @@ package struct RewindFolder: Sendable {
     }
 
     /// Deletes the old segments of the folders two levels below the paths that begin with `prefix`, and the oldest others
-    /// while their disk is nearly full. Returns true if it has done the latter. It waits for the disk.
-    package static func expireAll(below prefix: String) -> Bool {
+    /// while their disk is nearly full. It waits for the disk.
+    package static func expireAll(below prefix: String) -> (hasSegments: Bool, lacksSpace: Bool) {
         var oldest: [(time: Int64, path: String)] = []
         for file in Glob.paths(matching: Glob.literal(prefix) + "*/*/keep") {
             oldest += RewindFolder(path: Folder.containing(file)).expire()
@@ -47,10 +47,10 @@ package struct RewindFolder: Sendable {
         for (_, segment) in oldest.sorted(by: <) where isNearlyFull(segment) {
             lacksSpace = remove(segment) || lacksSpace
         }
-        return lacksSpace
+        return (!oldest.isEmpty, lacksSpace)
     }
 
-    /// Deletes its old segments. Returns the others if the disk is nearly full.
+    /// Deletes its old segments. Returns the oldest of the others, or all of them if the disk is nearly full.
     private func expire() -> [(time: Int64, path: String)] {
         guard let seconds = keptSeconds else { return [] }
         let earliest = RewindView.now - seconds * 1000
@@ -59,8 +59,8 @@ package struct RewindFolder: Sendable {
         for segment in segments {
             guard let time = stat.of(segment)?.modificationMilliseconds else { continue }
             if time < earliest, Self.remove(segment) { continue }
-            if kept.isEmpty, !Self.isNearlyFull(segment) { break }
             kept.append((time, segment))
+            if !Self.isNearlyFull(segment) { break }
         }
         return kept
     }

@@ -111,8 +111,17 @@ package final class RewindScanner: @unchecked Sendable {
         func isGone(_ segment: SegmentList.Segment) -> Bool {
             stat.of(segment.path) == nil && errno == ENOENT
         }
-        let gone = Set((segments.prefix(while: isGone) + checked.filter(isGone)).map(\.path))
-        for path in gone where recording.fileRule.allows(path, for: .output) { Sidecar.remove(of: path) }
-        index.remove(gone)
+        let expired = Set(segments.prefix(while: isGone).map(\.path))
+        let deleted = checked.filter(isGone).map(\.path).filter { !expired.contains($0) }
+        for path in deleted { Self.noteDeletion(of: path, in: index) }
+        for path in expired where recording.fileRule.allows(path, for: .output) { Sidecar.remove(of: path) }
+        index.remove(expired)
+    }
+
+    /// The segment at `path` is gone, and retention has not deleted it.
+    static func noteDeletion(of path: String, in index: RewindIndex) {
+        if index.rule.allows(path, for: .output) { Sidecar.remove(of: path) }
+        index.remove([path])
+        index.report("viewers skip \(path), which has been deleted")
     }
 }

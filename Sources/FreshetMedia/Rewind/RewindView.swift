@@ -1,7 +1,7 @@
 import Glibc
 
 /// Which part of a channel's recording one viewer may see. Times are in Unix milliseconds.
-package struct RewindView: Equatable, Sendable {
+package struct RewindView: Hashable, Sendable {
     /// The view of the API's token.
     package static let everything = RewindView(openSince: 0, closedSince: 0)
     /// No recording has a later time, so times can be counted in nanoseconds.

@@ -31,10 +31,13 @@ struct SegmentList {
     private static let shortestSpan: Int64 = 1000
     /// A viewer is told of at most so many spans. The shortest gaps are left out.
     private static let spanLimit = 100
+    private static let viewLimit = 64
 
     private(set) var segments: [Segment] = []
     /// The spans of all segments, joined; `nil` after a change.
-    private var joined: [Span]?
+    private var joined: [Span]? { didSet { spansByView.removeAll(keepingCapacity: true) } }
+    /// Each page asks four times a second, and most have the same view.
+    private var spansByView: [RewindView: [Range<Int64>]] = [:]
 
     private static func append(_ span: Span, to spans: inout [Span]) {
         guard let last = spans.last, last.isOpen == span.isOpen, span.start - last.end <= gapMilliseconds
@@ -83,6 +86,7 @@ struct SegmentList {
 
     /// What `view` has of the recording.
     mutating func spans(for view: RewindView) -> [Range<Int64>] {
+        if let known = spansByView[view] { return known }
         if joined == nil {
             var all: [Span] = []
             for segment in segments { for span in segment.spans { Self.append(span, to: &all) } }
@@ -102,6 +106,7 @@ struct SegmentList {
             }.filter { $0.upperBound - $0.lowerBound >= Self.shortestSpan }
             gap *= 2
         } while ranges.count > Self.spanLimit
+        if spansByView.count < Self.viewLimit { spansByView[view] = ranges }
         return ranges
     }
 

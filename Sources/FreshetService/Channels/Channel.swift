@@ -52,6 +52,7 @@ final class Channel {
     var isGone: Bool { isRemoved && run == nil && unfinished.isEmpty }
     /// That of its run, unless that is ending.
     var activeHost: RunHost? { run?.isStopping == false ? run?.hosted.host : nil }
+    var hasRewind: Bool { status.rewindIndex.window > 0 }
     private var board: StreamBoard { policy.routes.board }
 
     /// True when it runs on demand and nobody wants it.

@@ -359,7 +359,10 @@ final class ChannelSet {
     /// Publishes every channel's counters.
     func sample(at now: Instant) {
         for channel in channels { channel.sample(at: now) }
-        if let warning = resources.rewindFolders.advance(to: now) { resources.log.write(.warning, warning) }
+        let hasRewind = channels.contains(where: \.hasRewind)
+        if let warning = resources.rewindFolders.advance(to: now, isRecording: hasRewind) {
+            resources.log.write(.warning, warning)
+        }
         editor.saveAgain()
         directory.hasUnsavedChanges.store(editor.hasUnsavedChanges, ordering: .relaxed)
         let lackedKey = viewerKey.isMissed

@@ -204,8 +204,8 @@ extension [SettingDeclaration] {
                 + "server or a publisher, and otherwise no limit."),
         Element(
             "latency",
-            "How long a received stream waits for a missing packet, by default 200ms. With another "
-                + "source, it is the latency of the channel's receivers."),
+            "How long a missing packet is waited for. A channel that receives a stream waits so long itself, by "
+                + "default 200ms. Any other channel plans for receivers that do."),
         Element(
             "batch",
             "How long packets may wait to be read or sent together, which saves CPU. The default is 0, "
@@ -216,8 +216,8 @@ extension [SettingDeclaration] {
                 + "`on` and `off` say whether the source's FEC is used."),
         Element(
             "keep",
-            "How long the recording's segments are kept. In a channel with `cache` or `serve`, it is "
-                + "how much of the stream the cache keeps."),
+            "How long the channel keeps the stream on disk. That is its cache if it has `cache` or `serve`, "
+                + "and otherwise the recording's segments."),
         Element(
             "rewind",
             "How far back viewers can go, such as `2h`. They use the channel's `record` if that has segments "

@@ -162,7 +162,7 @@ def closed(company, _):
     page = company.window("a1", size=(1200, 800))
     page.select().open(f"{GATEWAY}/?token={API_TOKEN}")
     shown = "document.querySelector('#link-rows span')?.textContent ?? ''"
-    company.wait("the link", lambda: page.evaluate(shown).startswith("https://10.0.1.1:8443/show/?token=v1.viewer."))
+    company.wait("the link", lambda: page.evaluate(shown).startswith("https://10.0.1.1:8443/show/?token=v2.viewer."))
     assert page.evaluate("document.querySelector('#sections section').id") == "sites"
     link = page.evaluate(shown)
     video = "document.querySelector('.viewer video')"

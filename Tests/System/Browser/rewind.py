@@ -12,6 +12,7 @@ import signal
 import subprocess
 import sys
 import time
+import traceback
 
 sys.dont_write_bytecode = True
 import office  # noqa: E402
@@ -71,8 +72,18 @@ class Viewer:
         self.page.select().open(f"{GATEWAY}/show/{query}")
         self.until("the page", "document.querySelector('.seek') && (probe.interval = 50)")
 
+    def wait(self, what, condition):
+        try:
+            self.company.wait(what, condition)
+        except SystemExit:
+            video = "(({ currentTime, paused, readyState, playbackRate }) => [currentTime, paused, readyState, playbackRate])"
+            print(self.page.evaluate(f"[document.body.innerText, {video}(document.querySelector('video'))]"))
+            print("seconds behind:", [round(shown - own, 1) for own, shown in self.frames()[::20]])
+            traceback.print_stack()
+            raise
+
     def until(self, what, expression):
-        self.company.wait(what, lambda: self.page.evaluate(f"Boolean({expression})"))
+        self.wait(what, lambda: self.page.evaluate(f"Boolean({expression})"))
 
     def press(self, *keys):
         for key in keys:
@@ -93,7 +104,7 @@ class Viewer:
         """The next pictures that are not live begin at `moment`, and go on in order, with sound."""
         def past():
             return [own for own, shown in self.frames() if abs(own - moment) < 8 and shown - own > 3]
-        self.company.wait(f"the picture of {what}", lambda: len(past()) > 15 and past()[-1] - moment > 1.5)
+        self.wait(f"the picture of {what}", lambda: len(past()) > 15 and past()[-1] - moment > 1.5)
         # A browser may show the keyframe before its seek ends.
         times = past()[1:]
         assert times == sorted(times), f"{what}: {[round(each - moment, 2) for each in times]}"
@@ -103,7 +114,7 @@ class Viewer:
 
     def expect_live(self):
         self.forget()
-        self.company.wait("the live picture", lambda: sum(shown - own < 3 for own, shown in self.frames()) > 10)
+        self.wait("the live picture", lambda: sum(shown - own < 3 for own, shown in self.frames()) > 10)
         self.until("LIVE", "document.querySelector('.live.on')")
         self.expect_sound()
 
@@ -122,7 +133,7 @@ def pause(company, viewer, seconds):
     stood = viewer.frames()[-1][0]
     viewer.forget()
     viewer.press("k")
-    company.wait("the picture after the pause", lambda: len(viewer.frames()) > 10)
+    viewer.wait("the picture after the pause", lambda: len(viewer.frames()) > 10)
     step = viewer.frames()[1][0] - stood
     company.expect_timing(abs(step) < 0.8, f"the picture goes on {step:.2f} s from where it stood")
     viewer.expect_sound()
@@ -179,10 +190,10 @@ def watch(company, name):
     service.kill()
     service.wait()
     company.serve(settings)
-    company.wait("the replay to go on", lambda: any(own > start + 16 for own, _ in viewer.frames()))
+    viewer.wait("the replay to go on", lambda: any(own > start + 16 for own, _ in viewer.frames()))
     viewer.open(link(first_end - 5))
     viewer.expect_start("the link", first_end - 5)
-    company.wait("the second part", lambda: any(own > second_start + 4 for own, _ in viewer.frames()))
+    viewer.wait("the second part", lambda: any(own > second_start + 4 for own, _ in viewer.frames()))
     assert viewer.page.evaluate("document.querySelector('video').videoHeight") == 180
     assert min(own for own, _ in viewer.frames() if own > first_end + 1) < second_start + TOLERANCE
     viewer.until("the offer again", "!document.querySelector('.replay').hidden")
@@ -268,7 +279,7 @@ def gateway(company):
     viewer.forget()
     viewer.press("Home")
     company.wait("a replay there", lambda: company.audience("https://10.1.2.2:8443")["pages"][0]["state"] == "replay")
-    company.wait("the past", lambda: any(shown - own > 8 for own, shown in viewer.frames()))
+    viewer.wait("the past", lambda: any(shown - own > 8 for own, shown in viewer.frames()))
     assert min(own for own, _ in viewer.frames()) > since - TOLERANCE
 
     dashboard = company.window("b1", size=(1200, 800))
@@ -278,7 +289,7 @@ def gateway(company):
     dashboard.evaluate("window.open = (url) => window.opened = url; document.querySelector('#span-rows a').click()")
     company.wait("the link", lambda: dashboard.evaluate("window.opened"))
     viewer.open("?" + dashboard.evaluate("window.opened").split("?")[1])
-    company.wait("the beginning", lambda: any(own < since - 4 for own, _ in viewer.frames()))
+    viewer.wait("the beginning", lambda: any(own < since - 4 for own, _ in viewer.frames()))
 
 
 def thin(company, count=12):

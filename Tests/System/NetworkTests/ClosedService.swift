@@ -111,6 +111,8 @@ struct ClosedService {
     func stop() async throws {
         let end = try await served.process.stop()
         #expect(end.status == 0, "\(end)")
-        #expect(!end.errors.contains("v1.") && !end.errors.contains(ClosedService.apiToken), "\(end)")
+        #expect(
+            !end.errors.contains(#/v[12]\.[a-z]+\./#) && !end.errors.contains(ClosedService.apiToken),
+            "\(end)")
     }
 }

@@ -22,7 +22,7 @@ struct ServeAccessTests {
         try Data("{ \(members) }".utf8).write(to: URL(fileURLWithPath: scratch.file("service.json5")))
         let made = try await ClosedService.makeToken("a", in: scratch)
         let token = String(made.output.dropLast())
-        #expect(made.status == 0 && token.wholeMatch(of: #/v1\.viewer\.\d+\.[\w-]+/#) != nil, "\(made)")
+        #expect(made.status == 0 && token.wholeMatch(of: #/v2\.viewer\.\d+\.\d+\.[\w-]+/#) != nil, "\(made)")
         #expect(made.errorLines.last == "freshet: watch at https://tv.test/live/a/?token=\(token)", "\(made)")
 
         try await ClosedService(members, in: scratch).stop()

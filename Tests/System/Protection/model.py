@@ -63,3 +63,31 @@ class Channel:
         value = self.value(setting)
         may_fall_back = self.is_changed and self.file and not protects(setting, value)
         return {value, self.file.get(setting)} if may_fall_back else {value}
+
+
+class Past:
+    """Who may see what one channel has recorded. A viewer is the earliest time of its token, or None without one."""
+
+    # A picture reaches the recorder within so many seconds, and this close to a change it may be withheld.
+    DELAY, MARGIN = 0.5, 4
+
+    def __init__(self):
+        # From when to when the channel has certainly been closed, and the service has certainly or possibly been away.
+        self.closed = []
+        self.away = []
+        self.hidden_before = 0
+
+    @property
+    def is_closed(self):
+        return bool(self.closed) and self.closed[-1][1] == float("inf")
+
+    def may_see(self, viewer, sent, slack=0):
+        """With `slack`, it must also hold so long before and after."""
+        was_closed = any(start - slack <= sent <= end + slack for start, end in self.closed)
+        earliest = sent + self.DELAY - slack
+        has_token = viewer is not None and earliest >= viewer
+        return earliest >= self.hidden_before and (has_token or not (was_closed or self.is_closed))
+
+    def must_see(self, viewer, sent):
+        is_recorded = not any(start - self.MARGIN <= sent <= end + self.MARGIN for start, end in self.away)
+        return is_recorded and self.may_see(viewer, sent, self.MARGIN)

@@ -1,5 +1,7 @@
 import FreshetCore
 import FreshetEngine
+import FreshetGateway
+import FreshetMedia
 import FreshetNet
 import FreshetTrust
 import FreshetWire
@@ -18,10 +20,13 @@ struct TestTokens {
         key = try ScopedTokenKey(stateDirectory: scratch.path)
     }
 
-    func make(_ stream: String, _ role: TokenRole = .viewer, expiry: Int64 = .max) throws -> String {
+    func make(_ stream: String, _ role: TokenRole = .viewer, expiry: Int64 = .max, since: Int64? = nil) throws
+        -> String
+    {
         var options = CoordinatorOptions()
         options.stateDirectory = scratch.path
-        return try options.makeToken(stream: stream, role: role, expiry: expiry, try Sodium()).text
+        return try options.makeToken(stream: stream, role: role, expiry: expiry, since: since, try Sodium())
+            .text
     }
 }
 
@@ -106,7 +111,8 @@ struct TestTokens {
         let first = try rules("access: 'token'")
         let read = try configuration("{ access: 'token', 'token-signer': '\(tokens.key.signer.text)' }")
         let site = AccessRules(read, channels: [], key: try TestTokens().key)
-        let signed = try #require(first.siteToken(for: [try tokens.make("a", expiry: 100)], of: "a", at: 0))
+        let signed = try #require(first.siteTokens(for: [try tokens.make("a", expiry: 100)], of: "a", at: 0))
+            .live
         #expect(try site.admit([signed], to: .outputs("a"), at: 99) == 100)
         #expect(refusal(site, [signed], .outputs("a"), at: 100) == .expired)
         #expect(
@@ -115,8 +121,44 @@ struct TestTokens {
         #expect(refusal(site, [signed.replacing(".100.", with: ".900.")], .outputs("a")) == .invalid)
         #expect(refusal(first, [signed], .outputs("a")) == .invalid)
         #expect(
-            first.siteToken(for: [try tokens.make("b"), try tokens.make("a", .inspect)], of: "a", at: 0)
+            first.siteTokens(for: [try tokens.make("b"), try tokens.make("a", .inspect)], of: "a", at: 0)
                 == nil)
+    }
+
+    @Test func `a token opens the recording from its earliest time until it expires`() throws {
+        let rules = try rules("channels: { a: { source: 'a.ts', access: 'token' }, b: 'b.ts' }")
+        func view(_ token: String, _ name: String, at now: Int64 = 0) -> RewindView {
+            rules.rewindView(for: [token], of: name, at: now).view
+        }
+        let closed = try tokens.make("a", expiry: 100, since: 7)
+        #expect(view(closed, "a") == RewindView(openSince: 7000, closedSince: 7000))
+        for token in [
+            try tokens.make("a"), try tokens.make("a", .inspect, since: 0),
+            closed.replacing(".7.", with: ".0."),
+        ] {
+            #expect(view(token, "a").isEmpty)
+        }
+        let open = try tokens.make("b", expiry: 100, since: 7)
+        #expect(view(open, "b") == RewindView(openSince: 0, closedSince: 7000))
+        #expect(view(open, "b", at: 100) == RewindView(openSince: 0, closedSince: nil))
+        #expect(view(closed, "b") == RewindView(openSince: 0, closedSince: nil))
+        #expect(view("the-api-token", "a") == .everything)
+    }
+
+    @Test func `the gateway of a site lets a viewer go as far back as the first service does`() throws {
+        let read = try configuration("{ access: 'token', 'token-signer': '\(tokens.key.signer.text)' }")
+        let site = AccessRules(read, channels: [], key: try TestTokens().key)
+        let own = try tokens.make("a", expiry: 100, since: 7)
+        let signed = try #require(try rules("access: 'token'").siteTokens(for: [own], of: "a", at: 0))
+        let rewind = try #require(signed.rewind)
+        #expect(
+            site.rewindView(for: [rewind], of: "a", at: 0).view
+                == RewindView(openSince: 7000, closedSince: 7000))
+        for token in [
+            signed.live, rewind.replacing(".7.", with: ".0."), rewind.replacing("s2.", with: "s1."),
+        ] {
+            #expect(site.rewindView(for: [token], of: "a", at: 0).view.isEmpty)
+        }
     }
 
     @Test func `the groups of a closed channel's renditions are closed too`() throws {

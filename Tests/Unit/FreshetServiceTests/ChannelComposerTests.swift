@@ -22,6 +22,35 @@ import Testing
             .text
     }
 
+    @Test(arguments: [
+        ("", "channel-rewind"), ("record: 'a.ts'", "channel-rewind"),
+        ("record: { output: 'a.mkv', segment: '1m' }", "channel-rewind"),
+        ("record: { output: 'a.ts', segment: '1m', streams: 'v:0' }", "channel-rewind"),
+        ("record: { output: 'a.ts', segment: '1m', transcode: 'all' }", "channel-rewind"),
+        ("record: { output: 'a.ts', segment: '1m' }", "record"), ("record: 'a.ts', segment: 60", "record"),
+    ])
+    func `viewers rewind in segments of MPEG-TS, which are made if need be`(settings: String, stage: String)
+        throws
+    {
+        for source in [Self.group, "source: 'a.mp4'", "\(Self.group), tree: true"] {
+            let plan = try plan("\(source), rewind: '2h', \(settings)")
+            #expect(plan.rewindStage?.kind.descriptor.name == stage && plan.rewindWindow == .seconds(7200))
+            #expect(plan.has(.recordsForRewind) == (stage == "channel-rewind"))
+        }
+    }
+
+    @Test(arguments: [
+        ("rewind: true", "rewind must be text"), ("rewind: 'long'", "rewind"),
+        ("rewind: '1h', http: false, record: 'a.ts'", "rewind needs an HTTP output"),
+        ("rewind: '1h', pace: 'off'", "rewind goes by the clock"),
+        ("'rewind-from': '2030-01-01T00:00Z'", "rewind-from needs rewind"),
+        ("rewind: '1h', 'rewind-from': '14:00'", "rewind-from must be a time with its zone"),
+    ])
+    func `rewind is refused where it cannot work`(settings: String, words: String) {
+        let error = #expect(throws: PipelineError.self) { try plan("source: 'a.mp4', \(settings)") }
+        #expect(error?.message.contains(words) == true, "\(error?.message ?? "")")
+    }
+
     private static let layouts: [(String, String)] = [
         (group, "multicast-receive reorder depacketize health channel-serve"),
         (

@@ -1,6 +1,7 @@
 import Foundation
 import FreshetEngine
 import FreshetGateway
+import FreshetMedia
 import FreshetNet
 import Synchronization
 import TestSupport
@@ -31,7 +32,9 @@ import Testing
         let read = try configuration("{ api: { token: 'sesame' }, channels: { \(channels.joined()) } }")
         let handles = zip(read.channels, changes).map { definition, change in
             let routes = StreamRoutes(StreamBoard(ringByteCount: 1 << 18), limits: [])
-            var status = ChannelStatus(definition: definition, routes: routes, state: .running)
+            var status = ChannelStatus(
+                definition: definition, routes: routes, rewindIndex: RewindIndex(channel: "a") { _ in },
+                state: .running)
             change.value(&status)
             return ChannelHandle(status)
         }

@@ -42,6 +42,24 @@ import Testing
         #expect(try start().send("revert", "a") == "" && start(file).channels["a"]?.access == nil)
     }
 
+    @Test func `a recording that was turned off is not replaced by one for rewind`() throws {
+        let file =
+            "a: { source: '\(Self.source)', record: 'a.mkv', rewind: '2h', 'rewind-from': '2030-01-01T00:00Z' }"
+        #expect(try start(file).send("patch", "a", "{ record: false }") == "")
+        #expect(try start(file).channels["a"]?.plan.has([.records, .recordsForRewind]) == false)
+    }
+
+    @Test func `rewind-from outlasts a PUT, and a time without rewind`() throws {
+        let file = "a: { source: '\(Self.source)', rewind: '2h' }"
+        #expect(try start(file).send("patch", "a", "{ 'rewind-from': '2030-01-01T00:00Z' }") == "")
+        #expect(try start(file).send("put", "a", "{ source: '\(Self.source)', rewind: '1h' }") == "")
+        #expect(try start(file).channels["a"]?.rewindStart != nil)
+        #expect(try start(file).send("patch", "a", "{ rewind: false }") == "")
+        #expect(try start(file).channels["a"]?.plan.rewindStage == nil)
+        #expect(try start(file).send("patch", "a", "{ rewind: '2h' }") == "")
+        #expect(try start(file).channels["a"]?.rewindStart != nil)
+    }
+
     @Test func `a destination that was turned off stays off, and is not copied`() throws {
         let file =
             "a: { source: '\(Self.source)', to: ['udp://192.0.2.1:9', 'rtmp://192.0.2.2/live/only-in-the-file'] }"

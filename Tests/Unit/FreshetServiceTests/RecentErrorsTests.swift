@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetGateway
+import FreshetMedia
 import FreshetNet
 import Testing
 
@@ -26,7 +27,9 @@ import Testing
         func trouble(_ scheme: String, errors: Int, lost: Int = 0) throws -> ChannelTrouble? {
             let channel = try configuration("{ channels: { a: '\(scheme)://127.0.0.1:5004' } }").channels[0]
             let routes = StreamRoutes(StreamBoard(ringByteCount: 1 << 18), limits: [])
-            var status = ChannelStatus(definition: channel, routes: routes, state: .running)
+            var status = ChannelStatus(
+                definition: channel, routes: routes, rewindIndex: RewindIndex(channel: "a") { _ in },
+                state: .running)
             var stage = StageReport(name: "health", branch: [], counters: Counters(), health: StreamHealth())
             stage.counters[.received] = 96
             stage.counters[.lost] = lost

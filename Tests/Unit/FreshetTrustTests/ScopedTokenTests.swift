@@ -19,6 +19,22 @@ struct ScopedTokenTests {
         }
     }
 
+    @Test("A token's earliest time can be neither changed, removed nor added")
+    func earliestTime() throws {
+        let (sodium, key) = (try Sodium(), Array<UInt8>(0..<16))
+        let text = ScopedToken(stream: "show", role: .viewer, expiry: 900, since: 500, key: key, sodium).text
+        let live = ScopedToken(stream: "0.show", role: .viewer, expiry: 900, key: key, sodium).text
+        let token = try #require(ScopedToken(parsing: text))
+        #expect(token.since == 500 && token.isAuthentic(stream: "show", key: key, sodium))
+        let forgeries = [
+            ("v2.viewer.900.0." + text.suffix(22), "show"), ("v1.viewer.900." + text.suffix(22), "500.show"),
+            ("v2.viewer.900.0." + live.suffix(22), "show"),
+        ]
+        for (forgery, stream) in forgeries {
+            #expect(ScopedToken(parsing: forgery)?.isAuthentic(stream: stream, key: key, sodium) == false)
+        }
+    }
+
     @Test(
         "Other text is no scoped token",
         arguments: [

@@ -38,7 +38,9 @@ extension String {
             let isCode =
                 core.hasPrefix("--") || core.contains(" --") || core.contains("://")
                 || core.contains(where: "*_<>[]=$~".contains)
-            return isCode ? String(word).replacing(core, with: core.asCode) : String(word)
+            let isQuoted = core.hasPrefix("'freshet ") || core.hasPrefix("'{")
+            let code = isQuoted ? String(core.dropFirst().dropLast()) : core
+            return isCode ? String(word).replacing(core, with: code.asCode) : String(word)
         }.joined(separator: " ")
     }
 }

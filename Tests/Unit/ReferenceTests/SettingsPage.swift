@@ -29,8 +29,8 @@ enum SettingsPage {
         var page = MarkdownPage(
             "Settings",
             """
-            This page lists every setting of the file that [`freshet serve`](service.md) reads. The file is JSON5, so a name
-            with a hyphen needs quotes. [The command line](command-line.md) explains durations, bit rates and URLs.
+            This page lists every setting of the file that [`freshet serve`](service.md) reads. The file is JSON5, and a name
+            with a hyphen needs no quotes. [The command line](command-line.md) explains durations, bit rates and URLs.
             """)
         for object in objects {
             page.add(object.heading)
@@ -63,10 +63,19 @@ enum SettingsPage {
             settings.map { [$0.name.asCode, $0.defaultText?.asCode ?? "", $0.help] })
     }
 
+    /// An option's help as the other rows have it. A value that it begins with, such as `auto:`, keeps its case.
+    private static func sentence(_ help: String) -> String {
+        let isValue = help.prefix { $0 != " " }.contains {
+            !$0.isLetter && $0 != "'" && $0 != "-" && $0 != ","
+        }
+        return (isValue ? help : help.prefix(1).uppercased() + help.dropFirst())
+            + (help.hasSuffix(".") ? "" : ".")
+    }
+
     private static func add(_ options: [Option], to page: inout MarkdownPage) {
         let rows = options.sorted { $0.name < $1.name }.map { option in
             let text = ParameterText(option.parameter)
-            return [option.name.asCode, option.valueCell, text.defaultValue, text.meaning].map {
+            return [option.name.asCode, option.valueCell, text.defaultValue, sentence(text.meaning)].map {
                 $0.replacing("`--", with: "`").replacing("(repeatable)", with: "(one value or a list)")
             }
         }

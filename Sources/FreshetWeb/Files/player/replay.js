@@ -23,6 +23,7 @@ const AHEAD = 10;
 const START_TIMEOUT = 1;
 /** Browsers stop so many seconds before the end of what is buffered, at most. */
 const STALL_MARGIN = 0.5;
+const END_MARGIN = 0.1;
 
 export class ReplayPlayback {
   chunks;
@@ -79,6 +80,9 @@ export class ReplayPlayback {
     /** @type {[number, number][]} */
     const ranges = Array.from({ length: buffered.length }, (_, index) => [buffered.start(index), buffered.end(index)]);
     if (this.#wantedTime !== undefined) return this.#start(this.#wantedTime, ranges);
+    // Firefox may reach the end without the event.
+    const isOver = this.#buffers?.hasEnded && !video.paused && position > (ranges.at(-1)?.[1] ?? 0) - END_MARGIN;
+    if (isOver) return this.#beginRun();
     const next = ranges.find(([from]) => from > position + 0.01);
     const isStuck = !ranges.some(([from, to]) => from <= position + 0.01 && position < to - STALL_MARGIN);
     if (next && isStuck && video.readyState < 3) video.currentTime = next[0];
@@ -153,7 +157,7 @@ export class ReplayPlayback {
     if (!range && !this.#buffers?.hasEnded && (kept || now() < this.#startDeadline)) return;
     const [from, to] = range ?? ranges[ranges.length - 1];
     this.#wantedTime = undefined;
-    this.#video.currentTime = Math.max(from, range ? target : this.#buffers?.hasEnded ? to - 0.1 : from);
+    this.#video.currentTime = Math.max(from, range ? target : this.#buffers?.hasEnded ? to - END_MARGIN : from);
   }
 
   #noteWait() {

@@ -154,6 +154,12 @@ export class Rewind {
     this.#listener.notice(`This link has no recording of ${timeText(time)}.${extent}`);
   }
 
+  /** The page has no feed, and plays HLS or MP4. */
+  refuseLink() {
+    if (this.#linkedTime !== undefined) this.#listener.notice("This browser or network can only watch live.");
+    this.#linkedTime = undefined;
+  }
+
   /** @param {Kept} kept A live chunk. */
   keep(kept) {
     if (!this.usesLive) return;

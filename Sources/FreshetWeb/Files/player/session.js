@@ -214,6 +214,7 @@ export class Session {
     if (isWanted === Boolean(this.#plain)) return;
     this.#plain?.close();
     this.#plain = isWanted ? new PlainPlayback(this.#video, () => this.#playPlain()) : undefined;
+    if (isWanted) this.#rewind.refuseLink();
   }
 
   get #hasAudio() {
