@@ -36,7 +36,8 @@ fault_seeds=(232 596 613 697 840 1127 1300 1427 1717 1875 1938 25 366 446 621)
 # These have frozen pages that return, slow roots in a row, 300 pages without UDP, and probes that collide.
 # Two have a single copy for many pages, and large keyframes for pages that have just begun. The last five have links that
 # never open, a dip that ends in an experiment, a slow root on a wide link, and large keyframes on a full uplink.
-office_seeds=(109 118 414 785 856 662 745 550 341 253 169 680)
+# In seed 15, a replay competes with large keyframes.
+office_seeds=(15 109 118 414 785 856 662 745 550 341 253 169 680)
 # These have rare timing: pauses within a fragment, lagging audio, and changes between two keyframes.
 media_seeds=(101 239 244 251 267 282 421 444 695 967)
 

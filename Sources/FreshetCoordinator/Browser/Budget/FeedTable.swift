@@ -82,10 +82,11 @@ struct FeedTable {
 
     func isHealthy(_ page: PageID, at now: Instant) -> Bool { healthySince(page, at: now) != nil }
 
-    /// True while the chunks of the feed of `page` wait in a queue, or its acknowledgements do.
+    /// True while the chunks of the feed of `page` wait in a queue, or its acknowledgements do. A large keyframe does so
+    /// from the start.
     func isQueueing(_ page: PageID, at now: Instant) -> Bool {
         let meter = meter(of: page)
-        return meter.hasQueue && meter.hasRecentSample(at: now)
+        return isInBurst(page) || meter.hasQueue && meter.hasRecentSample(at: now)
             || meter.transitTime(at: now) > meter.roundTrip + Self.promptTime
     }
 
