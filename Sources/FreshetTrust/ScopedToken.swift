@@ -1,7 +1,7 @@
 package import FreshetWire
 
-/// An access token for one stream and one role that expires: `v1.ROLE.EXPIRY.MAC`, or `v2.ROLE.EXPIRY.SINCE.MAC` for one that
-/// also opens a channel's recording.
+/// An access token for one stream and one role that expires: `v1.ROLE.EXPIRY.MAC`, or `v2.ROLE.EXPIRY.SINCE.MAC` for one
+/// that also opens a channel's recording.
 ///
 /// Times are in Unix seconds. MAC is a keyed BLAKE2b-128 of all before it and the stream's name, in base64url.
 package struct ScopedToken: Sendable {

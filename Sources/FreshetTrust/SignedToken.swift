@@ -1,5 +1,5 @@
-/// A viewer's token that a public key verifies: `s1.EXPIRY.SIGNATURE`, or `s2.EXPIRY.SINCE.SIGNATURE` for one that also opens
-/// a channel's recording. A service gives it to a page for its site's gateway.
+/// A viewer's token that a public key verifies: `s1.EXPIRY.SIGNATURE`, or `s2.EXPIRY.SINCE.SIGNATURE` for one that also
+/// opens a channel's recording. A service gives it to a page for its site's gateway.
 ///
 /// Times are in Unix seconds. SIGNATURE is Ed25519 of all before it and the stream's name, in base64url.
 package enum SignedToken {

@@ -87,7 +87,7 @@ def record(seconds: int) -> float:
 
 def clip_path(system: str, start: float, seconds: float) -> tuple[int, str]:
     """The port and the path of that span."""
-    first, last = (datetime.datetime.fromtimestamp(each, datetime.UTC).strftime("%FT%T.%fZ") for each in (start, start + seconds))
+    first, last = (f"{datetime.datetime.fromtimestamp(each, datetime.UTC):%FT%T.%fZ}" for each in (start, start + seconds))
     if system == "freshet":
         return 8080, f"/show/clip.mp4?from={first}&to={last}"
     return 9996, f"/get?path=show/k&start={first}&duration={seconds}"
@@ -126,7 +126,8 @@ def viewers(system: str, pid: int, positions: list[float]) -> None:
                     counts[index] += len(piece)
         time.sleep(0.4)
     seconds = cpu_seconds(pid) - before
-    print(f"viewers, {system}: {seconds / VIEWING_SECONDS * 100:.0f} % of a core, cost {seconds / (sum(counts) * 8e-9):.2f}, "
+    cost = seconds / (sum(counts) * 8e-9)
+    print(f"viewers, {system}: {seconds / VIEWING_SECONDS * 100:.0f} % of a core, cost {cost:.2f}, "
           f"{(peak_kilobytes(pid) or 0) / 1024:.0f} MB; the slowest has {min(counts) / BYTES_PER_SECOND:.0f} s", flush=True)
     for link in links:
         link.close()
@@ -134,11 +135,14 @@ def viewers(system: str, pid: int, positions: list[float]) -> None:
 
 def clips(system: str, pid: int, start: float, seconds: int) -> None:
     port, path = clip_path(system, start, seconds)
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     runs = []
     for _ in range(5):
         before, began = cpu_seconds(pid), time.monotonic()
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{port}{path}") as response:
-            size = sum(map(len, iter(lambda response=response: response.read(1 << 20), b"")))  # type: ignore[misc]
+        size = 0
+        with opener.open(f"http://127.0.0.1:{port}{path}") as response:
+            while piece := response.read(1 << 20):
+                size += len(piece)
         runs.append((time.monotonic() - began, cpu_seconds(pid) - before))
     wall, cpu = (statistics.median(column) for column in zip(*runs, strict=True))
     print(f"clip, {system}: {size / 1e6:.0f} MB in {wall:.2f} s, {cpu:.2f} CPU-seconds, "
@@ -163,7 +167,7 @@ def repeat_segments(folder: str, minutes: int) -> None:
 
 def seeks(name: str, minutes: int) -> None:
     repeat_segments(name, minutes)
-    times = []
+    times: list[float] = []
     with freshet(name, "8d") as pid, browser() as page:
         page.open("http://127.0.0.1:8080/show/")
         poll(lambda: page.evaluate("document.querySelector('.seek')?.hidden === false"), "bench rewind: no seek bar", 60)
@@ -185,7 +189,8 @@ def main(words: list[str]) -> int:
     with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
         os.environ["XDG_STATE_HOME"] = folder
         start = record(seconds)
-        positions = [start + (seconds - 2 * VIEWING_SECONDS) * index / options["viewers"] for index in range(options["viewers"])]
+        step = (seconds - 2 * VIEWING_SECONDS) / options["viewers"]
+        positions = [start + step * index for index in range(options["viewers"])]
         for system in ["freshet"] + ["mediamtx"] * bool(mediamtx_program()):
             with freshet("recorded", "1d") if system == "freshet" else mediamtx() as pid:
                 viewers(system, pid, positions)

@@ -18,8 +18,8 @@ package final class RunHost: Sendable {
         get { rule.withLock { $0 } }
         set { rule.withLock { $0 = newValue } }
     }
-    /// What its recordings tell viewers who rewind, and where it has its own recording for them.
-    let rewind: (index: RewindIndex, folder: RewindFolder)?
+    /// What its recordings tell viewers who rewind.
+    let rewindIndex: RewindIndex?
     /// What the input `publish:` reads.
     let publishPoint: PublishPoint?
     /// The name of the channel, if its viewers need a token. Its trees then admit only those.
@@ -53,9 +53,9 @@ package final class RunHost: Sendable {
     package init(
         board: StreamBoard, fileRule: FileRule, publishPoint: PublishPoint? = nil,
         closedChannel: String? = nil, sites: CurrentSites? = nil,
-        rewind: (index: RewindIndex, folder: RewindFolder)? = nil
+        rewindIndex: RewindIndex? = nil
     ) {
-        self.rewind = rewind
+        self.rewindIndex = rewindIndex
         self.sites = sites
         closed = Mutex(closedChannel)
         self.publishPoint = publishPoint

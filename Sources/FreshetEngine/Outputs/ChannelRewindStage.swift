@@ -23,7 +23,7 @@ struct ChannelRewindStage: Stage, ~Copyable {
     private var recorder: RecordStage
 
     init(arguments: StageArguments) throws(StageError) {
-        guard let folder = arguments.host?.rewind?.folder else {
+        guard let folder = arguments.host?.rewindIndex?.folder else {
             throw .usage("channel-rewind works only in a channel of freshet serve")
         }
         let window = arguments.duration("rewind") ?? .zero

@@ -76,7 +76,7 @@ public struct RecordStage: Stage, ~Copyable {
         if let health = arguments.health {
             options.onWrite = { health.writeCount.add(1, ordering: .relaxed) }
         }
-        options.rewindIndex = arguments.host?.rewind?.index
+        options.rewindIndex = arguments.host?.rewindIndex
         recorder = try Recorder(options)
     }
 

@@ -65,7 +65,10 @@ package final class ClipDownload: HTTPStream {
     }
 
     private static func span(in query: [String: String]) throws(StageError) -> Range<Int64> {
-        let from = try WallTime(parsing: query["from"] ?? "", name: "from").milliseconds
+        guard let start = query["from"] else {
+            throw .usage("a clip needs its start, as in clip.mp4?from=2030-05-17T14:30:00Z")
+        }
+        let from = try WallTime(parsing: start, name: "from").milliseconds
         guard let text = query["to"], !text.isEmpty else { return from..<max(from + 1, RewindView.now) }
         let to = try WallTime(parsing: text, name: "to").milliseconds
         guard from < to else { throw .usage("to must be later than from") }

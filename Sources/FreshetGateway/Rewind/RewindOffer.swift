@@ -68,7 +68,7 @@ package struct RewindOffer: Sendable {
             "\(WallTime(milliseconds: $0.lowerBound).text) to \(WallTime(milliseconds: $0.upperBound).text)"
         }
         let named = texts.count > Self.namedSpanLimit ? [texts[0], "…"] + texts.suffix(2) : texts
-        let rest = named.isEmpty ? "nor anything else yet" : "only \(named.joined(separator: ", "))"
+        let rest = named.isEmpty ? "nor at any other time" : "only \(named.joined(separator: ", "))"
         return Refusal(status: 404, reason: "the recording has nothing \(subject) for this link, \(rest)")
     }
 

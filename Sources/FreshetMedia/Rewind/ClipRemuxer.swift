@@ -15,8 +15,11 @@ package final class ClipRemuxer {
         case failure(String)
     }
 
+    /// People round a time to seconds, so a change this close to an end of the span becomes that end.
+    private static let roundingMilliseconds: Int64 = 1000
+
     private let index: RewindIndex
-    private let span: Range<Int64>
+    private var span: Range<Int64>
     /// `nil` once all places have been looked at.
     private var survey: RecordingReader?
     /// The time of the keyframe whose tracks the survey is reading, and the tracks so far.
@@ -64,8 +67,16 @@ package final class ClipRemuxer {
                 }
             }
             guard formats.count > 1, let (time, next) = formats.popLast() else { return nil }
-            return next.tracks.elementsEqual(formats[0].format.tracks, by: ClipWriter.fits)
-                ? nil : .trackChange(at: time)
+            if next.tracks.elementsEqual(formats[0].format.tracks, by: ClipWriter.fits) { return nil }
+            if time <= span.lowerBound + Self.roundingMilliseconds {
+                formats = [(time, next)]
+                reader = RecordingReader(RecordingCursor(in: index, at: time, view: reader.cursor.view))
+            } else if time >= span.upperBound - Self.roundingMilliseconds {
+                span = span.lowerBound..<time
+            } else {
+                return .trackChange(at: time)
+            }
+            return nil
         }
         survey = nil
         return nil
@@ -74,7 +85,10 @@ package final class ClipRemuxer {
     private func write() -> Output? {
         guard let step = reader.cursor.next(), step.entry.start < span.upperBound else { return complete() }
         if step.entry.end > span.upperBound { writer.end(after: (span.upperBound - step.entry.start) * 1000) }
-        reader.read(step) { () throws(StageError) in InterleavingWriter(into: writer) }
+        reader.read(step) { () throws(StageError) in
+            writer.beginPart()
+            return InterleavingWriter(into: writer)
+        }
         return writer.failure.map { .failure($0.message) }
     }
 

@@ -17,12 +17,21 @@ final class ClipWriter: FrameWriter {
     private var latest: Int64?
     private var remaining: Int64?
     private var end = Int64.max
+    /// Where the frames so far end, and what is added to the times of the present part; `nil` before its first frame.
+    private var furthest: Int64?
+    private var shift: Int64?
 
     init(into output: MuxedBytes) { self.output = output }
 
     /// True when the frames of `track` fit the header of `other`. H.264 has its parameter sets in each keyframe.
     static func fits(_ track: MediaTrack, _ other: MediaTrack) -> Bool {
         track.isCoded(like: other) || track.codec == AV_CODEC_ID_H264 && other.codec == track.codec
+    }
+
+    /// The next frames follow a gap, which is left out. The earliest of them comes first.
+    func beginPart() {
+        timeline = Timeline()
+        shift = nil
     }
 
     /// Takes the frames of a further `microseconds`, and no later ones.
@@ -50,13 +59,19 @@ final class ClipWriter: FrameWriter {
     }
 
     private func write(_ sample: Sample) throws(StageError) {
-        let time = timeline.place(sample).decode
+        let placement = timeline.place(sample)
+        let shift = shift ?? furthest.map { $0 - placement.decode } ?? 0
+        self.shift = shift
+        let time = placement.decode + shift
         guard let header, let number = numbers[sample.track], time <= end else { return }
+        furthest = max(furthest ?? time, time + placement.span)
+        let track = header.tracks[number]
+        track.ffmpeg.move(sample.packet, in: track.timeBase, by: shift, .microseconds)
         if muxer == nil {
             guard number == 0, sample.isKeyframe else { return }
             var options = MediaMuxer.Options(container: .fragmentedMP4, zeroMicroseconds: time)
             options.advice = "a clip is not transcoded"
-            muxer = try MediaMuxer(header.tracks[0].ffmpeg, header, into: output, options)
+            muxer = try MediaMuxer(track.ffmpeg, header, into: output, options)
             if let remaining { end = time + remaining }
         }
         if number == 0 { latest = time }

@@ -57,11 +57,14 @@ struct RecordingCursor {
     /// Goes on at the next keyframe, and tells the operator.
     mutating func skip(because problem: String) {
         needsKeyframe = true
-        hasSkipped = true
         guard let path = segment?.path else { return }
-        guard stat.of(path) == nil else { return index.report("viewers skip a part of \(path): \(problem)") }
-        entries = []
-        RewindScanner.noteDeletion(of: path, in: index)
+        if stat.of(path) == nil {
+            entries = []
+            if RewindScanner.noteDeletion(of: [path], in: index) { hasSkipped = true }
+        } else {
+            hasSkipped = true
+            index.report("viewers skip a part of \(path): \(problem)")
+        }
     }
 
     private mutating func openSegment(for view: RewindView) -> Bool {

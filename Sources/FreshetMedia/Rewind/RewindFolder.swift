@@ -13,6 +13,8 @@ package struct RewindFolder: Sendable {
     /// The folder at `path`, which need not exist.
     package init(path: String) { self.path = path }
 
+    func contains(_ file: String) -> Bool { Folder.containing(file) == path }
+
     /// The recording of a channel that can be rewound by `window`.
     package func recording(window: Nanoseconds) -> Recorder.Options {
         var options = Recorder.Options(path: path.replacing("%", with: "%%") + "/%09d.ts")

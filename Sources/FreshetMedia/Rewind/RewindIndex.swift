@@ -15,15 +15,18 @@ package final class RewindIndex: Sendable {
         var generation = 0
     }
 
+    /// Where the channel has its own recording.
+    package let folder: RewindFolder?
     let channel: String
     /// Gets the lines for the operator, on any thread.
     let report: @Sendable (String) -> Void
     private let state = Mutex(State())
     private let openNanoseconds = Atomic(Instant.distantFuture.nanoseconds)
 
-    /// An empty index of the closed `channel`.
-    package init(channel: String, report: @escaping @Sendable (String) -> Void) {
+    /// An empty index of the closed `channel`, which has its own recording in `folder`.
+    package init(channel: String, folder: RewindFolder? = nil, report: @escaping @Sendable (String) -> Void) {
         self.channel = channel
+        self.folder = folder
         self.report = report
     }
 
@@ -37,22 +40,28 @@ package final class RewindIndex: Sendable {
     package var window: Int64 { state.withLock { $0.window } }
     /// True once the sidecars of earlier runs have been read.
     package var isLoaded: Bool { state.withLock { $0.isLoaded } }
-    var rule: FileRule { state.withLock { $0.rule } }
+
+    /// The rule for the segment at `path`. The channel's own recording is the service's, whoever defines the channel.
+    func rule(for path: String) -> FileRule {
+        folder?.contains(path) == true ? .unrestricted : state.withLock { $0.rule }
+    }
 
     /// Hides all before `time` from every view.
     package func hide(before time: Int64) { state.withLock { $0.hiddenBefore = time } }
 
-    /// Forgets all segments, and follows `recording` for `window`. Returns the scanner that finds its earlier segments.
-    package func follow(_ recording: Recorder.Options?, window: Nanoseconds) -> RewindScanner? {
+    /// Forgets all segments, and follows the channel's own recording and its `record` for `window`. Returns the scanner
+    /// that finds their earlier segments; `nil` without a window.
+    package func follow(_ record: Recorder.Options?, window: Nanoseconds) -> RewindScanner? {
         let generation = state.withLock { state in
             state.list = SegmentList()
-            state.window = recording == nil ? 0 : window.count / 1_000_000
-            state.rule = recording?.fileRule ?? .unrestricted
+            state.window = window.count / 1_000_000
+            state.rule = record?.fileRule ?? .unrestricted
             state.isLoaded = false
             state.generation += 1
             return state.generation
         }
-        return recording.map { RewindScanner(of: $0, for: self, generation: generation) }
+        let recordings = [folder?.recording(window: window), record].compactMap { $0 }
+        return window > .zero ? RewindScanner(of: recordings, for: self, generation: generation) : nil
     }
 
     /// What `view` has of the recording. The first span may begin before the window, which moves all the time.

@@ -1,8 +1,8 @@
 import FreshetCore
 import Glibc
 
-/// Keeps a ``RewindIndex`` in step with the disk: finds the segments of earlier runs, rebuilds missing sidecars, and notices
-/// deletions. It waits for the disk, and is for one thread at a time.
+/// Keeps a ``RewindIndex`` in step with the disk: finds the segments of earlier runs, rebuilds missing sidecars, and
+/// notices deletions. It waits for the disk, and is for one thread at a time.
 package final class RewindScanner: @unchecked Sendable {
     // Safe to share: its owner lets one call end before the next begins.
     /// So many segments are looked for in one call.
@@ -10,22 +10,22 @@ package final class RewindScanner: @unchecked Sendable {
     /// One call rebuilds sidecars for so long, and then lets the index have them.
     private static let rebuildMilliseconds: Int64 = 2000
 
-    private let recording: Recorder.Options
+    private let recordings: [Recorder.Options]
     private let index: RewindIndex
     private let generation: Int
     /// The segments that need a new sidecar, the newest last; `nil` before the first call.
     private var unindexed: [String]?
     private var nextChecked = 0
 
-    init(of recording: Recorder.Options, for index: RewindIndex, generation: Int) {
-        self.recording = recording
+    init(of recordings: [Recorder.Options], for index: RewindIndex, generation: Int) {
+        self.recordings = recordings
         self.index = index
         self.generation = generation
     }
 
     /// Does what is due. Returns true when more is to be done at once.
     package func advance() -> Bool {
-        guard unindexed != nil else { return index.insert(load(), generation: generation) }
+        guard unindexed != nil else { return index.insert(recordings.flatMap(load), generation: generation) }
         removeDeleted()
         let deadline = RewindView.now + Self.rebuildMilliseconds
         var rebuilt: [SegmentList.Segment] = []
@@ -43,13 +43,14 @@ package final class RewindScanner: @unchecked Sendable {
 
     /// The entries of the segment at `path`. Its sidecar is rebuilt if it is missing or short.
     static func entries(of path: String, for index: RewindIndex) -> [SidecarEntry] {
-        guard let status = stat.of(path), status.fileType == S_IFREG, index.rule.allows(path, for: .input)
+        guard let status = stat.of(path), status.fileType == S_IFREG,
+            index.rule(for: path).allows(path, for: .input)
         else { return [] }
         let (sidecar, mark, isWhole) = inspect(path, status)
         guard sidecar?.channel ?? mark?.channel ?? index.channel == index.channel else { return [] }
         if isWhole || WriterLock.isHeld(path: path) { return sidecar?.entries ?? [] }
         let rebuilt = Sidecar.rebuild(of: path, status: status, mark: mark, channel: index.channel)
-        do { _ = try rebuilt.write(beside: path, rule: index.rule) } catch {
+        do { _ = try rebuilt.write(beside: path, rule: index.rule(for: path)) } catch {
             index.report("a segment's keyframes are not saved: \(error.message)")
         }
         if mark == nil {
@@ -75,8 +76,8 @@ package final class RewindScanner: @unchecked Sendable {
         return entries.isEmpty ? nil : segment
     }
 
-    /// The channel's segments in the window that have a whole sidecar. The others are noted.
-    private func load() -> [SegmentList.Segment] {
+    /// The channel's segments of `recording` in the window that have a whole sidecar. The others are noted.
+    private func load(_ recording: Recorder.Options) -> [SegmentList.Segment] {
         let earlier = EarlierFiles(recording)
         let earliest = RewindView.now - index.window
         lazy var listed = Set(earlier.listed { _ in }.map(\.path))
@@ -98,7 +99,7 @@ package final class RewindScanner: @unchecked Sendable {
                 found.append(segment)
             }
         }
-        unindexed = waiting.sorted(by: <).map(\.path)
+        unindexed = (unindexed ?? []) + waiting.sorted(by: <).map(\.path)
         return found
     }
 
@@ -111,17 +112,20 @@ package final class RewindScanner: @unchecked Sendable {
         func isGone(_ segment: SegmentList.Segment) -> Bool {
             stat.of(segment.path) == nil && errno == ENOENT
         }
-        let expired = Set(segments.prefix(while: isGone).map(\.path))
-        let deleted = checked.filter(isGone).map(\.path).filter { !expired.contains($0) }
-        for path in deleted { Self.noteDeletion(of: path, in: index) }
-        for path in expired where recording.fileRule.allows(path, for: .output) { Sidecar.remove(of: path) }
-        index.remove(expired)
+        let gone = segments.prefix(while: isGone) + checked.filter(isGone)
+        if gone.isEmpty { return index.remove([]) }
+        Self.noteDeletion(of: gone.map(\.path), in: index)
     }
 
-    /// The segment at `path` is gone, and retention has not deleted it.
-    static func noteDeletion(of path: String, in index: RewindIndex) {
-        if index.rule.allows(path, for: .output) { Sidecar.remove(of: path) }
-        index.remove([path])
-        index.report("viewers skip \(path), which has been deleted")
+    /// The segments at `paths` are gone. Returns true, and tells the operator, unless they were the oldest.
+    @discardableResult
+    static func noteDeletion(of paths: [String], in index: RewindIndex) -> Bool {
+        let gone = Set(paths)
+        let expired = index.withList { $0.segments.prefix { gone.contains($0.path) }.map(\.path) }
+        for path in gone where index.rule(for: path).allows(path, for: .output) { Sidecar.remove(of: path) }
+        index.remove(gone)
+        let deleted = gone.subtracting(expired)
+        for path in deleted { index.report("viewers skip \(path), which has been deleted") }
+        return !deleted.isEmpty
     }
 }

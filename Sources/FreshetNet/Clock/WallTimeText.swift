@@ -16,24 +16,24 @@ extension WallTime {
             rest.removeFirst()
             return true
         }
-        func digits() -> ArraySlice<UInt8> {
-            let digits = rest.prefix { $0 &- UInt8(ascii: "0") < 10 }
+        func digits(atMost count: Int = .max) -> ArraySlice<UInt8> {
+            let digits = rest.prefix(count).prefix { $0 &- UInt8(ascii: "0") < 10 }
             rest = rest.dropFirst(digits.count)
             return digits
         }
         func number(_ range: ClosedRange<Int32>) -> Int32? {
-            let text = String(decoding: digits(), as: UTF8.self)
-            let isComplete = text.count == String(range.upperBound).count
-            return Int32(text).flatMap { isComplete && range.contains($0) ? $0 : nil }
+            let count = String(range.upperBound).count
+            let text = String(decoding: digits(atMost: count), as: UTF8.self)
+            return Int32(text).flatMap { text.count == count && range.contains($0) ? $0 : nil }
         }
         func offsetMinutes() -> Int32? {
             if take("Zz") { return 0 }
             let sign: Int32 = rest.first == UInt8(ascii: "-") ? -1 : 1
             // A form sends a plus sign that was not encoded as a space.
-            guard take("+- "), let hours = number(0...23), take(":"), let minutes = number(0...59) else {
-                return nil
-            }
-            return sign * (hours * 60 + minutes)
+            guard take("+- "), let hours = number(0...23) else { return nil }
+            // The command `date` writes an offset without its colon.
+            _ = take(":")
+            return number(0...59).map { sign * (hours * 60 + $0) }
         }
         let refusal = StageError.usage(
             "\(name) must be a time with its zone, such as 2030-05-17T14:30:00Z or 2030-05-17T16:30:00+02:00"

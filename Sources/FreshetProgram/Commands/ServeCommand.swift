@@ -12,8 +12,9 @@ enum ServeCommand {
             operands: [Option(required: "file", "the service file, in JSON5")],
             sections: [
                 HelpSection(paragraphs: [
-                    "A service file is '{ listen: \"127.0.0.1:8080\", channels: { news: { source: \"rtp://239.77.1.1:5004\" "
-                        + "} } }'. A channel may have to, record, tree, on-demand, and most options of record, watch, relay "
+                    "A service file is '{ listen: \"127.0.0.1:8080\", channels: { news: { source: "
+                        + "\"rtp://239.77.1.1:5004\" } } }'. "
+                        + "A channel may have to, record, tree, on-demand, and most options of record, watch, relay "
                         + "and send. 'freshet check FILE' checks it, and SIGHUP reloads it.",
                     "The dashboard is at /, and a channel's page for viewers at /NAME/. "
                         + "The server also has /NAME/stream.ts, /NAME/stream.mp4, /NAME/index.m3u8, /channels.m3u, "

@@ -88,6 +88,7 @@ enum TokenCommand {
         }
         // Rounded up: a token is valid for at least as long as was asked.
         let expiry = (WallTime.now.nanoseconds / 1_000_000 + lifetime.count / 1_000_000 + 999) / 1_000
+        if since ?? 0 >= expiry { throw .usage("token: --since must be before the token expires") }
         let sodium: Sodium
         do { sodium = try Sodium() } catch { throw PipelineError(error, at: nil) }
         let token: String

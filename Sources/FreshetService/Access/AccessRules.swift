@@ -93,12 +93,12 @@ struct AccessRules: Sendable {
         }
     }
 
-    /// A token that opens the outputs of the channel `name` until the Unix second `expiry`, and its recording from `since` on.
+    /// A token that opens the channel `name` until the Unix second `expiry`, and its recording from `since` on.
     func viewerToken(for name: String, expiry: Int64, since: Int64) -> String? {
         key?.viewerToken(stream: name, expiry: expiry, since: since)
     }
 
-    /// What the holder of `tokens` may see of the recording of the channel `name`, and the Unix second until which that holds.
+    /// What the holder of `tokens` may see of the recording of the channel `name`, and until which Unix second.
     func rewindView(for tokens: [String], of name: String, at now: Int64) -> (view: RewindView, expiry: Int64)
     {
         if hasAPIToken(tokens) { return (.everything, .max) }
@@ -108,7 +108,7 @@ struct AccessRules: Sendable {
         return (view, widest?.expiry ?? .max)
     }
 
-    /// What admits the holder of `tokens` to the channel `name` at the gateway of a site, for as long and as far back as here.
+    /// What admits the holder of `tokens` to the channel `name` at a site's gateway, as long and as far back as here.
     func siteTokens(for tokens: [String], of name: String, at now: Int64) -> SiteTokens? {
         // The API's token does not expire. Whole days keep the page's URL the same when it reconnects.
         let own: ScopedTokenKey.Claims? =

@@ -67,6 +67,10 @@ final class Channel {
         idleRecordings = nil
         isRemoved = false
         policy.change(from: former, to: next, resources)
+        if next.rewindStart != former.rewindStart {
+            let hidden = next.rewindStart.map { "what was recorded before \($0.text)" }
+            reporter.log(.info, "rewind-from hides \(hidden ?? "nothing") now")
+        }
         noteClients(at: MonotonicClock.now)
         outputs.requiresHTTP = next.plan.requiresHTTP
         run?.claim.setBuffer(byteCount: next.plan.servesHTTP ? next.ringByteCount : 0)
@@ -225,7 +229,7 @@ final class Channel {
             board: board, fileRule: definition.fileRule(of: resources.files),
             publishPoint: status.publishPoint,
             closedChannel: policy.terms?.isClosed == false ? nil : definition.name,
-            sites: resources.sites, rewind: (policy.rewind.index, policy.rewind.folder))
+            sites: resources.sites, rewindIndex: status.rewindIndex)
         do {
             let keys = KeyFileWatch(definition.plan)
             let hosted = try HostedRun(

@@ -9,8 +9,6 @@ struct ChannelRewind {
     private static let scanInterval = Nanoseconds.seconds(5)
 
     let index: RewindIndex
-    /// Where the channel has its own recording.
-    let folder: RewindFolder
     /// The stage that the index follows, as text, and whether its files are confined.
     private var followed = (stage: "", isConfined: false)
     private var scanner: RewindScanner?
@@ -19,8 +17,8 @@ struct ChannelRewind {
 
     /// That of the channel with `definition`, whose notices go to `board`.
     init(_ definition: ChannelDefinition, board: StreamBoard, _ resources: ChannelResources) {
-        index = RewindIndex(channel: definition.name) { board.post(notice: $0) }
-        folder = resources.rewindFolders.folder(of: definition.name)
+        let folder = resources.rewindFolders.folder(of: definition.name)
+        index = RewindIndex(channel: definition.name, folder: folder) { board.post(notice: $0) }
         follow(definition, files: resources.files)
     }
 
@@ -29,13 +27,9 @@ struct ChannelRewind {
         let stage = definition.plan.rewindStage
         let next = (stage.map { PipelineDiagram.text([$0]) } ?? "", definition.isConfined)
         guard exchange(&followed, with: next) != next else { return }
-        let window = definition.plan.rewindWindow
-        var recording = stage.map { _ in folder.recording(window: window) }
-        if let stage, stage.has(.records) {
-            recording = try? RecordStage.options(stage.arguments)
-            recording?.fileRule = definition.fileRule(of: files)
-        }
-        scanner = index.follow(recording, window: window)
+        var record = stage.flatMap { $0.has(.records) ? try? RecordStage.options($0.arguments) : nil }
+        record?.fileRule = definition.fileRule(of: files)
+        scanner = index.follow(record, window: definition.plan.rewindWindow)
         scan = nil
         scanDeadline = .zero
         advance(to: MonotonicClock.now)

@@ -30,6 +30,9 @@ struct ChannelOptions {
     init(_ name: String, at location: SourceLocation, _ settings: inout Settings) throws(PipelineError) {
         self.name = name
         self.location = location
+        if let bare = settings.members.first(where: { $0.name == "rewind" })?.value, bare.flag == true {
+            throw .usage("rewind must be a duration such as \"2h\"", at: bare.location)
+        }
         try settings.removeFalse(among: ChannelOptions.optionalParts)
         for name in ["tree", "announce"] { settings.replaceZero(name) }
         sources = try settings.texts("source")

@@ -7,7 +7,6 @@ The picture shows the time at which it was published. The exit status is as that
 """
 import datetime
 import json
-import os
 import signal
 import subprocess
 import sys
@@ -76,7 +75,7 @@ class Viewer:
         try:
             self.company.wait(what, condition)
         except SystemExit:
-            video = "(({ currentTime, paused, readyState, playbackRate }) => [currentTime, paused, readyState, playbackRate])"
+            video = "((video) => [video.currentTime, video.paused, video.readyState, video.playbackRate])"
             print(self.page.evaluate(f"[document.body.innerText, {video}(document.querySelector('video'))]"))
             print("seconds behind:", [round(shown - own, 1) for own, shown in self.frames()[::20]])
             traceback.print_stack()
@@ -226,7 +225,8 @@ def radio(company):
             assert width < 1 or min(box["bottom"], other["bottom"]) - max(box["top"], other["top"]) < 1, (box, other)
     nodes = viewer.page.select().call("Accessibility.getFullAXTree")["nodes"]
     names = {(node["role"]["value"], node["name"]["value"]) for node in nodes if not node["ignored"] and "name" in node}
-    wanted = {("slider", "Time"), ("combobox", "Speed"), ("button", "Go to live (L)"), ("button", "Copy a link to this moment")}
+    wanted = {("slider", "Time"), ("combobox", "Speed"), ("button", "Go to live (L)"),
+              ("button", "Copy a link to this moment")}
     assert wanted <= names, names
     viewer.press("l")
     viewer.until("LIVE", "document.querySelector('.live.on')")
@@ -292,19 +292,21 @@ def gateway(company):
     viewer.wait("the beginning", lambda: any(own < since - 4 for own, _ in viewer.frames()))
 
 
-def thin(company, count=12):
+def thin(company):
     """Behind two copies of uplink, half of the pages rewind. The others play on, and each refused page is live and told."""
+    count = 12
     office.limit(2)
     settings = office.settings(company)
     settings["channels"]["show"] |= {"rewind": "1h"}
     company.serve(settings)
     window = office.open_window(company)
     company.wait("the recording", lambda: any(to - start > 25 for start, to in spans(company)))
-    office.recover(company, window, "the start", lambda: [company.join(lambda: window.evaluate("add(1)")) for _ in range(count)])
+    office.recover(company, window, "the start",
+                   lambda: [company.join(lambda: window.evaluate("add(1)")) for _ in range(count)])
     window.evaluate("""pages().forEach((page, index) => {
       Object.assign(page, { stood: 0, rewinds: index % 2 == 0 });
-      const { body } = page.contentDocument;
-      if (page.rewinds) for (const type of ["keydown", "keyup"]) body.dispatchEvent(new KeyboardEvent(type, { key: "Home" }));
+      const press = (type) => page.contentDocument.body.dispatchEvent(new KeyboardEvent(type, { key: "Home" }));
+      if (page.rewinds) ["keydown", "keyup"].forEach(press);
     })""")
     outcomes = """pages().filter((page) => page.rewinds).map(({ contentDocument: page }) =>
       page.told ||= page.querySelector(".live.on") && page.querySelector(".notice").textContent.includes("no capacity"))"""
@@ -319,7 +321,7 @@ def thin(company, count=12):
     company.wait("twenty seconds", lambda: is_settled() and time.monotonic() > deadline)
     assert max(seen) >= 1, "no page has had a replay"
     stood = window.evaluate("Math.max(...pages().filter((page) => !page.rewinds).map((page) => page.stood))") / 1000
-    print(f"{max(seen)} pages have had a replay at once, and {seen[-1]} still; the others have stood for up to {stood:.1f} s")
+    print(f"{max(seen)} replays have run at once, and {seen[-1]} still do; the others have stood for up to {stood:.1f} s")
     company.expect_timing(stood <= 1, f"a live page has stood for {stood:.1f} s")
     assert "is full" not in company.log(), company.log()
     go_live = "pages().forEach((page) => page.contentDocument.querySelector('.live').click())"

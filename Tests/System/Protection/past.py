@@ -94,8 +94,8 @@ def sequence(seed):
         sender.start()
         for _ in range(STEP_COUNT):
             time.sleep(operator.chance.choice([0.2, 2, 6]))
-            step = operator.chance.choice([operator.toggle] * 4 + [operator.invite] * 2 + [operator.crash] * 2 + [operator.hide])
-            step()
+            steps = [operator.toggle] * 4 + [operator.invite] * 2 + [operator.crash] * 2 + [operator.hide]
+            operator.chance.choice(steps)()
             operator.check(sender)
         assert sent_times(clip(live, 0, token=API_TOKEN)[1]), "nothing was recorded"
 

@@ -118,7 +118,9 @@ class Replay:
         body = b""
         while body or not condition():
             first, length = self.replies.read(2)
-            body += self.replies.read(length if length < 126 else int.from_bytes(self.replies.read(2 if length == 126 else 8)))
+            if length >= 126:
+                length = int.from_bytes(self.replies.read(2 if length == 126 else 8))
+            body += self.replies.read(length)
             if first & 0x80:
                 if body[:1] == b"{":
                     self.messages.append(json.loads(body))
@@ -128,7 +130,7 @@ class Replay:
 
     @property
     def outcome(self):
-        return next((each for each in self.messages if each.get("state") in ("ended", "refused") and "replay" in each), None)
+        return next((each for each in self.messages if each["type"] == "replay" and each["state"] != "skipped"), None)
 
     def read_all(self):
         """Returns the times of the keyframes. It claims to have played everything, so the gateway does not wait."""

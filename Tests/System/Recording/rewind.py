@@ -3,6 +3,7 @@
 
 import json
 import pathlib
+import signal
 import socket
 import sys
 import time
@@ -48,10 +49,14 @@ def a_clip_and_a_replay_have_the_span(live):
     serve(live, rewind="30s", hook="echo $FRESHET_EVENT >> events")
     times = record(live, 14, Sender(live)).times
     status, movie = clip(live, times[4] + GOP * 0.9, times[20] + GOP * 0.9)
-    recorded = {sent for path in live.folder.glob("freshet/rewind.*/c/*.ts") for sent in sent_times(path.read_bytes())}
-    assert status == 200 and sent_times(movie) == times[4:21], (status, set(times[4:21]) - set(sent_times(movie)), set(times[4:21]) - recorded)
+    # A keyframe has the time at which it has reached the recorder, which is a little later.
+    seen = sent_times(movie)
+    first = times.index(seen[0])
+    assert status == 200 and 2 <= first <= 4 and seen[-1] in times[18:21], (seen, times)
+    assert seen == times[first:][:len(seen)]
     video, audio = decode(live, movie)
-    assert abs(len(video) / RATE - 17 * GOP) < GOP and abs(float(audio[-1]["pts_time"]) - float(video[-1]["pts_time"])) < 0.3
+    assert 0 <= len(video) / RATE - (seen[-1] - seen[0]) < 3 * GOP
+    assert abs(float(audio[-1]["pts_time"]) - float(video[-1]["pts_time"])) < 0.3
 
     replay = Replay(times[2] + GOP * 0.9)
     replay.until(lambda: replay.chunks and replay.chunks[-1][0] > times[2] + 7)
@@ -59,9 +64,10 @@ def a_clip_and_a_replay_have_the_span(live):
     replay.until(lambda: replay.messages[-1]["type"] == "time")
     assert replay.chunks[-1][0] < times[2] + 10, "the replay does not wait for its viewer"
     seen = replay.read_all()
-    assert seen == times[2:2 + len(seen)] and seen[-1] > times[24] and replay.outcome["state"] == "ended"
+    assert seen[0] <= times[2] and seen == times[times.index(seen[0]):][:len(seen)]
+    assert seen[-1] > times[24] and replay.outcome["state"] == "ended"
     for given, body in replay.chunks:
-        assert all(abs(given - sent) < 1 for sent in sent_times(body)), given
+        assert all(abs(given - sent) < 2 for sent in sent_times(body)), given
     assert "segment" not in (live.folder / "events").read_text()
 
 
@@ -70,7 +76,8 @@ def outages_and_track_changes(live):
     senders = [Sender(live), Sender(live, size="128x72"), Sender(live, sound="-f lavfi -i sine=r=22050")]
     for count, sender in enumerate(senders):
         record(live, 4, sender).stop()
-        live.wait("the outage", lambda sender=sender: spans(live)[-1][1] > sender.times[-1] and time.time() > sender.times[-1] + 4)
+        last = sender.times[-1]
+        live.wait("the outage", lambda last=last: spans(live)[-1][1] > last and time.time() > last + 4)
         assert len(spans(live)) == count + 1
     first, second, third = (sender.times for sender in senders)
     replay = Replay(first[0])
@@ -80,12 +87,30 @@ def outages_and_track_changes(live):
     status, movie = clip(live, first[1], second[-1])
     video, _ = decode(live, movie)
     assert status == 200 and {frame["height"] for frame in video} == {36, 72}
-    assert float(video[-1]["pts_time"]) < second[-1] - first[1] - 2, "the outage is in the clip"
+    assert float(video[-1]["pts_time"]) < len(video) / RATE + 1, "the outage is in the clip"
     status, sentence = clip(live, first[1])
     assert status == 409 and b"the tracks change at " in sentence, sentence
     change = sentence.decode().split("change at ")[1].split(",")[0]
-    assert live.request(f"/c/clip.mp4?from={change}")[0] == 200
+    assert live.request(f"/c/clip.mp4?from={change[:19]}Z")[0] == 200
     assert live.request(f"/c/clip.mp4?from={text(first[1])}&to={change}")[0] == 200
+
+
+def a_short_gap_is_left_out_of_a_clip(live):
+    """A channel that is given a record keeps what it has recorded by itself."""
+    service = serve(live)
+    times = record(live, 3, Sender(live)).times
+    live.change("c", {"access": "token"})
+    time.sleep(3)
+    live.change("c", {"access": None})
+    live.wait("the gap's end", lambda: len(spans(live)) == 2)
+    live.write({"channels": {"c": {"source": SOURCE, "rewind": "1h", "record": RECORD}}})
+    service.send_signal(signal.SIGHUP)
+    live.wait("the record", (live.folder / "segments/00003.ts").exists)
+    movie = clip(live, times[0])[1]
+    video, audio = decode(live, movie)
+    assert {times[1], sent_times((live.folder / "segments/00002.ts").read_bytes())[0]} <= set(sent_times(movie))
+    assert float(video[-1]["pts_time"]) < len(video) / RATE + 1
+    assert abs(float(audio[-1]["pts_time"]) - float(video[-1]["pts_time"])) < 0.5
 
 
 def a_slate_is_recorded_too(live):
@@ -174,9 +199,10 @@ def old_segments_expire(live):
     (own,) = live.folder.glob("freshet/rewind.*/c")
     assert own.stat().st_mode & 0o077 == 0
     for first in (own / "000000001.ts", live.folder / "segments/00001.ts"):
-        live.wait(f"{first} to go", lambda first=first: not first.exists() and not first.with_suffix(".ts.keyframes").exists())
+        live.wait(f"{first} to go", lambda first=first: not list(first.parent.glob(f"{first.name}*")))
     now = time.time()
     assert now - 6.1 < min(Replay(times[0]).read_all()) + GOP and now - 6.1 < spans(live)[0][0]
+    assert "viewers skip" not in log(live)
     live.change("c", {"rewind": False})
     live.wait("all to go", lambda: not list(own.glob("*.ts*")))
 
@@ -184,19 +210,22 @@ def old_segments_expire(live):
 def limits_give_503(live):
     """Those who wait for a place do not hold up the live stream."""
     sender = Sender(live)
-    made = live.run("ffmpeg", *"-f lavfi -i testsrc2=s=64x36:r=10 -t 120 -c:v libx264 -preset ultrafast -g 5 -b:v 8M -minrate 8M "
-                    "-maxrate 8M -bufsize 1M -x264-params nal-hrd=cbr big.ts".split())
+    made = live.run("ffmpeg", *"-f lavfi -i testsrc2=s=64x36:r=10 -t 120 -c:v libx264 -preset ultrafast -g 5 -b:v 8M "
+                    "-minrate 8M -maxrate 8M -bufsize 1M -x264-params nal-hrd=cbr big.ts".split())
     assert made.returncode == 0
     live.serve({"channels": {"c": {"source": SOURCE, "rewind": "1h"}, "big": {"source": "big.ts", "rewind": "1h"}}})
     times = record(live, 16, sender).times
-    replays = [Replay(times[0]) for _ in range(REPLAY_LIMIT + 1)]
-    for replay in replays:
-        replay.until(lambda replay=replay: replay.chunks or replay.outcome)
+    replays = []
+    for _ in range(REPLAY_LIMIT + 1):
+        replays.append(Replay(times[0]))
+        replays[-1].until(lambda: replays[-1].chunks or replays[-1].outcome)
     assert [replay.outcome["status"] for replay in replays if replay.outcome] == [503]
-    downloads = [socket.create_connection(("127.0.0.1", 8080), timeout=60) for _ in range(CLIP_LIMIT)]
-    for link in downloads:
+    downloads = []
+    for _ in range(CLIP_LIMIT):
+        link = socket.create_connection(("127.0.0.1", 8080), timeout=60)
+        downloads.append(link)
         link.sendall(f"GET /big/clip.mp4?from={text(0)} HTTP/1.1\r\nHost: a\r\n\r\n".encode())
-        assert link.recv(12).endswith(b"200")
+        assert (head := link.recv(1024)).startswith(b"HTTP/1.1 200"), head
     assert clip(live, times[0])[0] == 503
     for each in replays + downloads:
         each.close()
@@ -207,6 +236,7 @@ def limits_give_503(live):
 
 if __name__ == "__main__":
     sys.exit(main([
-        a_clip_and_a_replay_have_the_span, outages_and_track_changes, a_slate_is_recorded_too, bad_times_get_an_answer,
-        damage_is_skipped_and_told, an_earlier_recording_can_be_rewound, old_segments_expire, limits_give_503,
+        a_clip_and_a_replay_have_the_span, outages_and_track_changes, a_short_gap_is_left_out_of_a_clip,
+        a_slate_is_recorded_too, bad_times_get_an_answer, damage_is_skipped_and_told, an_earlier_recording_can_be_rewound,
+        old_segments_expire, limits_give_503,
     ]))

@@ -40,7 +40,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("rewind: true", "rewind must be text"), ("rewind: 'long'", "rewind"),
+        ("rewind: true", "rewind must be a duration"), ("rewind: 'long'", "rewind"),
         ("rewind: '1h', http: false, record: 'a.ts'", "rewind needs an HTTP output"),
         ("rewind: '1h', pace: 'off'", "rewind goes by the clock"),
         ("'rewind-from': '2030-01-01T00:00Z'", "rewind-from needs rewind"),

@@ -29,8 +29,8 @@ enum SettingsPage {
         var page = MarkdownPage(
             "Settings",
             """
-            This page lists every setting of the file that [`freshet serve`](service.md) reads. The file is JSON5, and a name
-            with a hyphen needs no quotes. [The command line](command-line.md) explains durations, bit rates and URLs.
+            This page lists every setting of the file that [`freshet serve`](service.md) reads. The file is JSON5, and a
+            name with a hyphen needs no quotes. [The command line](command-line.md) explains durations, bit rates and URLs.
             """)
         for object in objects {
             page.add(object.heading)
