@@ -154,7 +154,10 @@ class Firefox:
         message = json.dumps([0, 1, method, parameters]).encode()
         self.stream.write(b"%d:%s" % (len(message), message))
         self.stream.flush()
-        return (self.receive()[3] or {}).get("value")
+        _, _, error, result = self.receive()
+        if error and error["error"] == "element click intercepted":
+            raise SystemExit(error["message"])
+        return (result or {}).get("value")
 
     def open(self, url: str) -> None:
         self.call("WebDriver:Navigate", url=url)
