@@ -11,6 +11,7 @@ Deno.test("a chunk is read field by field", () => {
     isKeyframe: true,
     isRecoveryPoint: false,
     isSigned: false,
+    isReplay: false,
     run: 7,
     number: 2,
     mediaTime: 2,
@@ -19,6 +20,11 @@ Deno.test("a chunk is read field by field", () => {
     audio: bytes("cc"),
     bytes: bytes(VECTOR),
   });
+});
+
+Deno.test("a flag marks the chunks of a replay", () => {
+  const { isReplay, isKeyframe, isSigned } = parseChunk(bytes(VECTOR.replace("01 01", "01 09")).buffer);
+  deepEqual([isReplay, isKeyframe, isSigned], [true, true, false]);
 });
 
 Deno.test("a message that is cut short or of another kind is ignored", () => {
