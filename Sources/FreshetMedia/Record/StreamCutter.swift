@@ -17,7 +17,7 @@ public struct StreamCutter {
     var alwaysEnds = false
     /// True when it looks at every frame, for ``isAtKeyframe``.
     var findsKeyframes = false
-    /// The last packet has begun a keyframe.
+    /// The last packet has begun a keyframe. Without ``findsKeyframes``, that is known only while a cut is due.
     private(set) var isAtKeyframe = false
     private var lastPID: UInt16?
     private let length: Int64
@@ -38,12 +38,11 @@ public struct StreamCutter {
         let header = finder.take(packet, bytes: bytes.bytes)
         if let header, let time = header.time {
             played.take(frameTime: time, of: packet.pid)
-            isAtKeyframe = findsKeyframes && finder.isKeyframe(packet, bytes: bytes.bytes, header: header)
-            guard overdueTicks >= 0 else { return false }
+            let isDue = overdueTicks >= 0
+            guard isDue || findsKeyframes else { return false }
+            isAtKeyframe = finder.isKeyframe(packet, bytes: bytes.bytes, header: header)
             let hasTimedOut = alwaysEnds && overdueTicks >= StreamCutter.keyframeTimeoutMicroseconds * 9 / 100
-            guard hasTimedOut || finder.isKeyframe(packet, bytes: bytes.bytes, header: header) else {
-                return false
-            }
+            guard isDue, hasTimedOut || isAtKeyframe else { return false }
         } else {
             if packet.flags.contains(.hasClockReference) {
                 played.take(otherTime: packet.clockReference / 300, of: packet.pid, isReference: true)
