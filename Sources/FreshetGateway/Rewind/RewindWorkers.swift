@@ -12,18 +12,15 @@ package final class RewindWorkers: @unchecked Sendable {
     /// A thread without work ends after so many seconds.
     private static let idleSeconds: Int64 = 30
 
-    let replays: ClientLimit
-    let clips: ClientLimit
+    let replays = ClientLimit(500, of: "replays")
+    let clips = ClientLimit(8, of: "clips")
     private let condition = Condition()
     private var queue: ArraySlice<@Sendable () -> Void> = []
     private var threadCount = 0
     private var idleCount = 0
 
-    /// Workers for at most so many replays and clips at once.
-    package init(replayLimit: Int = 500, clipLimit: Int = 8) {
-        replays = ClientLimit(replayLimit, of: "replays")
-        clips = ClientLimit(clipLimit, of: "clips")
-    }
+    /// Workers without a thread, until there is work.
+    package init() {}
 
     /// Has `work` run after all that was added before.
     func add(_ work: @escaping @Sendable () -> Void) {
