@@ -32,7 +32,7 @@ struct BrowserStatus: Equatable {
             guard let offer, !offer.view.isEmpty else { return nil }
             let isLoaded = offer.index.isLoaded
             let all = offer.index.spans(for: offer.view).flatMap { [$0.lowerBound, $0.upperBound] }
-            let isGrowing = isLive && RewindView.now - (all.last ?? 0) < Self.growingMilliseconds
+            let isGrowing = isLive && WallClock.milliseconds - (all.last ?? 0) < Self.growingMilliseconds
             window = offer.index.window
             times = isLoaded ? all.dropLast(isGrowing ? 1 : 0) : nil
         }

@@ -69,7 +69,9 @@ package final class ClipDownload: HTTPStream {
             throw .usage("a clip needs its start, as in clip.mp4?from=2030-05-17T14:30:00Z")
         }
         let from = try WallTime(parsing: start, name: "from").milliseconds
-        guard let text = query["to"], !text.isEmpty else { return from..<max(from + 1, RewindView.now) }
+        guard let text = query["to"], !text.isEmpty else {
+            return from..<max(from + 1, WallClock.milliseconds)
+        }
         let to = try WallTime(parsing: text, name: "to").milliseconds
         guard from < to else { throw .usage("to must be later than from") }
         return from..<to

@@ -46,7 +46,7 @@ package struct RewindOffer: Sendable {
 
     /// The recorded spans within the window, oldest first.
     package var spans: [Range<Int64>] {
-        let earliest = RewindView.now - index.window
+        let earliest = WallClock.milliseconds - index.window
         return index.spans(for: view).map { $0.clamped(to: earliest..<Int64.max) }
     }
 

@@ -1,3 +1,4 @@
+import FreshetThreads
 import CFFmpeg
 import FreshetCore
 import Glibc
@@ -36,12 +37,10 @@ enum FileActivity {
 
     /// What is happening to the file at `path`.
     init(path: String) {
-        var now = timespec()
-        clock_gettime(CLOCK_REALTIME, &now)
+        let now = Int(WallClock.nanoseconds)
         let writeTime = FileVersion(path: path)?.writeTime ?? 0
         // The clock of a file server may be ahead.
-        let age = Nanoseconds(
-            Int64(clamping: (now.tv_sec * 1_000_000_000 + now.tv_nsec &- writeTime).magnitude))
+        let age = Nanoseconds(Int64(clamping: (now &- writeTime).magnitude))
         let hasWriter = age < FileActivity.writerTimeout ? FileActivity.hasWriter(path) : false
         let quietTime = hasWriter == nil ? FileActivity.quietTimes.unknown : FileActivity.quietTimes.closed
         self = hasWriter == true ? .open : age < quietTime ? .recent : .finished

@@ -1,3 +1,4 @@
+import FreshetThreads
 package import FreshetCore
 import Glibc
 
@@ -55,7 +56,7 @@ package struct RewindFolder: Sendable {
     /// Deletes its old segments. Returns the oldest of the others, or all of them if the disk is nearly full.
     private func expire() -> [(time: Int64, path: String)] {
         guard let seconds = keptSeconds else { return [] }
-        let earliest = RewindView.now - seconds * 1000
+        let earliest = WallClock.milliseconds - seconds * 1000
         let segments = Glob.paths(matching: "\(Glob.literal(path))/\(Self.segmentDigits).ts").sorted()
         var kept: [(time: Int64, path: String)] = []
         for segment in segments {

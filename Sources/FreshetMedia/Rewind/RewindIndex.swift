@@ -1,3 +1,4 @@
+import FreshetThreads
 package import FreshetCore
 import Synchronization
 
@@ -67,7 +68,7 @@ package final class RewindIndex: Sendable {
     /// What `view` has of the recording. The first span may begin before the window, which moves all the time.
     package func spans(for view: RewindView) -> [Range<Int64>] {
         state.withLock { state in
-            let earliest = RewindView.now - state.window
+            let earliest = WallClock.milliseconds - state.window
             return state.list.spans(for: view.starting(at: state.hiddenBefore)).filter {
                 $0.upperBound > earliest
             }
@@ -82,7 +83,7 @@ package final class RewindIndex: Sendable {
 
     /// `view` within what every viewer may see now.
     func narrowed(_ view: RewindView) -> RewindView {
-        state.withLock { view.starting(at: max($0.hiddenBefore, RewindView.now - $0.window)) }
+        state.withLock { view.starting(at: max($0.hiddenBefore, WallClock.milliseconds - $0.window)) }
     }
 
     func withList<Result: Sendable>(_ body: (SegmentList) -> Result) -> Result {
@@ -107,7 +108,7 @@ package final class RewindIndex: Sendable {
     /// Forgets the segments at `paths`, and those that have left the window.
     func remove(_ paths: Set<String>) {
         state.withLock { state in
-            let earliest = RewindView.now - state.window
+            let earliest = WallClock.milliseconds - state.window
             guard !paths.isEmpty || state.list.segments.first?.end ?? .max < earliest else { return }
             state.list.removeAll { $0.end < earliest || paths.contains($0.path) }
         }

@@ -1,3 +1,4 @@
+import FreshetThreads
 import FreshetCore
 import Glibc
 
@@ -27,10 +28,10 @@ package final class RewindScanner: @unchecked Sendable {
     package func advance() -> Bool {
         guard unindexed != nil else { return index.insert(recordings.flatMap(load), generation: generation) }
         removeDeleted()
-        let deadline = RewindView.now + Self.rebuildMilliseconds
+        let deadline = WallClock.milliseconds + Self.rebuildMilliseconds
         var rebuilt: [SegmentList.Segment] = []
         // The recorder from before a reload may still have the newest segment.
-        while RewindView.now < deadline,
+        while WallClock.milliseconds < deadline,
             let place = unindexed?.lastIndex(where: { !WriterLock.isHeld(path: $0) }),
             let path = unindexed?.remove(at: place)
         {
@@ -38,7 +39,7 @@ package final class RewindScanner: @unchecked Sendable {
                 rebuilt.append(segment)
             }
         }
-        return index.insert(rebuilt, generation: generation) && RewindView.now >= deadline
+        return index.insert(rebuilt, generation: generation) && WallClock.milliseconds >= deadline
     }
 
     /// The entries of the segment at `path`. Its sidecar is rebuilt if it is missing or short.
@@ -79,7 +80,7 @@ package final class RewindScanner: @unchecked Sendable {
     /// The channel's segments of `recording` in the window that have a whole sidecar. The others are noted.
     private func load(_ recording: Recorder.Options) -> [SegmentList.Segment] {
         let earlier = EarlierFiles(recording)
-        let earliest = RewindView.now - index.window
+        let earliest = WallClock.milliseconds - index.window
         lazy var listed = Set(earlier.listed { _ in }.map(\.path))
         var found: [SegmentList.Segment] = []
         var waiting: [(time: Int64, path: String)] = []

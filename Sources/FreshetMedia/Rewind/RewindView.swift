@@ -1,18 +1,9 @@
-import Glibc
-
 /// Which part of a channel's recording one viewer may see. Times are in Unix milliseconds.
 package struct RewindView: Hashable, Sendable {
     /// The view of the API's token.
     package static let everything = RewindView(openSince: 0, closedSince: 0)
     /// No recording has a later time, so times can be counted in nanoseconds.
     package static let latestTime: Int64 = 9_000_000_000_000
-
-    /// The wall clock.
-    package static var now: Int64 {
-        var time = timespec()
-        clock_gettime(CLOCK_REALTIME, &time)
-        return Int64(time.tv_sec) * 1000 + Int64(time.tv_nsec / 1_000_000)
-    }
 
     /// The earliest time of what was recorded while the channel was open, and while it was closed.
     private let openSince: Int64

@@ -1,3 +1,4 @@
+import FreshetThreads
 import FreshetCore
 
 /// The part of a channel's recorder that finds the entries of sidecars, and their protection. It never waits.
@@ -25,7 +26,7 @@ struct SidecarRecorder {
         // A file is read far ahead, and counts as arriving when it is played.
         let isLive = packet.info.flags.delivery == .realTime && packet.info.arrival != .zero
         arrival = isLive ? packet.info.arrival : now
-        time = RewindView.now
+        time = WallClock.milliseconds
     }
 
     /// Takes the TS packet at `offset` of `file`, which `cutter` has just seen.

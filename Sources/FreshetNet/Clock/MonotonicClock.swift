@@ -33,7 +33,7 @@ public struct WallTime: Comparable, Hashable, Sendable {
     public init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
     /// Now, on CLOCK_REALTIME.
-    public static var now: WallTime { WallTime(nanoseconds: clinux_realtime_nanoseconds()) }
+    public static var now: WallTime { WallTime(nanoseconds: WallClock.nanoseconds) }
 
     /// Orders times.
     public static func < (a: WallTime, b: WallTime) -> Bool { a.nanoseconds < b.nanoseconds }
