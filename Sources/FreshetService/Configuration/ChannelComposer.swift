@@ -135,12 +135,12 @@ struct ChannelComposer {
 
     /// True when viewers can rewind in the channel's `record`, so that they need no recording of their own.
     private var isRecordingRewindable: Bool {
-        func given(_ name: String) -> String { options.recording.last { $0.name == name }?.text ?? "" }
-        var recording = Recorder.Options(path: given("output"))
-        recording.formatName = given("format")
-        recording.segment = ParameterReader.seconds(given("segment")) ?? .zero
-        recording.streams = given("streams")
-        return recording.isRewindable && given("transcode") != "all"
+        let texts = options.recording.map { (name: $0.name, text: $0.text) }
+            .filter { RecordStage.descriptor.parameter($0.name) != nil }
+        // The check of the stage reports a wrong parameter, with its place in the file.
+        let recording = try? RecordStage.options(
+            StageArguments(descriptor: RecordStage.descriptor, texts: texts))
+        return recording?.isRewindable == true
     }
 
     /// Nothing behind the receiver keeps time, so it reads many packets at once.
