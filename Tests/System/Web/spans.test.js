@@ -26,6 +26,7 @@ Deno.test("the replay begins with the last programme, across its short outages",
 
 Deno.test("a link's time needs its zone", () => {
   equal(parseMoment("1970-01-01T02:00:10.5+02:00"), 10.5);
+  equal(parseMoment("1970-01-01 02:00:10+0200"), 10);
   equal(parseMoment(null), undefined);
   for (const text of ["", "10", "2030-01-01T10:00:00", "2030-13-01T10:00:00Z"]) throws(() => parseMoment(text), /zone/);
 });

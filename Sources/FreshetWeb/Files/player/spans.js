@@ -111,8 +111,10 @@ export function timeText(time) {
  */
 export function parseMoment(text) {
   if (text === null) return undefined;
-  const hasForm = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/i.test(text);
-  const time = hasForm ? Date.parse(text.toUpperCase().replace(" ", "T")) : NaN;
+  const hasForm = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:?\d\d)$/i.test(text);
+  // `Date.parse` is specified only for an offset with a colon.
+  const standard = text.toUpperCase().replace(" ", "T").replace(/([+-]\d\d)(\d\d)$/, "$1:$2");
+  const time = hasForm ? Date.parse(standard) : NaN;
   if (time >= 0 && time < 9e12) return time / 1000;
   throw new Error("The time in this link must have a zone, as in at=2030-05-17T14:30:00Z.");
 }
