@@ -33,7 +33,7 @@ final class RecordingIndex {
                 "\(file.path) exists and is not this recording's index; remove it, or name another file")
         }
         reservation.rule.noteIndex(reservation.resolvedPath)
-        if reservation.policy == .append { try resume() }
+        if reservation.policy == .append { try resume(in: folder) }
     }
 
     deinit { file.removeIfUnused() }
@@ -112,7 +112,7 @@ final class RecordingIndex {
     }
 
     /// Reads where the index ends, and removes a last row that was cut off.
-    private func resume() throws(StageError) {
+    private func resume(in folder: RecordingFolder) throws(StageError) {
         let (bytes, offset) = FileTail.read(file.path, byteCount: RecordingIndex.tailByteCount)
         if bytes.isEmpty { return }
         var lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
@@ -125,7 +125,7 @@ final class RecordingIndex {
             return report("\(file.path) does not look like a segment index; appending to it")
         }
         let written = unended.prefix { $0 != 0 }
-        let whole = format.row(written)
+        let whole = format.row(written).flatMap { isSizeCutOff($0.file, in: folder) ? nil : $0 }
         if let last = whole ?? earlier { (lastEarlierFile, earlierMicroseconds) = (last.file.path, last.end) }
         if whole != nil {
             try file.truncate(to: offset + written.endIndex)
@@ -136,5 +136,14 @@ final class RecordingIndex {
         if unended.isEmpty { return }
         try file.truncate(to: offset + unended.startIndex)
         report("the last line of \(file.path) was cut off and has been removed")
+    }
+
+    /// A row of a table that ends within its last number looks like one that an editor has saved without a newline. Only
+    /// the file tells them apart.
+    private func isSizeCutOff(_ listed: RecordedFile, in folder: RecordingFolder) -> Bool {
+        guard format.isTable, let size = stat.of(folder.locate(listed.path) ?? listed.path)?.st_size else {
+            return false
+        }
+        return size != listed.byteCount && "\(size)".hasPrefix("\(listed.byteCount)")
     }
 }

@@ -23,7 +23,7 @@ import Testing
     @discardableResult
     private func record(
         _ name: String, count: Int = 1, isSegmented: Bool = true, index: String? = nil,
-        noOverwrite: Bool = false
+        noOverwrite: Bool = false, content: String = "new"
     ) throws -> (names: [String], notices: [String]) {
         var options = Recorder.Options(path: clips.path(name))
         options.segment = isSegmented ? .seconds(2) : .zero
@@ -31,7 +31,7 @@ import Testing
         options.noOverwrite = noOverwrite
         let bench = try RecordingBench(options)
         let names = try (0..<count).map { _ in
-            String(try bench.add(at: day).dropFirst(clips.folder.count + 1))
+            String(try bench.add(content, at: day).dropFirst(clips.folder.count + 1))
         }
         return (names, bench.notices)
     }
@@ -106,7 +106,7 @@ import Testing
     func `an index that was cut off anywhere has only whole rows afterwards`(index: String, zeros: Int)
         throws
     {
-        try record("a.ts", count: 2, index: index)
+        try record("a.ts", count: 2, index: index, content: String(repeating: "G", count: 188))
         let whole = try #require(text(index))
         for length in 0...whole.count {
             let cut = whole.prefix(length)
@@ -114,11 +114,16 @@ import Testing
             let name = try record("a.ts", index: index).names[0]
             let after = try #require(text(index))
             let rows = after.split(separator: "\n")
-            #expect(after.hasPrefix(cut.lastIndex(of: "\n").map { cut[...$0] } ?? ""))
+            // A row that lacks only its newline is kept, since editors save it so.
+            let kept = whole.prefix(length + 1)
+            #expect(after.hasPrefix(kept.lastIndex(of: "\n").map { kept[...$0] } ?? ""))
             #expect(rows.last?.contains(name) == true && !after.contains("\0"), "\(after)")
             if index.hasSuffix(".csv") {
                 #expect(rows.first == "file,start,duration,bytes" && after.ranges(of: "file,").count == 1)
-                #expect(rows.allSatisfy { $0.split(separator: ",").count == 4 }, "\(after)")
+                for cells in rows.dropFirst().map({ $0.split(separator: ",") }) {
+                    let size = try Data(contentsOf: URL(filePath: String(cells[0]))).count
+                    #expect(cells.count == 4 && cells.last == "\(size)", "\(after)")
+                }
             } else {
                 for row in rows { _ = try JSONSerialization.jsonObject(with: Data(row.utf8)) }
             }
