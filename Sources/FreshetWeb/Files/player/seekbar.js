@@ -18,7 +18,7 @@ export class SeekBar {
   slider = html("input", { type: "range", min: "0", max: `${STEP_COUNT}`, "aria-label": "Time" });
   #live = html("button", { class: "live", type: "button", "aria-keyshortcuts": "l" }, "LIVE");
   row = html("div", { class: "seek", hidden: "" }, this.#time, this.slider, this.#live);
-  speed = html("select", { class: "quality", "aria-label": "Speed", hidden: "" });
+  speed = html("select", { class: "speed", "aria-label": "Speed", hidden: "" });
   link = html("button", { type: "button", hidden: "" });
   replay = html("button", { class: "large replay", type: "button", hidden: "" }, "Watch the replay");
   notice = html("p", { class: "notice", role: "status" });
