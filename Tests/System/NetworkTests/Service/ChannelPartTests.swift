@@ -17,6 +17,8 @@ struct ChannelPartTests {
                 ["restart": "'never'"], ["hook": "'true'"],
                 ["srt-passphrase": "'long-enough-secret'"],
                 ["logo": "'l'", "group": "'g'", "number": "1", "tvg-id": "'i'", "tvg-name": "'n'"],
+                ["rewind": "'1h'"], ["rewind-from": "'2020-01-01T00:00:00Z'"], ["rewind": "'2h'"],
+                ["rewind": "", "rewind-from": ""],
                 ["backup": "'$clip'", "backup-after": "'20s'"], ["backup-after": "'30s'"],
                 ["backup": "'$dir/missing'"], ["backup": "", "backup-after": ""],
                 ["renditions": "['64p:30k', '48p:20k']"], ["to": "['$sink', '$other']"], ["renditions": ""],
@@ -33,6 +35,7 @@ struct ChannelPartTests {
             [
                 ["record": ""], ["record": "'$dir/rec/%05d.ts'"], ["duration": "900"], ["segment": "600"],
                 ["index": "'$dir/index.csv'"], ["keep": "'1h'"], ["keep-size": "'1GB'"],
+                ["rewind": "'1h'"], ["rewind-from": "'2020-01-01T00:00:00Z'"], ["rewind-from": ""],
                 ["ttl": "2"], ["sdp": "'$dir/a.sdp'"], ["fec": "'rlc:10%'"], ["history": "2000"],
                 ["mux-rate": "'600k'"], ["ts-packets": "5"], ["smoothing": "300"], ["smoothing": ""],
                 ["sign": "'$key'", "sdp": "", "mux-rate": ""], ["on-demand": "true"],
