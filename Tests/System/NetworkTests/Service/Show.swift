@@ -132,7 +132,7 @@ final class Show {
     private func files(of part: ChannelPart) -> [String] {
         guard part == .recording else { return ["\(part).ts"] }
         return ((try? FileManager.default.contentsOfDirectory(atPath: scratch.file("rec"))) ?? []).sorted()
-            .map { "rec/" + $0 }
+            .filter { $0.hasSuffix(".ts") }.map { "rec/" + $0 }
     }
 
     private func size(of part: ChannelPart) -> Int {
