@@ -122,6 +122,12 @@ final class ElementaryReader {
         if let last { try read(last, ready: &ready) }
         let frames = try parser.flush()
         if isLive, last?.mayBeCutShort == true, last?.isDamaged == false { frames.last?.mayBeCutShort = true }
+        // Headers whose picture has not come are no frame that a decoder takes, even in a whole PES packet.
+        if isLive, !isWhole, let frame = frames.last, let headers,
+            headers.read(frame.bytes).pictureOffset == nil
+        {
+            frame.mayBeCutShort = true
+        }
         try take(frames, ready: &ready)
         for frame in repair.flush() { try follow(frame, ready: &ready) }
     }

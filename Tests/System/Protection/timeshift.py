@@ -27,14 +27,23 @@ def sent_times(media):
     return [int(digits) / 1000 for digits in re.findall(rb"sent:(\d{13})", media)]
 
 
+def without_picture(packet):
+    """The first TS `packet` of a frame, with stuffing in place of all that follows its access unit delimiter."""
+    start = packet.index(b"\0\0\1\xe0")
+    payload = packet[start:start + 9 + packet[start + 8] + 6]
+    header = packet[:3] + bytes([packet[3] | 0x30, 183 - len(payload), 0])
+    return header.ljust(188 - len(payload), b"\xff") + payload
+
+
 class Sender:
-    """Sends two minutes of MPEG-TS in real time, until it is stopped. `times` has those of its keyframes."""
+    """Sends two minutes of MPEG-TS in real time. `times` has those of its keyframes. It stops in a frame's headers."""
 
     def __init__(self, live, size="64x36", sound="-f lavfi -i sine=r=48000"):
+        # FFmpeg 5.1 puts the SEI behind a keyframe's picture, unless that already has one, as it does with pic-struct.
         made = live.run("ffmpeg", *(
             f"-f lavfi -i testsrc2=s={size}:r={RATE} {sound} -t 120 -c:v libx264 -preset ultrafast -g {round(GOP * RATE)} "
-            "-c:a aac -aac_coder fast -b:a 16k -muxdelay 0 -pes_payload_size 0 -f mpegts").split(),
-            "-bsf:v", "filter_units=remove_types=6,h264_metadata=sei_user_data=086f3693-b7b3-4f2c-9653-21492feee5b8+"
+            "-x264-params pic-struct=1 -c:a aac -aac_coder fast -b:a 16k -muxdelay 0 -pes_payload_size 0 -f mpegts").split(),
+            "-bsf:v", "h264_metadata=sei_user_data=086f3693-b7b3-4f2c-9653-21492feee5b8+"
             + PLACEHOLDER.decode().replace(":", r"\\:"), "-")
         assert PLACEHOLDER in made.stdout, made.stderr
         self.stream = made.stdout
@@ -62,6 +71,7 @@ class Sender:
                 if packet[1:3] == b"\x41\x00":
                     due += 1 / RATE
                     if self.stopping.wait(due - time.monotonic()):
+                        link.sendto(without_picture(packet), ("127.0.0.1", 5004))
                         return
                 if PLACEHOLDER in packet:
                     self.times.append(round(time.time() * 1000) / 1000)
