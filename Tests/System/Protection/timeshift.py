@@ -42,7 +42,8 @@ class Sender:
         # FFmpeg 5.1 puts the SEI behind a keyframe's picture, unless that already has one, as it does with pic-struct.
         made = live.run("ffmpeg", *(
             f"-f lavfi -i testsrc2=s={size}:r={RATE} {sound} -t 120 -c:v libx264 -preset ultrafast -g {round(GOP * RATE)} "
-            "-x264-params pic-struct=1 -c:a aac -aac_coder fast -b:a 16k -muxdelay 0 -pes_payload_size 0 -f mpegts").split(),
+            "-x264-params pic-struct=1 -c:a aac -aac_coder fast -b:a 16k "
+            "-muxdelay 0 -pes_payload_size 0 -f mpegts").split(),
             "-bsf:v", "h264_metadata=sei_user_data=086f3693-b7b3-4f2c-9653-21492feee5b8+"
             + PLACEHOLDER.decode().replace(":", r"\\:"), "-")
         assert PLACEHOLDER in made.stdout, made.stderr
