@@ -1,6 +1,6 @@
-import FreshetThreads
 import CFFmpeg
 import FreshetCore
+import FreshetThreads
 import Glibc
 
 /// Tells a regular file from what was at its path before, or will be later.

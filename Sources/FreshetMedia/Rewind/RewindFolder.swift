@@ -1,5 +1,5 @@
-import FreshetThreads
 package import FreshetCore
+import FreshetThreads
 import Glibc
 
 /// The folder of a channel's own recording for `rewind`. Its file `keep` says how long the segments are kept, so they also

@@ -1,5 +1,5 @@
-import FreshetThreads
 package import FreshetCore
+import FreshetThreads
 import Synchronization
 
 /// What one channel has recorded for viewers who rewind. It outlasts the channel's runs, and no call waits for the disk.

@@ -1,5 +1,5 @@
-import FreshetThreads
 import FreshetCore
+import FreshetThreads
 import Glibc
 
 /// Keeps a ``RewindIndex`` in step with the disk: finds the segments of earlier runs, rebuilds missing sidecars, and

@@ -1,5 +1,5 @@
-import FreshetThreads
 import FreshetCore
+import FreshetThreads
 
 /// The part of a channel's recorder that finds the entries of sidecars, and their protection. It never waits.
 struct SidecarRecorder {
