@@ -3,6 +3,9 @@ internal import FreshetCore
 /// The delay and the rate of what the gateway sends one page, from that page's acknowledgements. They include the queues
 /// of a proxy, which the socket does not show. Rates are in bytes a second.
 struct FeedMeter {
+    /// When a page had `total` bytes.
+    typealias Acknowledgement = (time: Instant, total: Int)
+
     private struct Sent {
         /// The bytes of the connection up to the end of this message.
         let total: Int
@@ -131,6 +134,12 @@ struct FeedMeter {
 
     /// The rate before the last acknowledgement. A late one can make that of one span too high.
     var latestRate: Int { [Self.span, Self.span * 2].compactMap { rate(over: $0) }.min() ?? 0 }
+
+    /// The newest acknowledgement that is at least `duration` older than the last one, or else the oldest.
+    func acknowledgement(before duration: Nanoseconds) -> Acknowledgement? {
+        let found = samples.last.flatMap { sample(duration, before: $0) } ?? samples.first
+        return found.map { ($0.time, $0.message.total) }
+    }
 
     /// The bytes that had arrived at `time`, if they came evenly between acknowledgements.
     func receivedByteCount(at time: Instant) -> Int {

@@ -19,6 +19,8 @@ struct WithdrawalExperiment {
         let deliveryRate: Int
         /// The bytes that its connection had been sent.
         let sentCount: Int
+        /// The acknowledgement at which the measurement of its delivery began.
+        let origin: FeedMeter.Acknowledgement?
 
         init(_ demand: FeedDemand, _ table: FeedTable) {
             page = demand.page
@@ -27,6 +29,7 @@ struct WithdrawalExperiment {
             let meter = table.meter(of: demand.page)
             deliveryRate = meter.latestRate
             sentCount = meter.receivedByteCount + meter.unacknowledgedByteCount
+            origin = meter.acknowledgement(before: WithdrawalExperiment.duration)
         }
 
         /// The share of the stream that a feed of `rate` brings, in percent, summed over its viewers.
@@ -69,6 +72,27 @@ struct WithdrawalExperiment {
         return FeedMeter.rate(byteCount, in: max(now - start, Self.shortestDuration))
     }
 
+    /// The rate of a kept `feed` before the withdrawal.
+    ///
+    /// TCP holds back what follows a lost segment, so the path may have carried more than the page had acknowledged
+    /// by then. Whatever has arrived since, beyond the feed's present rate, was therefore carried before.
+    private func formerRate(ofKept feed: Baseline, _ meter: FeedMeter) -> Int {
+        guard let origin = feed.origin, let last = meter.acknowledgement(before: .zero) else {
+            return feed.deliveryRate
+        }
+        let laterCount = FeedMeter.byteCount(at: meter.latestRate, in: last.time - start)
+        let earlierCount = last.total - origin.total - laterCount
+        return max(feed.deliveryRate, FeedMeter.rate(earlierCount, in: start - origin.time))
+    }
+
+    /// The same for a withdrawn `feed`, whose path stays as loaded as before until its last chunk has arrived.
+    private func formerRate(ofWithdrawn feed: Baseline, _ meter: FeedMeter) -> Int {
+        guard let origin = feed.origin, let last = meter.acknowledgement(before: .zero) else {
+            return feed.deliveryRate
+        }
+        return max(feed.deliveryRate, FeedMeter.rate(last.total - origin.total, in: last.time - origin.time))
+    }
+
     /// The result; `nil` until there is one. The uplink has just delivered `capacity`.
     mutating func advance(_ table: FeedTable, capacity: Int, at now: Instant) -> Result? {
         if max(capacity, rateOfNewChunks(table, at: now)) >= load { return .inconclusive }
@@ -88,7 +112,9 @@ struct WithdrawalExperiment {
             let meter = table.meter(of: feed.page)
             guard let rate = meter.rate(over: Self.duration, after: start) else { return false }
             // A tree may have stepped down, and then needs less.
-            return rate >= feed.streamRate || feed.viewerCount > 1 && !meter.hasQueue
+            if feed.viewerCount > 1, !meter.hasQueue { return true }
+            // What a retransmission releases at once makes a slow feed seem fast, so the last second counts too.
+            return rate >= feed.streamRate && meter.latestRate * 10 >= feed.streamRate * 9
         }
         // The others may have slow lines of their own too.
         if !recovered.isEmpty, 3 * recovered.reduce(0, { $0 + $1.viewerCount }) >= viewerCount {
@@ -96,13 +122,14 @@ struct WithdrawalExperiment {
         }
         var gain = 0
         for feed in remaining {
-            guard let rate = table.meter(of: feed.page).rate(over: Self.duration, after: drainedAt) else {
-                return nil
-            }
-            gain += feed.value(at: rate) - feed.value(at: feed.deliveryRate)
+            let meter = table.meter(of: feed.page)
+            if meter.rate(over: Self.duration, after: drainedAt) == nil { return nil }
+            gain += feed.value(at: meter.latestRate) - feed.value(at: formerRate(ofKept: feed, meter))
         }
         // Most of what the withdrawn feeds gave up must reach viewers, and not a download.
-        let loss = withdrawn.reduce(0) { $0 + $1.value(at: $1.deliveryRate) }
+        let loss = withdrawn.reduce(0) { sum, feed in
+            sum + feed.value(at: formerRate(ofWithdrawn: feed, table.meter(of: feed.page)))
+        }
         return gain > Self.leastGainPercent * viewerCount && 2 * gain >= loss ? .helped : .didNotHelp
     }
 }

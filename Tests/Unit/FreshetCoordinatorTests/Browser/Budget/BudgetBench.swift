@@ -12,6 +12,7 @@ struct BudgetBench {
         /// The totals at the ends of the messages that have not crossed the uplink.
         var queue: [Int] = []
         var acknowledgements: [(time: Instant, total: Int)] = []
+        var stall: Range<Instant>?
     }
 
     private static let tick = Nanoseconds.milliseconds(100)
@@ -40,6 +41,12 @@ struct BudgetBench {
     /// Adds `count` pages, which are numbered from 0.
     mutating func add(_ count: Int, line: Int = 1_000_000, viewerCount: Int = 1) {
         pages += Array(repeating: Page(line: line, viewerCount: viewerCount), count: count)
+    }
+
+    /// TCP repairs losses on the connection of `page`, `after` some time. Its line carries as much as before, but the
+    /// page gets only one message shortly before the end, and then all the others at once.
+    mutating func stall(_ page: Int, after: Nanoseconds, for duration: Nanoseconds) {
+        pages[page].stall = now + after..<now + after + duration
     }
 
     mutating func pass(seconds: Int) {
@@ -93,10 +100,17 @@ struct BudgetBench {
                 pages[page].queue.removeFirst()
                 pages[page].acknowledgements.append((now + delay, total))
             }
-            while let next = pages[page].acknowledgements.first, next.time <= now {
-                pages[page].acknowledgements.removeFirst()
-                budget.noteReceived(next.total, by: page, at: now)
-            }
+            acknowledge(page)
+        }
+    }
+
+    private mutating func acknowledge(_ page: Int) {
+        var count = pages[page].acknowledgements.count { $0.time <= now }
+        if let stall = pages[page].stall, stall.contains(now) {
+            count = min(count, now + Self.tick * 2 == stall.upperBound ? 1 : 0)
+        }
+        for _ in 0..<count {
+            budget.noteReceived(pages[page].acknowledgements.removeFirst().total, by: page, at: now)
         }
     }
 }

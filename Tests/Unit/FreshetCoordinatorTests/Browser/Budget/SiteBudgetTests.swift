@@ -76,6 +76,25 @@ import Testing
         #expect(site.granted.count == slowCount + 5 && !site.hasBeenFull)
     }
 
+    @Test(arguments: [40, 60, 75], [[0], [1], [0, 1]])
+    func `a retransmission on a slow line does not prove a shared bottleneck`(line: Int, stalled: [Int]) {
+        // The first experiment falls in the first range, and the second in the second.
+        for tenth in Array(2..<40) + Array(280..<360) as [Int64] {
+            var site = BudgetBench(capacity: 100_000)
+            site.add(2, line: line)
+            for page in stalled {
+                site.stall(page, after: .milliseconds(tenth * 100), for: .milliseconds(1300))
+            }
+            site.pass(seconds: Int(tenth) / 10 + 12)
+            #expect(!site.hasBeenFull, "after a stall at \(tenth * 100) ms")
+        }
+    }
+
+    @Test func `an uplink below one copy is proved by what the kept copy gains`() {
+        let site = site(of: 2, capacity: 80)
+        #expect(site.granted == [0] && site.budget.state == .full)
+    }
+
     @Test(arguments: [1, 2])
     func `under a stated limit, slow viewers give way to those that wait`(count: Int) {
         var site = BudgetBench(capacity: 100_000)
