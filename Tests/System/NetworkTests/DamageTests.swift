@@ -21,9 +21,9 @@ struct DamageTests {
             var after = before
             // Up to a million, in bursts that a receive buffer holds. The flood ends before the stream, because some of
             // its datagrams are valid, and a second source rightly takes over when the first has fallen silent.
-            let lastByteCount = try byteCount(of: input) * 2 / 3
+            let lastByteCount = fileSize(input) * 2 / 3
             for _ in 0..<4000 {
-                if try sender.hasEnded || byteCount(of: scratch.file("out.ts")) > lastByteCount { break }
+                if sender.hasEnded || fileSize(scratch.file("out.ts")) > lastByteCount { break }
                 storm.send(count: 250)
                 after = max(after, residentBytes(recorder.identifier))
                 try await Task.sleep(for: .milliseconds(1))
@@ -40,10 +40,6 @@ struct DamageTests {
             #expect(counted["malformed"] + counted["foreign"] > 10_000)
             #expect(after < before + 2_000_000, "\(before) bytes grew to \(after)")
         }
-    }
-
-    private func byteCount(of path: String) throws -> Int {
-        try #require(FileManager.default.attributesOfItem(atPath: path)[.size] as? Int)
     }
 
     private func residentBytes(_ process: Int32) -> Int {
