@@ -75,6 +75,6 @@ struct PageConduct {
     private mutating func suspension(_ first: Nanoseconds, at now: Instant) -> Nanoseconds {
         if now - lastFault > PageConduct.suspensionLimit * 2 { faultCount = 0 }
         defer { (faultCount, lastFault) = (faultCount + 1, now) }
-        return min(first * (1 << Int64(min(faultCount, 8))), PageConduct.suspensionLimit)
+        return min(first.doubled(times: min(faultCount, 8)), PageConduct.suspensionLimit)
     }
 }

@@ -18,7 +18,7 @@ struct TrialBackOff {
         // Several children may fail in one overload.
         if now < deadline { return }
         if !hasFailed(now: now) { failureCount = 0 }
-        deadline = now + firstWait * Int64(1 << min(failureCount, Self.doublingLimit))
+        deadline = now + firstWait.doubled(times: min(failureCount, Self.doublingLimit))
         failureCount += 1
     }
 }

@@ -58,7 +58,7 @@ struct MemberHealth: Sendable {
 
     /// Limits its slots for `penalty`, which doubles with each further limit, five times at most.
     mutating func limitUplink(to slots: Int, penalty: Nanoseconds, now: Instant) {
-        let end = now + penalty * Int64(1 << min(uplinkLimitCount, 5))
+        let end = now + penalty.doubled(times: min(uplinkLimitCount, 5))
         if uplinkLimit == nil { uplinkLimitCount += 1 }
         uplinkLimit = (slots, now, end)
         forgetUplinkEvidence()

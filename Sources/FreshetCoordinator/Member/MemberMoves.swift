@@ -27,7 +27,7 @@ struct MemberMoves: Sendable {
 
     /// True if a review is due. The next interval then begins.
     mutating func beginReview(interval: Nanoseconds, now: Instant) -> Bool {
-        if reviewedAt.isWithin(interval * Int64(1 << idleReviewCount), before: now) { return false }
+        if reviewedAt.isWithin(interval.doubled(times: idleReviewCount), before: now) { return false }
         reviewedAt = now
         return true
     }

@@ -38,7 +38,9 @@ package struct MemberSite: Sendable {
     private var separationCount = 0
 
     mutating func separate(_ cause: Separation, now: Instant) {
-        separation = (cause, now + cause.retryInterval * Int64(1 << min(separationCount, Self.doublingLimit)))
+        separation = (
+            cause, now + cause.retryInterval.doubled(times: min(separationCount, Self.doublingLimit))
+        )
         separationCount += 1
         wasDistant = false
         failingSince = nil

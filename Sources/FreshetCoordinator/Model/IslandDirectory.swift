@@ -95,8 +95,8 @@ struct IslandDirectory {
         guard let count = viewers[member]?.attemptCount else { return }
         viewers[member]?.attemptCount = count + 1
         guard count >= freeCount else { return }
-        let factor = Int64(1) << min(count - freeCount, IslandDirectory.doublingLimit)
-        viewers[member]?.retryDeadline = now + IslandDirectory.retryInterval * factor
+        let doublingCount = min(count - freeCount, IslandDirectory.doublingLimit)
+        viewers[member]?.retryDeadline = now + IslandDirectory.retryInterval.doubled(times: doublingCount)
     }
 
     /// The island feeds `member` in every stripe.

@@ -13,7 +13,7 @@ package struct BackOff: Sendable {
 
     /// The next wait: between a fifth of its bound and the bound, 8 s at most.
     package mutating func next(_ random: inout PRNG) -> Nanoseconds {
-        let bound = min(BackOff.limit.count, base.count << Int64(min(failureCount, 16)))
+        let bound = min(BackOff.limit, base.doubled(times: min(failureCount, 16))).count
         failureCount += 1
         let floor = bound / 5
         return Nanoseconds(floor + Int64(random.below(UInt64(bound - floor))))

@@ -2,8 +2,8 @@ package import FreshetCore
 
 /// What a log is told of packets that are lost or dropped: a line at the first, then at a limited rate, and a summary.
 package struct LossLog {
-    /// The time between two lines doubles from the first to the last of these while the loss goes on.
-    private static let intervals = (first: Nanoseconds.seconds(10), last: Nanoseconds.seconds(300))
+    /// The time between two lines doubles within this range while the loss goes on.
+    private static let intervals = Nanoseconds.seconds(10)...Nanoseconds.seconds(300)
     private static let counted: [(counter: Counter, one: String, many: String)] = [
         (.lost, "packet lost", "packets lost"),
         (
@@ -20,7 +20,7 @@ package struct LossLog {
 
     /// The counters at the last line.
     private var told = Counters()
-    private var interval = LossLog.intervals.first
+    private var interval = Doubling(LossLog.intervals)
     private var nextDeadline: Instant?
 
     /// A log that has been told nothing.
@@ -30,14 +30,13 @@ package struct LossLog {
     package mutating func line(_ counters: Counters, now: Instant) -> String? {
         if let nextDeadline, now < nextDeadline { return nil }
         guard let news = LossLog.describe(counters, since: told) else {
-            interval = LossLog.intervals.first
+            interval.reset()
             return nil
         }
         let total =
             told[.lost] > 0 && counters[.lost] > told[.lost] ? " (\(counters[.lost]) lost in all)" : ""
         told = counters
-        nextDeadline = now + interval
-        interval = min(interval * 2, LossLog.intervals.last)
+        nextDeadline = now + interval.next()
         return news + total
     }
 

@@ -14,13 +14,13 @@ package final class TrackWatch {
     }
 
     /// The timeout doubles after each report. A connection that lasts for the longest one resets it.
-    private static let timeouts = (first: Nanoseconds.seconds(10), last: Nanoseconds.seconds(640))
+    private static let timeouts = Nanoseconds.seconds(10)...Nanoseconds.seconds(640)
     /// A longer pause of the whole input, or of its reader, counts as this much.
     private static let longestStep = Nanoseconds.seconds(1)
     private static let leastFrameCount = 10
 
     private var tracks: [Track] = []
-    private var timeout = timeouts.first
+    private var timeout = Doubling(timeouts)
     /// For how long data has arrived on this connection, and when it last did.
     private var clock = Nanoseconds.zero
     private var lastArrival: Instant?
@@ -74,12 +74,13 @@ package final class TrackWatch {
     /// Says, once for a connection, which track has stopped; `nil` when none has.
     package func takeStop() -> String? {
         let stopped = tracks.firstIndex {
-            $0.name != nil && $0.frameCount >= TrackWatch.leastFrameCount && clock - $0.lastSeen >= timeout
+            $0.name != nil && $0.frameCount >= TrackWatch.leastFrameCount
+                && clock - $0.lastSeen >= timeout.value
         }
         guard let stopped, let name = tracks[stopped].name else { return nil }
-        let report = "no \(name) came for \(timeout.count / 1_000_000_000) s"
-        let hasLasted = tracks[stopped].lastSeen >= TrackWatch.timeouts.last
-        timeout = hasLasted ? TrackWatch.timeouts.first : min(timeout * 2, TrackWatch.timeouts.last)
+        let report = "no \(name) came for \(timeout.value.count / 1_000_000_000) s"
+        let hasLasted = tracks[stopped].lastSeen >= TrackWatch.timeouts.upperBound
+        if hasLasted { timeout.reset() } else { timeout.double() }
         tracks = []
         return report
     }

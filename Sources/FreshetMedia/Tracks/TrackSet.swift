@@ -1,4 +1,5 @@
 import CFFmpeg
+import FreshetCore
 
 /// The tracks of an input as they change: decides where one format ends and the next begins.
 ///
@@ -203,7 +204,8 @@ struct TrackSet {
             let limit =
                 member.entry.track.isVideo && !isLive
                 ? TrackSet.videoSilenceLimit : TrackSet.audioSilenceLimit
-            let isStopped = clock - member.lastSeen > limit << member.resumptionCount || member.isRemoved
+            let isStopped =
+                clock - member.lastSeen > limit.doubled(times: member.resumptionCount) || member.isRemoved
             if isStopped, !members[other].entry.isStopped { hasChanged = true }
             members[other].entry.isStopped = isStopped
         }

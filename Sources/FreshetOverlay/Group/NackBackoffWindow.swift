@@ -29,7 +29,7 @@ struct NackBackoffWindow {
             let lambda = NackBackoff.naturalLogarithm(of: size) &+ (1 << 16)
             base = max(1, base &* lambda / (NackBackoff.naturalLogarithm(of: 10_000) &+ (1 << 16)))
         }
-        var factor = base &<< Int64(min(round, 4))
+        var factor = base.doubled(times: Int(min(round, 4)))
         if scope == .segment { factor = factor &* lanStretch.factor }
         let useful = trip.count > 0 ? (slack - reserve).count / trip.count : factor
         // Below three RTTs, too many members would NACK before they hear each other. After a NACK, few lack the packet.

@@ -40,7 +40,7 @@ final class GroupFeed {
     private var since = Instant.zero
     private var firstJoinAt: Instant?
     private var joinDeadline = Instant.zero
-    private var retryInterval = GroupFeed.retryRange.lowerBound
+    private var retryInterval = Doubling(GroupFeed.retryRange)
     private var goodCount = 0
     private var flapCount = 0
     /// When the tree first brought a packet that the silent group has not.
@@ -120,10 +120,11 @@ final class GroupFeed {
         case .taken where now >= quality.silenceDeadline: state = .silent
         case .taken:
             if now - since >= GroupFeed.steadySpan {
-                (retryInterval, flapCount) = (GroupFeed.retryRange.lowerBound, 0)
+                retryInterval.reset()
+                flapCount = 0
             }
             guard quality.judge(leastCount: 100) == .bad else { return }
-            let seconds = retryInterval.count / 1_000_000_000
+            let seconds = retryInterval.value.count / 1_000_000_000
             fallBack("loses over 5 % of the packets: the tree takes over for \(seconds) s", context: &context)
             retryLater(now)
         case .silent:
@@ -157,7 +158,7 @@ final class GroupFeed {
         let isLate = quality.lags(behind: highest ?? .min / 2, by: max(latency / 2, .milliseconds(100)))
         if verdict == .bad { return retryLater(now) }
         goodCount = verdict == .good && !isLate ? goodCount + 1 : 0
-        guard isUsable, goodCount >= 1 << max(0, flapCount - 1) else { return }
+        guard isUsable, goodCount >= 1.doubled(times: max(0, flapCount - 1)) else { return }
         (state, since) = (.taken, now)
     }
 
@@ -178,8 +179,7 @@ final class GroupFeed {
 
     private func retryLater(_ now: Instant) {
         leave()
-        joinDeadline = now + retryInterval
-        retryInterval = min(retryInterval * 2, GroupFeed.retryRange.upperBound)
+        joinDeadline = now + retryInterval.next()
     }
 
     /// Leaves the group, until the next ``advance(highest:isUsable:context:)``.

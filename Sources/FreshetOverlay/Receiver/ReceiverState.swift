@@ -153,7 +153,7 @@ package struct ReceiverState {
     /// The index of the stream that is taken.
     package private(set) var stream = 0
     private var selector: RenditionSelector
-    private var trialInterval = ReceiverState.trialIntervals.lowerBound
+    private var trialInterval = Doubling(ReceiverState.trialIntervals)
     /// When the first stream is tried again, or was.
     private var trialTime: Instant?
     /// When the rendition was changed, until the new one has brought a packet.
@@ -163,8 +163,8 @@ package struct ReceiverState {
     private let followsOnOutage: Bool
     private let startedAt: Instant
     private var lastProgress: Instant?
-    private var pause = ReceiverState.pauses.lowerBound
-    private var probeInterval = ReceiverState.probeIntervals.lowerBound
+    private var pause = Doubling(ReceiverState.pauses)
+    private var probeInterval = Doubling(ReceiverState.probeIntervals)
     /// When the last pause ended.
     private var resumedAt: Instant?
     /// When a leaf takes children again.
@@ -243,7 +243,8 @@ package struct ReceiverState {
 
     private mutating func receive(_ facts: Facts, now: Instant) -> Action? {
         if let cause = facts.outage, followsOnOutage, facts.holders == .ahead, facts.feed != .pastOnly {
-            (phase, probeInterval) = (.leaving(.outage), ReceiverState.probeIntervals.lowerBound)
+            phase = .leaving(.outage)
+            probeInterval.reset()
             return .follow(cause)
         }
         if let action = adapt(facts, now: now) { return action }
@@ -265,7 +266,7 @@ package struct ReceiverState {
         guard stream == 0 else {
             guard now >= trialTime ?? now, !facts.hasNodeEnded, !facts.isTreeEnding else { return nil }
             guard facts.renditions.overloadKilobits == nil else {
-                trialTime = now + trialInterval
+                trialTime = now + trialInterval.value
                 return nil
             }
             phase = .leaving(.trial)
@@ -325,10 +326,10 @@ package struct ReceiverState {
         guard streams[stream].isTree else { return nil }
         // A member that was well for long begins with the shortest pause again.
         if let resumedAt, now - resumedAt > ReceiverState.pauses.upperBound {
-            pause = ReceiverState.pauses.lowerBound
+            pause.reset()
         }
         phase = .leaving(.pause)
-        return .pause(pause)
+        return .pause(pause.value)
     }
 
     private mutating func depart(_ departure: Departure, now: Instant) -> Action? {
@@ -336,13 +337,11 @@ package struct ReceiverState {
         selector.interrupt(now: now)
         switch departure {
         case .pause:
-            phase = .paused(until: now + pause)
-            pause = min(pause * 2, ReceiverState.pauses.upperBound)
+            phase = .paused(until: now + pause.next())
         case .fallback:
             let hasFailed = trialTime.map { now - $0 < ReceiverState.trialSpan } ?? false
-            let intervals = ReceiverState.trialIntervals
-            trialInterval = hasFailed ? min(trialInterval * 2, intervals.upperBound) : intervals.lowerBound
-            (phase, stream, trialTime) = (.receiving, stream + 1, now + trialInterval)
+            if hasFailed { trialInterval.double() } else { trialInterval.reset() }
+            (phase, stream, trialTime) = (.receiving, stream + 1, now + trialInterval.value)
             return .open(stream)
         case .trial:
             (phase, stream, trialTime) = (.receiving, 0, now)
@@ -353,8 +352,7 @@ package struct ReceiverState {
             return .open(stream)
         case .nextStream: return awaitNextStream()
         case .outage:
-            phase = .following(probe: now + probeInterval)
-            probeInterval = min(probeInterval * 2, ReceiverState.probeIntervals.upperBound)
+            phase = .following(probe: now + probeInterval.next())
         case .drain: phase = .following(probe: now)
         }
         return nil
@@ -362,7 +360,8 @@ package struct ReceiverState {
 
     /// A pause says nothing of the next stream.
     private mutating func awaitNextStream() -> Action {
-        (phase, pause) = (.rejoining, ReceiverState.pauses.lowerBound)
+        phase = .rejoining
+        pause.reset()
         return .rejoin(.nextStream)
     }
 

@@ -86,8 +86,8 @@ package struct RenditionSelector {
     package private(set) var current: Rendition
     private let adapts: Bool
     private var probeDeadline = Instant.zero
-    private var probeInterval = RenditionSelector.probeIntervals.lowerBound
-    private var penalty = RenditionSelector.penalties.lowerBound
+    private var probeInterval = Doubling(RenditionSelector.probeIntervals)
+    private var penalty = Doubling(RenditionSelector.penalties)
     /// The rendition that the running probe is for.
     private var probed: Rendition?
     private var lastStepUp: Instant?
@@ -110,7 +110,7 @@ package struct RenditionSelector {
         absentSince = nil
         guard adapts, !hasEnded else { return nil }
         if let kilobits = facts.overloadKilobits {
-            (probed, probeDeadline) = (nil, max(probeDeadline, now + probeInterval))
+            (probed, probeDeadline) = (nil, max(probeDeadline, now + probeInterval.value))
             let lower = offers.filter { $0.rendition < current }
             let fitting = lower.first { $0.kilobits > 0 && RenditionSelector.need($0) <= kilobits }
             return (fitting ?? lower.last).map { .change(.down($0.rendition, kilobits: kilobits)) }
@@ -131,8 +131,8 @@ package struct RenditionSelector {
         }
         guard let outcome = facts.probe, let target = probed.take() else { return nil }
         if outcome == .passed, target == higher.rendition { return .change(.up(target)) }
-        probeInterval = min(probeInterval * 2, RenditionSelector.probeIntervals.upperBound)
-        probeDeadline = now + probeInterval
+        probeInterval.double()
+        probeDeadline = now + probeInterval.value
         return nil
     }
 
@@ -156,21 +156,20 @@ package struct RenditionSelector {
 
     /// The node has left its tree, or joined it again, so its probe is over.
     mutating func interrupt(now: Instant) {
-        (probed, probeDeadline) = (nil, max(probeDeadline, now + probeInterval))
+        (probed, probeDeadline) = (nil, max(probeDeadline, now + probeInterval.value))
     }
 
     /// The receiver takes the target of `change` from now on.
     mutating func complete(_ change: Change, now: Instant) {
         (current, probed, absentSince) = (change.target, nil, nil)
-        probeInterval = RenditionSelector.probeIntervals.lowerBound
-        probeDeadline = now + probeInterval
-        trialDeadline = now + penalty
+        probeInterval.reset()
+        probeDeadline = now + probeInterval.value
+        trialDeadline = now + penalty.value
         if case .up = change { lastStepUp = now }
         guard case .down = change, let stepUp = lastStepUp.take() else { return }
         guard now - stepUp < RenditionSelector.stableInterval else {
-            return penalty = RenditionSelector.penalties.lowerBound
+            return penalty.reset()
         }
-        probeDeadline = now + penalty
-        penalty = min(penalty * 2, RenditionSelector.penalties.upperBound)
+        probeDeadline = now + penalty.next()
     }
 }

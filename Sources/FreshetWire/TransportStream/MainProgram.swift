@@ -1,3 +1,5 @@
+internal import FreshetCore
+
 /// Chooses the main program of a multiplex: the first in the PAT whose frames arrive, unscrambled.
 ///
 /// Time is that of the programs' own timestamps, in ticks of 90 kHz. The choice changes only to a program that plays.
@@ -54,7 +56,8 @@ struct MainProgram: Sendable {
             candidates[own].absence = 0
             if own == index { noteMain(step: step) } else { candidates[own].played += step }
         }
-        let timeout = hasArrived ? MainProgram.stopTimeout << returnCount : MainProgram.arrivalTimeout
+        let timeout =
+            hasArrived ? MainProgram.stopTimeout.doubled(times: returnCount) : MainProgram.arrivalTimeout
         var next = candidates.prefix(index).firstIndex { $0.played >= MainProgram.returnTime }
         if next != nil, hasStopped { returnCount = min(returnCount + 1, MainProgram.returnLimit) }
         if next == nil, candidates.dropFirst(index).contains(where: { $0.played >= timeout }) {

@@ -17,24 +17,23 @@ struct CongestionDetector {
     private static let recoveryTime = Nanoseconds.seconds(3)
     /// A site's only feed has so long to recover from the backlog of the feeds before it.
     private static let loneViewerTime = Nanoseconds.seconds(20)
-    private static let firstExemptionTime = Nanoseconds.seconds(20)
-    private static let longestExemptionTime = Nanoseconds.seconds(300)
+    private static let exemptionTimes = Nanoseconds.seconds(20)...Nanoseconds.seconds(300)
 
     private var replacementDeadline = Instant.zero
     /// The pages that are slow for reasons of their own, and until when they are not judged.
     private var exemptions: [PageID: Instant] = [:]
-    private var exemptionTime = CongestionDetector.firstExemptionTime
+    private var exemptionTime = Doubling(CongestionDetector.exemptionTimes)
 
     func isExempt(_ page: PageID) -> Bool { exemptions[page] != nil }
 
     /// An experiment has shown that `pages` do not slow each other.
     mutating func exempt(_ pages: [PageID], at now: Instant) {
-        for page in pages { exemptions[page] = now + exemptionTime }
-        exemptionTime = min(exemptionTime * 2, Self.longestExemptionTime)
+        for page in pages { exemptions[page] = now + exemptionTime.value }
+        exemptionTime.double()
     }
 
     /// An experiment has shown a shared bottleneck.
-    mutating func noteProof() { exemptionTime = Self.firstExemptionTime }
+    mutating func noteProof() { exemptionTime.reset() }
 
     /// On an uplink that `isMeasured`, new feeds are known to fit.
     mutating func judge(_ table: FeedTable, isMeasured: Bool, at now: Instant) -> Verdict? {
@@ -61,7 +60,7 @@ struct CongestionDetector {
         if viewerCount(of: behind) > 1 { return .congested(Set(behind.map(\.demand.page))) }
         // One slow viewer says nothing about the uplink, but should not hold its only copy.
         if feeds.count == 1, viewerCount(of: feeds) == 1, now - behind[0].grantedAt > Self.loneViewerTime {
-            exemptions[behind[0].demand.page] = now + Self.firstExemptionTime
+            exemptions[behind[0].demand.page] = now + Self.exemptionTimes.lowerBound
         }
         return nil
     }

@@ -6,8 +6,7 @@ internal import FreshetNet
 /// unplugged. While it is not there it is tried again, soon at first, then every few seconds. A listener whose
 /// publisher has left listens again at once.
 struct ReturningInput: ~Copyable {
-    private static let firstWait = Nanoseconds.milliseconds(250)
-    private static let longestWait = Nanoseconds.seconds(5)
+    private static let waits = Nanoseconds.milliseconds(250)...Nanoseconds.seconds(5)
     private static let noticeInterval = Nanoseconds.milliseconds(20)
 
     /// Its duration is what is left to play.
@@ -26,7 +25,7 @@ struct ReturningInput: ~Copyable {
     private var pauseEnd: Instant?
     /// When the duration is over by the clock, which counts while the medium gives nothing.
     private var endTime: Instant?
-    private var wait = firstWait
+    private var wait = Doubling(waits)
     private var attemptStart = Instant.zero
     /// Somebody was told that the medium is not there.
     private var isMissed = false
@@ -155,15 +154,15 @@ struct ReturningInput: ~Copyable {
         if options.location == PublishPoint.channelLocation
             || ListenerRetry.isImmediate(options.location, hadPublisher: hadPublisher, duration: duration)
         {
-            (retryTime, wait) = (context.now, ReturningInput.firstWait)
+            retryTime = context.now
+            wait.reset()
             return
         }
-        retryTime = context.now + wait
-        wait = min(wait * 2, ReturningInput.longestWait)
+        retryTime = context.now + wait.next()
     }
 
     private mutating func greet(context: inout StageContext) {
-        wait = ReturningInput.firstWait
+        wait.reset()
         if isMissed { context.report(.notice("\(options.name) is there again")) }
         isMissed = false
         context.problem = nil

@@ -49,7 +49,7 @@ struct OutsideSearch {
             if seen[asking - 1] == nil { return mirrors[asking - 1] }
         }
         asking = 0
-        deadline = now + OutsideSearch.retryInterval * Int64(1 << tries)
+        deadline = now + OutsideSearch.retryInterval.doubled(times: tries)
         tries += 1
         return nil
     }

@@ -79,7 +79,7 @@ struct UpLink {
             (retryDeadline, tryCount) = (nil, 0)
             return nil
         }
-        retryDeadline = now + retryInterval * Int64(phase == .open ? 1 : 1 << min(tryCount, 4))
+        retryDeadline = now + retryInterval.doubled(times: phase == .open ? 0 : min(tryCount, 4))
         tryCount += 1
         switch phase {
         case .hello: return .hello(nonce: nonce)
