@@ -1,3 +1,5 @@
+import FreshetWire
+
 /// Reads AAC frames that carry their configuration in band: ADTS (ISO/IEC 13818-7 §6.2) and LATM in LOAS (ISO/IEC
 /// 14496-3 §1.7). FFmpeg has no filter that takes LATM apart, and its ADTS filter reads only the first header.
 struct AACFraming {
@@ -40,7 +42,7 @@ struct AACFraming {
     /// has given the configuration yet.
     mutating func payload(of bytes: UnsafeRawBufferPointer) -> [UInt8]? {
         guard frameLength(in: bytes, at: 0) != nil else { return nil }
-        var reader = BitReader(bytes)
+        var reader = BitReader(bytes.bytes)
         let count = kind == .adts ? readADTS(&reader, byteCount: bytes.count) : readLATM(&reader)
         guard let count, count > 0, configuration != nil else { return nil }
         return reader.readBytes(count)
@@ -116,6 +118,6 @@ struct AACFraming {
             }
         }
         if reader.read(1) == 1 { reader.skip(8) }
-        return reader.isOverrun ? nil : configuration
+        return reader.hasFailed ? nil : configuration
     }
 }

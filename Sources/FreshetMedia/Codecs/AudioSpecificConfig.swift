@@ -1,3 +1,5 @@
+import FreshetWire
+
 /// The configuration of an AAC decoder (AudioSpecificConfig, ISO/IEC 14496-3 §1.6.2.1).
 struct AudioSpecificConfig: Equatable {
     /// The configuration as MP4 and Matroska store it.
@@ -20,11 +22,9 @@ struct AudioSpecificConfig: Equatable {
 
     /// The configuration in `bytes`; `nil` when it is damaged, or not of an object type with a GASpecificConfig.
     init?(_ bytes: [UInt8]) {
-        let parsed = bytes.withUnsafeBytes {
-            var reader = BitReader($0)
-            return AudioSpecificConfig(reading: &reader)
-        }
-        guard let parsed else { return nil }
+        let span = bytes.span
+        var reader = BitReader(span.bytes)
+        guard let parsed = AudioSpecificConfig(reading: &reader) else { return nil }
         self = parsed
     }
 
@@ -49,14 +49,15 @@ struct AudioSpecificConfig: Equatable {
         let hasExtension = writer.copy(1, from: &reader) == 1
         isPlain = !hasShortFrames && !hasCoreCoder && !hasExtension
         if channels == 0 {
-            var (again, element) = (reader, BitWriter())
+            var again = reader
+            var element = BitWriter()
             element.write(AudioSpecificConfig.programConfigElement, 3)
             AudioSpecificConfig.copyProgramConfig(from: &again, alignedTo: start, to: &element)
             programConfig = element.bytes
             AudioSpecificConfig.copyProgramConfig(from: &reader, alignedTo: start, to: &writer)
         }
         if hasExtension { writer.copy(1, from: &reader) }
-        if reader.isOverrun { return nil }
+        if reader.hasFailed { return nil }
         bytes = writer.bytes
     }
 
@@ -69,7 +70,7 @@ struct AudioSpecificConfig: Equatable {
         writer.write(channels, 4)
         writer.write(0, 3)
         if channels == 0 { AudioSpecificConfig.copyProgramConfig(from: &frame, alignedTo: 0, to: &writer) }
-        if frame.isOverrun { return nil }
+        if frame.hasFailed { return nil }
         self.init(writer.bytes)
     }
 

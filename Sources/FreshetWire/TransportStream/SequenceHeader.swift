@@ -5,6 +5,9 @@ package enum SequenceHeader: Sendable {
     /// ISO/IEC 11172-2 and 13818-2, ITU-T H.264, and ITU-T H.265.
     case mpeg2, h264, hevc
 
+    /// As much as the payload of a TS packet.
+    private typealias Payload = InlineArray<184, UInt8>
+
     /// The size that the elementary stream's `bytes` give; `nil` if they have no such header, or only its start.
     package func pictureSize(in bytes: RawSpan) -> PictureSize? {
         var place = 0
@@ -14,7 +17,9 @@ package enum SequenceHeader: Sendable {
             guard self == .mpeg2 ? unit == 0xB3 : self == .h264 ? unit & 0x1F == 7 : unit == 33 << 1 else {
                 continue
             }
-            var bits = BitReader(bytes.extracting(next + 1..<bytes.byteCount), isEscaped: self != .mpeg2)
+            var header = Payload(repeating: 0)
+            let byteCount = unescape(bytes.extracting(next + 1..<bytes.byteCount), into: &header)
+            var bits = BitReader(RawSpan(_elements: header.span).extracting(first: byteCount))
             let size =
                 switch self {
                 case .mpeg2: PictureSize(width: bits.read(12), height: bits.read(12))
@@ -24,6 +29,20 @@ package enum SequenceHeader: Sendable {
             return bits.hasFailed ? nil : size
         }
         return nil
+    }
+
+    /// Copies the start of `source` without its emulation prevention bytes (H.264 §7.4.1), and returns the copy's length.
+    private func unescape(_ source: RawSpan, into payload: inout Payload) -> Int {
+        var byteCount = 0
+        var zeroCount = 0
+        for offset in 0..<min(source.byteCount, payload.count) {
+            let byte = source.uint8(at: offset)
+            defer { zeroCount = byte == 0 ? zeroCount + 1 : 0 }
+            if self != .mpeg2, byte == 3, zeroCount >= 2 { continue }
+            payload[byteCount] = byte
+            byteCount += 1
+        }
+        return byteCount
     }
 
     /// The sequence parameter set of H.264 §7.3.2.1.1.
