@@ -1,11 +1,12 @@
 import FreshetCore
+import FreshetWire
 
 /// The packets of a transport stream that has other bytes between them, without those: M2TS has a time code in front of
 /// each packet, a capture of DVB may have an error-correcting code behind each.
 ///
 /// Where the packets lose their distance, as at a cut, what is in none is left out.
 final class InnerPackets: MediaBytes {
-    private static let byteCount = TransportStreamProbe.packetByteCount
+    private static let byteCount = TSPacket.byteCount
     private let outer: MediaBytes
     private let first: Int
     private let distance: Int
@@ -72,7 +73,7 @@ final class InnerPackets: MediaBytes {
         var (wanted, found) = (0, 0)
         for place in stride(from: start, to: min(end, start + 3 * distance), by: distance) {
             wanted += 1
-            if storage[place] == TransportStreamProbe.syncByte { found += 1 }
+            if storage[place] == TSPacket.syncByte { found += 1 }
         }
         return found * 2 >= wanted
     }

@@ -1,5 +1,6 @@
 import CFFmpeg
 import FreshetCore
+import FreshetWire
 import Glibc
 
 /// Finds out what a location is, and opens it the right way.

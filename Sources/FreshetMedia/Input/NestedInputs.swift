@@ -1,5 +1,6 @@
 import CFFmpeg
 import FreshetCore
+import FreshetWire
 import Glibc
 
 /// Opens what a demuxer opens by itself, such as HLS playlists, keys and segments.
@@ -108,7 +109,7 @@ final class NestedInputs {
         let first = ffmpeg.calls.avio_r8(io)
         // The byte is still in the buffer.
         _ = ffmpeg.calls.avio_seek(io, 0, SEEK_SET)
-        return first == Int32(TransportStreamProbe.syncByte)
+        return first == Int32(TSPacket.syncByte)
     }
 
     private func close(_ context: Context?, _ io: IO?) -> Int32 {

@@ -1,4 +1,5 @@
 import FreshetCore
+import FreshetWire
 
 /// The packets of a transport stream that was opened, from its beginning or from a keyframe on.
 struct TransportStreamInput {
@@ -29,14 +30,14 @@ struct TransportStreamInput {
         self.raw = raw
         distance = spacing?.distance
         if let indexing, raw.canSeek {
-            let distance = distance ?? TransportStreamProbe.packetByteCount
+            let distance = distance ?? TSPacket.byteCount
             index = TransportStreamIndex(
                 FrameScanner(raw, distance: distance, makeFilter: indexing.makeFilter))
         }
         bytes = raw.canSeek && raw.seek(to: 0) ? raw : ReplayedBytes(head, then: raw)
         if let spacing { bytes = InnerPackets(of: bytes, from: spacing.first, distance: spacing.distance) }
         // Whole packets in front of the first good one are damaged ones.
-        cutByteCount = (first ?? 0) % TransportStreamProbe.packetByteCount
+        cutByteCount = (first ?? 0) % TSPacket.byteCount
     }
 
     /// Which program an index is made of.

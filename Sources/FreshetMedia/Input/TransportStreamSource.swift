@@ -1,5 +1,6 @@
 import CFFmpeg
 import FreshetCore
+import FreshetWire
 
 /// Gives a transport stream as it is, byte for byte (played again, with its clock going on:
 /// ``TransportStreamLoop``): whole packets of 188 bytes, seven to a packet of ours where they are there already,
@@ -31,7 +32,7 @@ final class TransportStreamSource {
     /// Is shown every packet.
     var watch: TrackWatch?
 
-    private static let packetByteCount = TransportStreamProbe.packetByteCount
+    private static let packetByteCount = TSPacket.byteCount
     private static let fullByteCount = 7 * packetByteCount
 
     /// A source of `input`, and then of the passes of `loop`.
@@ -114,7 +115,7 @@ final class TransportStreamSource {
 
     private func hasOnlyPackets(_ bytes: UnsafeRawBufferPointer) -> Bool {
         for offset in stride(from: 0, to: bytes.count, by: TransportStreamSource.packetByteCount)
-        where bytes[offset] != TransportStreamProbe.syncByte { return false }
+        where bytes[offset] != TSPacket.syncByte { return false }
         return true
     }
 
@@ -143,7 +144,7 @@ final class TransportStreamSource {
         let size = TransportStreamSource.packetByteCount
         var count = 0
         while count < TransportStreamSource.fullByteCount, end - start >= count + size,
-            buffer[start + count] == TransportStreamProbe.syncByte
+            buffer[start + count] == TSPacket.syncByte
         {
             count += size
         }
@@ -167,8 +168,8 @@ final class TransportStreamSource {
         for count in 1..<max(2, limit) {
             let place = start + count
             let next = place + size
-            if place < end, buffer[place] == TransportStreamProbe.syncByte,
-                next < end ? buffer[next] == TransportStreamProbe.syncByte : next == end || !isAtEnd
+            if place < end, buffer[place] == TSPacket.syncByte,
+                next < end ? buffer[next] == TSPacket.syncByte : next == end || !isAtEnd
             {
                 return count
             }

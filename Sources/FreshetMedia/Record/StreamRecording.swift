@@ -1,5 +1,6 @@
 import CFFmpeg
 import FreshetCore
+import FreshetWire
 
 /// Writes a line of bytes to a file as they come: a transport stream stays what it is, bit for bit.
 final class StreamRecording {
@@ -60,14 +61,14 @@ final class StreamRecording {
         var file = openFile()
         let bytes = packet.unsafeBytes
         if isUncut { measure(bytes) }
-        guard !isUncut, bytes.count % TransportStreamProbe.packetByteCount == 0 else {
+        guard !isUncut, bytes.count % TSPacket.byteCount == 0 else {
             return file.append(bytes)
         }
         var written = 0
         sidecars?.begin(packet, now: now)
-        for place in stride(from: 0, to: bytes.count, by: TransportStreamProbe.packetByteCount) {
+        for place in stride(from: 0, to: bytes.count, by: TSPacket.byteCount) {
             let one = UnsafeRawBufferPointer(
-                rebasing: bytes[place..<place + TransportStreamProbe.packetByteCount])
+                rebasing: bytes[place..<place + TSPacket.byteCount])
             let isCut = cutter.cutsBefore(one)
             if hasEnough() {
                 isComplete = true
@@ -87,7 +88,7 @@ final class StreamRecording {
 
     /// Shows the cutter the packets that begin a frame or a table, and all packets until it has found a frame.
     private func measure(_ bytes: UnsafeRawBufferPointer) {
-        let size = TransportStreamProbe.packetByteCount
+        let size = TSPacket.byteCount
         let needsAll = cutter.playedMicroseconds == nil
         for place in stride(from: 0, through: bytes.count - size, by: size)
         where needsAll || bytes[place + 1] & 0x40 != 0 {

@@ -1,4 +1,5 @@
 import FreshetCore
+import FreshetWire
 import Glibc
 
 /// The file beside a segment that lists its keyframes: a line with the format and the channel, and a line for each
@@ -49,7 +50,7 @@ struct Sidecar {
         var cutter = StreamCutter(lengthMicroseconds: nil)
         cutter.findsKeyframes = true
         var builder = SidecarBuilder(continues: true)
-        let size = TransportStreamProbe.packetByteCount
+        let size = TSPacket.byteCount
         var offset: Int64 = 0
         while case let block = bytes(of: segment, at: offset, count: readByteCount), block.count >= size {
             block.withUnsafeBytes { block in

@@ -1,3 +1,5 @@
+import FreshetWire
+
 /// Divides the packets of a recording into ``SidecarEntry`` values. Times are in milliseconds.
 struct SidecarBuilder {
     /// Audio has nothing but keyframes, so one begins an entry only so long after the last.
@@ -31,7 +33,7 @@ struct SidecarBuilder {
             keyframeMicroseconds = played
             flags.insert(.keyframe)
             // The fourth byte of a packet has its continuity counter.
-            let size = TransportStreamProbe.packetByteCount
+            let size = TSPacket.byteCount
             let next = cutter.tables.enumerated().map { $0 % size == 3 ? 0 : $1 }
             if exchange(&tables, with: next) != next { flags.insert(.newTables) }
         }
