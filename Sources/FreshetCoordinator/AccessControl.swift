@@ -1,3 +1,4 @@
+internal import FreshetCore
 package import FreshetWire
 
 /// What ``AccessControl`` needs from outside: a coordinator's keys, and the wall clock.
@@ -53,9 +54,9 @@ package struct AccessControl {
         let fixed = tokens.sourceToken(of: join.stream) ?? ""
         let text = join.sourceToken.isEmpty ? join.token : join.sourceToken
         let reading =
-            AccessControl.areEqual(text, fixed) ? .otherForm : tokens.read(text, stream: join.stream)
+            ConstantTime.matches(text, secret: fixed) ? .otherForm : tokens.read(text, stream: join.stream)
         if case .otherForm = reading {
-            return fixedToken.isEmpty || AccessControl.areEqual(join.token, fixedToken)
+            return fixedToken.isEmpty || ConstantTime.matches(join.token, secret: fixedToken)
                 ? nil : "the token is wrong"
         }
         if let reason = refusal(of: reading, role: .source, isMember: isMember) { return reason }
@@ -73,13 +74,13 @@ package struct AccessControl {
         guard refusal(ofSource: &claim, isMember: isMember) == nil,
             let fixed = tokens.sourceToken(of: join.stream)
         else { return reason }
-        return AccessControl.areEqual(claim.sourceToken, fixed) ? nil : reason
+        return ConstantTime.matches(claim.sourceToken, secret: fixed) ? nil : reason
     }
 
     /// Why `text` does not open `stream` for `role`; `nil` when it does.
     package func refusal(of text: String, stream: String, role: TokenRole, isMember: Bool = false) -> String?
     {
-        if fixedToken.isEmpty ? !requiresToken : AccessControl.areEqual(text, fixedToken) { return nil }
+        if fixedToken.isEmpty ? !requiresToken : ConstantTime.matches(text, secret: fixedToken) { return nil }
         return refusal(of: tokens.read(text, stream: stream), role: role, isMember: isMember)
     }
 
@@ -94,11 +95,5 @@ package struct AccessControl {
             }
             return hasExpired && !isMember ? "the token has expired" : nil
         }
-    }
-
-    /// Compares in a time that does not tell where the texts differ. Fixed tokens work without libsodium.
-    private static func areEqual(_ first: String, _ second: String) -> Bool {
-        first.utf8.count == second.utf8.count
-            && zip(first.utf8, second.utf8).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
     }
 }

@@ -8,13 +8,7 @@ package final class PublishDirectory: Sendable {
         let point: PublishPoint
         var key: String
 
-        /// Takes a time that depends only on the length of `given`.
-        func hasKey(_ given: String) -> Bool {
-            let own = Array(key.utf8) + [0]
-            var difference = given.utf8.count ^ key.utf8.count
-            for (index, byte) in given.utf8.enumerated() { difference |= Int(byte ^ own[index % own.count]) }
-            return difference == 0
-        }
+        func hasKey(_ given: String) -> Bool { ConstantTime.matches(given, secret: key) }
     }
 
     /// Where refusals, and the messages of the points, go.
