@@ -26,7 +26,7 @@ struct ProbeSchedule {
     private static let waitingGrowthPercent = 120
     private static let feedGrowthPercent = 40
 
-    private var probe: UplinkProbe?
+    private var probe: HeadroomProbe?
     private var congestedAt = Instant.zero
     private var endedAt = Instant.zero
     /// The pages that wait, in the order of their next probes.
@@ -76,7 +76,7 @@ struct ProbeSchedule {
             rate = max(rates.load / 4, rates.ceiling - rates.load)
         }
         // Slow viewers take less than their load, so the probe may need more than the shortfall.
-        probe = UplinkProbe(
+        probe = HeadroomProbe(
             receivers: receivers, rate: min(rate, 2 * rates.shortfall), rateLimit: 2 * rates.shortfall,
             growthPercentPerSecond: waiting.isEmpty ? Self.feedGrowthPercent : Self.waitingGrowthPercent,
             at: now)

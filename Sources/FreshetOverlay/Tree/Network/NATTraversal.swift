@@ -6,7 +6,7 @@ import FreshetWire
 struct NATTraversal {
     private var reflectors = OutsideSearch()
     private var punches = Punches()
-    private var uplink = UplinkProbe()
+    private var uplink = DispersionProbe()
 
     @inline(__always) var deadline: Instant? {
         earliest(earliest(reflectors.deadline, punches.deadline), uplink.deadline)
@@ -39,7 +39,7 @@ struct NATTraversal {
         // The entry measures a shared uplink for its site. The trains of a crowd would fill it.
         if state.membership.sharesUplink, !state.isEntry { uplink.postpone(now: now) }
         if let train = uplink.next(now: now, &state.random) {
-            state.outbox.post(.train(train.mirror, nonce: train.nonce, count: UplinkProbe.packetCount))
+            state.outbox.post(.train(train.mirror, nonce: train.nonce, count: DispersionProbe.packetCount))
         }
     }
 

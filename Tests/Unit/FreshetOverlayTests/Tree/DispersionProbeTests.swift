@@ -4,7 +4,7 @@ import FreshetWire
 import Testing
 
 /// A node that measures what its line carries out.
-@Suite struct UplinkProbeTests {
+@Suite struct DispersionProbeTests {
     private static let mirror = PeerAddress("203.0.113.1:7401")!
 
     private func node(_ change: (inout JoinMessage) -> Void = { _ in }) -> TreeNode {
@@ -45,7 +45,7 @@ import Testing
             node.advance(to: deadline)
             while let event = node.nextEvent() {
                 guard case .train(let address, let nonce, let count) = event else { continue }
-                #expect(address == UplinkProbeTests.mirror && count * LinkMessage.trainByteCount < 10_000)
+                #expect(address == DispersionProbeTests.mirror && count * LinkMessage.trainByteCount < 10_000)
                 trains.append(deadline)
                 answer(&node, nonce, count, deadline)
             }

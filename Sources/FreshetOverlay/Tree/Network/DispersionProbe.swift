@@ -7,7 +7,7 @@ import FreshetWire
 ///
 /// It says what the line lets through in a burst: a line that is shaped by a bucket lets the burst through and carries less
 /// for long, so it is used only to promise less than usual, never more.
-struct UplinkProbe {
+struct DispersionProbe {
     /// Packets of a train.
     static let packetCount = 8
     static let trainCount = 3
@@ -24,7 +24,7 @@ struct UplinkProbe {
     private var mirror: PeerAddress?
     private var nonce: UInt64 = 0
     private var trainsLeft = 0
-    private var arrivals = [UInt64?](repeating: nil, count: UplinkProbe.packetCount)
+    private var arrivals = [UInt64?](repeating: nil, count: DispersionProbe.packetCount)
     private var results: [UInt32] = []
     /// When the next train leaves; `nil` when none does.
     private(set) var deadline: Instant?
@@ -35,14 +35,14 @@ struct UplinkProbe {
     mutating func begin(_ mirror: PeerAddress, now: Instant) {
         if self.mirror != nil { return }
         self.mirror = mirror
-        trainsLeft = UplinkProbe.trainCount
-        deadline = now + UplinkProbe.delay
+        trainsLeft = DispersionProbe.trainCount
+        deadline = now + DispersionProbe.delay
     }
 
     /// Puts off the first train, if it is due.
     mutating func postpone(now: Instant) {
-        guard let due = deadline, due <= now, trainsLeft == UplinkProbe.trainCount else { return }
-        deadline = now + UplinkProbe.interval
+        guard let due = deadline, due <= now, trainsLeft == DispersionProbe.trainCount else { return }
+        deadline = now + DispersionProbe.interval
     }
 
     /// The train that leaves at `now`, whose nonce nobody can guess; `nil` when none is due.
@@ -56,7 +56,7 @@ struct UplinkProbe {
             return nil
         }
         trainsLeft -= 1
-        deadline = now + UplinkProbe.interval
+        deadline = now + DispersionProbe.interval
         nonce = random.next() | 1
         return (mirror, nonce)
     }
@@ -73,20 +73,21 @@ struct UplinkProbe {
     /// What came behind the first to come, in the time that it took.
     private mutating func evaluate() {
         let came = arrivals.compactMap { $0 }
-        arrivals = Array(repeating: nil, count: UplinkProbe.packetCount)
-        guard came.count >= UplinkProbe.packetCount / 2, let first = came.min(), let last = came.max() else {
+        arrivals = Array(repeating: nil, count: DispersionProbe.packetCount)
+        guard came.count >= DispersionProbe.packetCount / 2, let first = came.min(), let last = came.max()
+        else {
             return
         }
         let bits =
-            UInt64(came.count - 1) * UInt64(LinkMessage.trainByteCount + UplinkProbe.headerByteCount) * 8
+            UInt64(came.count - 1) * UInt64(LinkMessage.trainByteCount + DispersionProbe.headerByteCount) * 8
         let span = last - first
         // Bits a nanosecond, times a million.
         let rate =
-            span == 0 ? UInt64(UplinkProbe.kilobitLimit) : bits * 1_000_000 / max(1, min(span, 1 << 40))
-        results.append(UInt32(clamping: min(rate, UInt64(UplinkProbe.kilobitLimit))))
+            span == 0 ? UInt64(DispersionProbe.kilobitLimit) : bits * 1_000_000 / max(1, min(span, 1 << 40))
+        results.append(UInt32(clamping: min(rate, UInt64(DispersionProbe.kilobitLimit))))
     }
 
-    private var isTooSlowToRepeat: Bool { results.contains { $0 < UplinkProbe.repeatKilobits } }
+    private var isTooSlowToRepeat: Bool { results.contains { $0 < DispersionProbe.repeatKilobits } }
 
     private mutating func conclude() {
         guard results.count >= 2 || isTooSlowToRepeat else { return }

@@ -2,7 +2,7 @@ internal import FreshetCore
 
 /// Loads a full uplink with padding at a rising rate until a queue grows. What arrives shows whether the uplink carries
 /// more again, and no viewer's picture comes and goes for that.
-struct UplinkProbe {
+struct HeadroomProbe {
     typealias PageID = BrowserDirector.PageID
 
     private static let longestDuration = Nanoseconds.seconds(8)
