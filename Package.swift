@@ -107,7 +107,7 @@ let package = Package(
         .target(
             name: "FreshetGateway",
             dependencies: [
-                "FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetCoordinator", "FreshetTrust",
+                "FreshetCore", "FreshetWire", "FreshetCoordinator", "FreshetTrust",
                 "FreshetThreads", "FreshetNet", "FreshetMedia", "FreshetWeb",
             ], swiftSettings: common),
 
@@ -124,7 +124,7 @@ let package = Package(
         .target(
             name: "FreshetService",
             dependencies: [
-                "FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetNet", "FreshetMedia", "FreshetEngine",
+                "FreshetCore", "FreshetWire", "FreshetNet", "FreshetMedia", "FreshetEngine",
                 "FreshetCoordinator", "FreshetTrust", "FreshetWeb", "FreshetGateway", "CLinux",
             ],
             swiftSettings: common, plugins: ["EmbedFiles"]),

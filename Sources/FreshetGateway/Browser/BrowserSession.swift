@@ -2,7 +2,6 @@ internal import FreshetCoordinator
 internal import FreshetCore
 internal import FreshetMedia
 internal import FreshetNet
-internal import FreshetOverlay
 internal import FreshetWire
 internal import Synchronization
 

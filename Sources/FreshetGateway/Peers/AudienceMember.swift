@@ -1,7 +1,6 @@
 internal import FreshetCoordinator
 internal import FreshetCore
 internal import FreshetNet
-internal import FreshetOverlay
 internal import FreshetWire
 internal import Synchronization
 

@@ -1,6 +1,5 @@
 package import FreshetCore
 internal import FreshetNet
-internal import FreshetOverlay
 internal import FreshetWire
 
 /// Answers STUN Binding requests on a thread of its own, until it is released.

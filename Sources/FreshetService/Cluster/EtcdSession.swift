@@ -1,4 +1,3 @@
-internal import FreshetOverlay
 internal import FreshetCore
 internal import FreshetEngine
 internal import FreshetNet

@@ -3,7 +3,6 @@ internal import FreshetCore
 package import FreshetEngine
 package import FreshetGateway
 internal import FreshetNet
-internal import FreshetOverlay
 internal import FreshetWeb
 internal import FreshetWire
 

@@ -28,7 +28,7 @@ enum RoomRules {
         "FreshetWeb": [],
         "EmbedFiles": [],
         "FreshetGateway": [
-            "FreshetCore", "FreshetWire", "FreshetOverlay", "FreshetCoordinator", "FreshetTrust",
+            "FreshetCore", "FreshetWire", "FreshetCoordinator", "FreshetTrust",
             "FreshetThreads", "FreshetNet", "FreshetMedia", "FreshetWeb",
         ],
         "FreshetTools": [
@@ -42,7 +42,7 @@ enum RoomRules {
             "FreshetRTMP", "FreshetEmulator",
         ],
         "FreshetService": [
-            "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetNet", "FreshetMedia",
+            "FreshetCore", "FreshetWire", "FreshetStages", "FreshetNet", "FreshetMedia",
             "FreshetCoordinator", "FreshetTrust", "FreshetEngine", "FreshetWeb", "FreshetGateway", "CLinux",
         ],
         "freshet": ["FreshetProgram"],
