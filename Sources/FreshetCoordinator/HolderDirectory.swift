@@ -120,23 +120,24 @@ package struct HolderDirectory {
 
     /// The peers that reach back to `from`, or else furthest, and then the source. Each client gets its own order, and
     /// the same each time: load spreads, and a client keeps its holder. Peers in its own site come first.
-    private func holders(of epoch: UInt32, from: Int64, for asker: UInt32, at origin: PeerAddress) -> [Holder]
+    private func holders(of epoch: UInt32, from: Int64, for requester: UInt32, at origin: PeerAddress)
+        -> [Holder]
     {
         var found: [(holder: Holder, isSure: Bool, start: Int64, order: UInt64, isInSite: Bool)] = []
-        for connection in servers where connection != asker {
+        for connection in servers where connection != requester {
             guard let client = clients[connection], let route = client.route(from: origin),
                 let holding = client.report.holdings.first(where: { $0.epoch == epoch }),
                 holding.isLive || holding.last >= from
             else { continue }
             let report = client.report
             let ticket = Ticket(
-                epoch: epoch, parent: MemberID(connection), child: MemberID(asker), stripes: [],
+                epoch: epoch, parent: MemberID(connection), child: MemberID(requester), stripes: [],
                 backupStripes: [], era: report.era, serial: 0, key: report.key)
             let holder = Holder(
                 address: route.address, pin: report.pin, ticket: ticket, holding: holding,
                 isSource: report.isSource)
-            let isInSite = client.site != nil && client.site == clients[asker]?.site
-            let order = SipKey(low: UInt64(asker), high: 0).derived(for: UInt64(connection)).low
+            let isInSite = client.site != nil && client.site == clients[requester]?.site
+            let order = SipKey(low: UInt64(requester), high: 0).derived(for: UInt64(connection)).low
             found.append((holder, route.isSure, max(from, holding.first), order, isInSite))
         }
         found.sort { ($0.start, $0.order) < ($1.start, $1.order) }

@@ -8,7 +8,7 @@ struct Failover {
     /// Bad reception moves a member at most so often.
     private static let moveInterval = Nanoseconds.seconds(5)
     /// A trial may have filled a parent's queue, which delays its answer to a probe by up to this time.
-    private static let trialAllowance = Nanoseconds.milliseconds(1_500)
+    private static let trialGraceInterval = Nanoseconds.milliseconds(1_500)
 
     var departures = Departures()
     private var detector = FailureDetector()
@@ -213,8 +213,8 @@ struct Failover {
         guard parent != tree.source else { return }
         detector.noteLinkFailure(in: &tree)
         if tree.members[parent].disconnectedAt == nil {
-            let allowance = Self.wasOnTrial(child, at: parent, in: tree) ? Self.trialAllowance : .zero
-            FailureDetector.probe(parent, allowing: allowance, in: &tree)
+            let graceInterval = Self.wasOnTrial(child, at: parent, in: tree) ? Self.trialGraceInterval : .zero
+            FailureDetector.probe(parent, allowing: graceInterval, in: &tree)
         } else {
             departures.schedule(parent, after: Self.removalDelay, in: &tree)
         }

@@ -10,13 +10,13 @@ struct FailureDetector {
     private var stripeCheckDeadline = Instant.zero
 
     /// Pings `member` with a deadline, unless it has one.
-    static func probe(_ member: Int, allowing allowance: Nanoseconds = .zero, in tree: inout TreeModel) {
+    static func probe(_ member: Int, allowing graceInterval: Nanoseconds = .zero, in tree: inout TreeModel) {
         guard member != tree.source, tree.members[member].ping.deadline == nil else { return }
         Signalling.ping(member, in: &tree)
         // The queue of a full uplink may be at the coordinator's own host.
         let roundTrip = Nanoseconds.microseconds(Int64(tree.members[member].ping.roundTripMicroseconds))
         tree.members[member].ping.deadline =
-            tree.now + max(tree.configuration.pingTimeout, roundTrip * 2) + allowance
+            tree.now + max(tree.configuration.pingTimeout, roundTrip * 2) + graceInterval
         tree.members.watch(member)
     }
 

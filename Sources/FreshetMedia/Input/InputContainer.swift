@@ -223,7 +223,7 @@ final class InputContainer {
         let now = SilenceTimeout.now()
         counted = (packet.stream_index, time)
         playedUntil = min(max(playedUntil, now) + step, now + 60_000_000_000)
-        timeout.allowance = playedUntil - now
+        timeout.graceInterval = playedUntil - now
     }
 
     /// Throws unless the error `code` is a normal end.

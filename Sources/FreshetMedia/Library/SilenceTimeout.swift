@@ -8,7 +8,7 @@ final class SilenceTimeout {
     /// An opened input whose packets and bytes count as data. Must be cleared before that input is closed.
     var watched: UnsafeMutablePointer<AVFormatContext>?
     /// Nanoseconds of silence that are no fault: a segmented stream sends nothing while its last segment plays.
-    var allowance: Int64 = 0
+    var graceInterval: Int64 = 0
     /// True once FFmpeg was told to give up. It stays so.
     private(set) var hasExpired = false
     /// Called once, when FFmpeg first asks whether to give up.
@@ -27,7 +27,7 @@ final class SilenceTimeout {
 
     /// Data has come, or a wait begins.
     func restart() {
-        if span.count > 0 { deadline = SilenceTimeout.now() + span.count + allowance }
+        if span.count > 0 { deadline = SilenceTimeout.now() + span.count + graceInterval }
     }
 
     /// How many of `milliseconds` (-1: no limit) a call may still wait.

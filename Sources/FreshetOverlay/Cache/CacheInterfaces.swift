@@ -72,7 +72,7 @@ package protocol LocalCache: AnyObject {
     /// Tells it `state`, and takes its counts and notices.
     func update(_ state: CacheState, context: inout StageContext)
     /// Asks for packets as a peer would. The answer covers all that was stored before.
-    func ask(_ request: FeedRequest)
+    func fetch(_ request: FeedRequest)
     /// The messages that have come in answer to the last request.
     func takeAnswers() -> [[UInt8]]
     /// Where peers find the feed of a host that its coordinator has `seen` at an address; `nil` without a feed.

@@ -28,7 +28,7 @@ final class FeedReceiver {
     private let authenticator: Authenticator?
     private var fetcher: StreamFetcher?
     /// The open request went to the member's own cache.
-    private var asksOwn = false
+    private var readsOwnCache = false
     /// The epochs that wait for their turn, each with its newest packet in the member's own cache, and its last.
     private var waiting: [(epoch: UInt32, stored: Int64?, last: Int64?)] = []
     /// The epochs that have had their turn, the last few.
@@ -212,14 +212,14 @@ final class FeedReceiver {
 
     private func readAnswers(context: inout StageContext) {
         while let event = connection.next() {
-            guard !asksOwn else { continue }
+            guard !readsOwnCache else { continue }
             switch event {
             case .message(let message): take(answer: message, context: &context)
             case .failed(let text): fetcher?.fail(text, now: context.now)
             }
             advanceDeadline = .zero
         }
-        for message in member.cache?.takeAnswers() ?? [] where asksOwn {
+        for message in member.cache?.takeAnswers() ?? [] where readsOwnCache {
             take(answer: message, context: &context)
             advanceDeadline = .zero
         }
@@ -269,7 +269,7 @@ final class FeedReceiver {
         info.headerByteCount = UInt16(truncatingIfNeeded: header.headerByteCount)
         fetcher?.takeFetched(packet, info, now: context.now, counters: &context.counters)
         lastProgress = context.now
-        guard !asksOwn, member.configuration.isStoring else { return true }
+        guard !readsOwnCache, member.configuration.isStoring else { return true }
         member.cache?.store(packet, epoch: header.ssrc, number: number)
         if fetcher?.isFollowing == true, fetcher?.last == nil { member.state.live = header.ssrc }
         return true
@@ -281,9 +281,9 @@ final class FeedReceiver {
             case .locate(let from): member.directory.send(.locate(epoch: fetcher?.epoch ?? 0, from: from))
             case .hangUp: connection.close()
             case .notice(let text): context.report(.notice(text))
-            case .ask(let holder, let request):
-                asksOwn = holder == nil
-                if let holder { connection.send(request, to: holder) } else { member.cache?.ask(request) }
+            case .fetch(let holder, let request):
+                readsOwnCache = holder == nil
+                if let holder { connection.send(request, to: holder) } else { member.cache?.fetch(request) }
             }
         }
     }

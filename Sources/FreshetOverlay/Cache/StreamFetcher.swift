@@ -41,7 +41,7 @@ package struct StreamFetcher {
         /// Ask the coordinator who holds the epoch from this packet on.
         case locate(from: Int64)
         /// Send a request to this holder, or to the member's own cache.
-        case ask(Holder?, FeedRequest)
+        case fetch(Holder?, FeedRequest)
         /// Close the connection to the holder.
         case hangUp
         /// Tell the user.
@@ -348,7 +348,7 @@ package struct StreamFetcher {
         let grain = StreamFetcher.requestGrain
         let end = min(window.end / grain * grain, (isFollowing ? last ?? window.end : due) + 1)
         let missing = RangeSet(window.next..<max(window.next, end)).subtracting(window.held)
-        if !missing.isEmpty { return ask(for: missing, due: due, now: now) }
+        if !missing.isEmpty { return fetch(for: missing, due: due, now: now) }
         // An open connection keeps the holder from ending before the rest of the backlog is fetched.
         if isComplete || end > due && !isFollowing { hangUp() }
     }
@@ -373,14 +373,14 @@ package struct StreamFetcher {
         }
         let back = wanted.back
         let holder = table.chooseForSeek(back: back, now: now)
-        let asksOwn = isUnserved(now: now) && table.candidates(now: now).contains { $0.holder == nil }
-        guard holder != nil || asksOwn else { return }
+        let readsOwnCache = isUnserved(now: now) && table.candidates(now: now).contains { $0.holder == nil }
+        guard holder != nil || readsOwnCache else { return }
         var request = FeedRequest(epoch: epoch)
         request.backMilliseconds = back.count / 1_000_000
         send(request, to: holder, due: 0, now: now)
     }
 
-    private mutating func ask(for missing: RangeSet<Int64>, due: Int64, now: Instant) {
+    private mutating func fetch(for missing: RangeSet<Int64>, due: Int64, now: Instant) {
         table.forget(before: window.next)
         // An old list may lack a peer that would spare the source, and peers seem to fail in this member's own outage.
         // So the source is asked on a new list, or when the coordinator seems to be gone.
@@ -417,7 +417,7 @@ package struct StreamFetcher {
         open = OpenRequest(
             holder: holder, request: request, wanted: request.ranges, due: due, deadline: now + timeout)
         if holder != nil { isConnected = true }
-        actions.append(.ask(holder, request))
+        actions.append(.fetch(holder, request))
     }
 
     /// The next packet is missing. Skips the gap if nobody can fill it and it has been waited for long enough.

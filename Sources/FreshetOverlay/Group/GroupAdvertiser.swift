@@ -57,7 +57,7 @@ struct GroupAdvertiser: ~Copyable {
         }
         (hasWork, hasAdvertised) = (false, true)
         var flags: GroupAdvice.Flags = session.feedback == .unicast ? .isSourceSpecific : []
-        if hasRequester { flags.insert(.hasGroupCaller) }
+        if hasRequester { flags.insert(.hasGroupRequester) }
         var writer = CompoundWriter(&bytes)
         session.begin(&writer)
         writer.write(
@@ -66,7 +66,7 @@ struct GroupAdvertiser: ~Copyable {
                 groupRoundTrip: UInt32(clamping: census.roundTrip.count / 1000),
                 groupSize: UInt32(clamping: census.size),
                 reportInterval: UInt32(clamping: census.reportInterval.count / 1_000_000),
-                stamp: Self.timestamp(now), caller: requester))
+                stamp: Self.timestamp(now), designatedRequester: requester))
         return (.group, writer.byteCount)
     }
 

@@ -44,7 +44,7 @@ public struct GroupConfiguration: Sendable {
     /// About how many members a segment has.
     public var segmentSizeEstimate: UInt64 = 256
     /// How long an answer from the own segment takes, until it was measured.
-    public var segmentAnswerTime: Nanoseconds = .milliseconds(5)
+    public var segmentRepairDelay: Nanoseconds = .milliseconds(5)
     /// K: the window of waits before asking, in round trips. RFC 5401 takes 4, or 6 where requests are not
     /// heard by all.
     public var backoffFactor: Int64 = 6
@@ -56,7 +56,7 @@ public struct GroupConfiguration: Sendable {
     /// How long a gap is taken for reordering before anything is done; grows by itself where packets do come late.
     public var reorderWait: Nanoseconds = .zero
     /// How many missing packets are tracked; the oldest is given up for more.
-    public var holeCapacity = 512
+    public var gapCapacity = 512
     /// True when the member keeps packets and answers others on its segment. The source always keeps and answers.
     public var serves = true
     /// Packets kept to answer with.
@@ -64,7 +64,7 @@ public struct GroupConfiguration: Sendable {
     /// How long packets are kept.
     public var historyDuration: Nanoseconds = .seconds(2)
     /// How long the source leaves an answer to others; 0 where members ask their segments first.
-    public var answerHoldOff: Nanoseconds = .zero
+    public var retransmissionHoldOff: Nanoseconds = .zero
     /// Repair bytes the source sends for a thousand bytes of media.
     public var repairPerMille = 250
     /// The same for a member, on its own segment: two hundred who miss one packet in a hundred miss nearly
@@ -73,9 +73,9 @@ public struct GroupConfiguration: Sendable {
     /// Repair bytes it may send at once.
     public var repairBurst = 128 * 1024
     /// Of a thousand packets, how many one peer may ask for.
-    public var askerPerMille = 125
+    public var requesterPerMille = 125
     /// Packets one peer may ask for at once.
-    public var askerBurst = 128
+    public var requesterBurst = 128
     /// Time between an elected repairer's notices, and between the source's advices.
     public var noticeInterval: Nanoseconds = .seconds(1)
     /// Time between a member's digests.
@@ -92,7 +92,7 @@ public struct GroupConfiguration: Sendable {
     }
 
     var retransmits: Bool { serves || role != .member }
-    var gapTableSize: Int { role == .source ? 1 : max(1, holeCapacity) }
+    var gapTableSize: Int { role == .source ? 1 : max(1, gapCapacity) }
     var cacheSize: Int { retransmits ? max(1, historyCapacity) : 1 }
     var pendingTableSize: Int { min(256, cacheSize) }
 

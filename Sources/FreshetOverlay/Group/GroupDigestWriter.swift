@@ -21,7 +21,7 @@ struct GroupDigestWriter {
 
     /// Writes the next digest that is due. An interval has as many as it takes to cover all gaps.
     mutating func write(
-        _ gaps: borrowing GroupHoles, highest: Int64?, into bytes: inout MutableRawSpan,
+        _ gaps: borrowing GroupGaps, highest: Int64?, into bytes: inout MutableRawSpan,
         in session: borrowing GroupSession, now: Instant
     ) -> GroupDatagram? {
         guard let due = deadline, due <= now else { return nil }

@@ -2,13 +2,13 @@ import FreshetCore
 
 /// Keeps a member's gaps, and takes each through rounds of back-off, NACK and response timeout until it is filled or lost.
 struct GroupNackScheduler: ~Copyable {
-    private var gaps: GroupHoles
+    private var gaps: GroupGaps
     private var digests = GroupDigestWriter()
     private var writer = GroupNackWriter()
     private let inPlace = InPlace()
     var scopes = NackScopeSelector()
     var role = GroupRequesterRole()
-    private var closed = SettledHoles()
+    private var closed = SettledGaps()
     var suppression = NackSuppression()
     /// A group's retransmissions load every member's link, so the cap is lower than on a unicast link.
     private var throttle = RepairThrottle(percent: 2)
@@ -17,7 +17,7 @@ struct GroupNackScheduler: ~Copyable {
     private var window = NackBackoffWindow()
 
     init(_ configuration: GroupConfiguration) {
-        gaps = GroupHoles(capacity: configuration.gapTableSize)
+        gaps = GroupGaps(capacity: configuration.gapTableSize)
         reorderWait = configuration.reorderWait
     }
 
@@ -30,7 +30,7 @@ struct GroupNackScheduler: ~Copyable {
 
     /// Forgets the gaps, and keeps what was learnt about the group.
     mutating func restart(_ configuration: GroupConfiguration) {
-        gaps = GroupHoles(capacity: configuration.gapTableSize)
+        gaps = GroupGaps(capacity: configuration.gapTableSize)
         closed.removeAll()
         digests.restart()
         writer = GroupNackWriter()
@@ -49,7 +49,7 @@ struct GroupNackScheduler: ~Copyable {
     /// Adds missing packets after all others. They share one back-off, since one NACK will list them all.
     mutating func append(_ range: Range<Int64>, in session: inout GroupSession, now: Instant) {
         session.counts.missing &+= UInt64(range.count)
-        let first = max(range.lowerBound, range.upperBound &- Int64(session.configuration.holeCapacity))
+        let first = max(range.lowerBound, range.upperBound &- Int64(session.configuration.gapCapacity))
         session.counts.lost &+= UInt64(first &- range.lowerBound)
         var (scope, yields, wait) = (RepairScope.segment, false, session.latency)
         if session.feedback == .digest {
@@ -59,7 +59,7 @@ struct GroupNackScheduler: ~Copyable {
             wait = reorderWait + backoff(yields ? .group : scope, slack: session.latency, in: &session)
         }
         for sequence in first..<range.upperBound {
-            var gap = GroupHole(sequence: sequence, noticed: now, due: now + wait, scope: scope)
+            var gap = GroupGap(sequence: sequence, noticed: now, due: now + wait, scope: scope)
             gap.yields = yields
             if !throttle.admits(at: sequence) { gap.mute(until: session.deadline(of: gap)) }
             if gaps.append(gap) != nil { session.counts.lost &+= 1 }
@@ -80,7 +80,7 @@ struct GroupNackScheduler: ~Copyable {
             (scope, due) = (.group, now + reorderWait + backoff(.group, slack: due - now, in: &session))
         }
         for sequence in missing.range.reversed() {
-            let gap = GroupHole(sequence: sequence, noticed: missing.detected, due: due, scope: scope)
+            let gap = GroupGap(sequence: sequence, noticed: missing.detected, due: due, scope: scope)
             if gaps.prepend(gap) { session.counts.missing &+= 1 }
         }
     }
@@ -183,7 +183,7 @@ struct GroupNackScheduler: ~Copyable {
             index = max(0, index &+ 1 &- (before &- gaps.count))
         }
         gaps.settle()
-        for index in 0..<gaps.count where gaps[index].phase == .asking {
+        for index in 0..<gaps.count where gaps[index].phase == .nackDue {
             gaps.wake(at: session.deadline(of: gaps[index]))
         }
     }
@@ -192,7 +192,7 @@ struct GroupNackScheduler: ~Copyable {
         var gap = gaps[index]
         defer { gaps[index] = gap }
         let (deadline, limits) = (session.deadline(of: gap), throttle.setting)
-        if gap.isMuted || deadline - now < limits.queueDelay || limits.isCapped && gap.asks > 0 {
+        if gap.isMuted || deadline - now < limits.queueDelay || limits.isCapped && gap.nackCount > 0 {
             return gap.mute(until: deadline)
         }
         if gap.phase == .quiet { retry(&gap, in: &session, now: now) }
@@ -208,7 +208,7 @@ struct GroupNackScheduler: ~Copyable {
     }
 
     /// The response timeout has passed: starts the back-off of the next round.
-    private mutating func retry(_ gap: inout GroupHole, in session: inout GroupSession, now: Instant) {
+    private mutating func retry(_ gap: inout GroupGap, in session: inout GroupSession, now: Instant) {
         suppression.noteTimeout(of: &gap, now: now)
         endRound(of: gap, isAnswered: false, in: &session)
         let wasNacked = gap.rounds > 0 && (gap.heard > 0 || gap.suppressions > 0)
@@ -220,14 +220,14 @@ struct GroupNackScheduler: ~Copyable {
         }
         // The requester with priority retries at once, which suppresses the others.
         let hasPriority = gap.betterHeard == 0
-        if hasPriority, gap.scope == .group, gap.asks > 0, session.feedback == .multicast { return }
+        if hasPriority, gap.scope == .group, gap.nackCount > 0, session.feedback == .multicast { return }
         let wait = backoff(
             gap.scope, round: gap.rounds, wasNacked: wasNacked, maySkip: hasPriority,
             slack: session.deadline(of: gap) - now, in: &session)
         gap.due = now + wait
     }
 
-    private mutating func endRound(of gap: GroupHole, isAnswered: Bool, in session: inout GroupSession) {
+    private mutating func endRound(of gap: GroupGap, isAnswered: Bool, in session: inout GroupSession) {
         guard session.feedback == .multicast else { return }
         role.noteRound(of: gap, isAnswered: isAnswered, in: session)
         window.noteRound(of: gap, in: &session)

@@ -8,8 +8,8 @@ struct GroupNackWriter {
 
     var hasWork: Bool { isNackDue || isLossNoticeDue }
 
-    mutating func queueNack(for gap: inout GroupHole) {
-        gap.phase = .asking
+    mutating func queueNack(for gap: inout GroupGap) {
+        gap.phase = .nackDue
         isNackDue = true
     }
 
@@ -18,7 +18,7 @@ struct GroupNackWriter {
     /// Writes the next datagram, and starts the response timeouts of its gaps. Gaps of the same scope that are still in
     /// their back-off join a NACK once they are `reorderWait` old.
     mutating func write(
-        _ gaps: inout GroupHoles, role: GroupRequesterRole, reorderWait: Nanoseconds, queueDelay: Nanoseconds,
+        _ gaps: inout GroupGaps, role: GroupRequesterRole, reorderWait: Nanoseconds, queueDelay: Nanoseconds,
         into bytes: inout MutableRawSpan, in session: inout GroupSession, now: Instant
     ) -> GroupDatagram? {
         var entries = EntryList()
@@ -27,7 +27,7 @@ struct GroupNackWriter {
             for index in 0..<gaps.count where gaps[index].scope == scope {
                 var gap = gaps[index]
                 let age = now - gap.noticed
-                guard gap.phase == .asking || gap.phase == .waiting && !gap.yields && age >= reorderWait,
+                guard gap.phase == .nackDue || gap.phase == .waiting && !gap.yields && age >= reorderWait,
                     entries.append(gap.sequence)
                 else { continue }
                 gap.noteOwnNack(isImmediate: age <= reorderWait || role.isDesignated(scope), now: now)
@@ -80,12 +80,12 @@ struct GroupNackWriter {
         return (destination, writer.byteCount)
     }
 
-    private static func dueScope(in gaps: borrowing GroupHoles) -> RepairScope? {
-        for index in 0..<gaps.count where gaps[index].phase == .asking { return gaps[index].scope }
+    private static func dueScope(in gaps: borrowing GroupGaps) -> RepairScope? {
+        for index in 0..<gaps.count where gaps[index].phase == .nackDue { return gaps[index].scope }
         return nil
     }
 
-    private static func takeUnannounced(from gaps: inout GroupHoles) -> EntryList {
+    private static func takeUnannounced(from gaps: inout GroupGaps) -> EntryList {
         var entries = EntryList()
         for index in 0..<gaps.count where gaps[index].phase != .closed && !gaps[index].wasAnnounced {
             if !entries.append(gaps[index].sequence) { break }

@@ -28,13 +28,13 @@ public struct GroupStanding: Sendable {
     public let nextDeadline: Instant?
     /// ``GroupRepair/hasWork``.
     public let hasWork: Bool
-    /// ``GroupRepair/openHoleCount``.
-    public let openHoleCount: Int
+    /// ``GroupRepair/openGapCount``.
+    public let openGapCount: Int
     /// The newest packet that is known to have been sent; `nil` before the first.
     public let newest: Int64?
     /// Who answers for the segment, while the node is at rest and leaves that to another: then repairs, notices of others,
     /// and requests of others for a packet that was not asked for before are only noted.
-    public let answerer: Peer?
+    public let localRepairer: Peer?
 }
 
 /// Loss repair in a multicast group. Each member has one, and so has the source.
@@ -74,7 +74,7 @@ public struct GroupRepair: ~Copyable {
     /// The statistics.
     public var counts: GroupCounts { session.counts }
     /// Missing packets that may still come.
-    public var openHoleCount: Int { nacks.openCount }
+    public var openGapCount: Int { nacks.openCount }
     /// The estimated number of members.
     public var groupSize: UInt64 { session.isSource ? advertiser.census.size : session.size.value }
     /// The group's estimated RTT.
@@ -141,11 +141,13 @@ public struct GroupRepair: ~Copyable {
         }
     }
 
-    /// Takes consecutive packets of `byteCount` bytes each, which follow the newest one and are on `shelf`. This equals
+    /// Takes consecutive packets of `byteCount` bytes each, which follow the newest one and are on `sharedCache`. This equals
     /// ``note(_:isLocal:port:now:)`` for each, except that they do not expire by age.
-    public mutating func noteRun(_ run: ClosedRange<Int64>, byteCount: Int, from shelf: PacketShelf) {
+    public mutating func noteRun(
+        _ run: ClosedRange<Int64>, byteCount: Int, from sharedCache: SharedPacketCache
+    ) {
         detector.noteRun(run)
-        retransmitter.store(run, from: shelf)
+        retransmitter.store(run, from: sharedCache)
         retransmitter.noteMedia(count: run.count, byteCount: byteCount)
         reporter.noteReceived(run.count)
     }
@@ -228,7 +230,7 @@ public struct GroupRepair: ~Copyable {
 
     /// Does what ``read(_:from:isLocal:isFromSource:now:)`` does with the datagram that `request` was read from.
     public mutating func hear(_ request: HeardRequest, now: Instant) {
-        var origin = request.ask
+        var origin = request.origin
         if origin.isLocal { nacks.scopes.noteNeighbour(now: now) }
         if request.mediaSSRC == mediaSSRC {
             if origin.ssrc == session.ssrc { return }
@@ -252,7 +254,7 @@ public struct GroupRepair: ~Copyable {
             if isFromSource { read(heartbeat, from: peer, now: now) }
         } else if let advice = GroupAdvice(packet) {
             guard isFromSource, advice.ssrc == mediaSSRC else { return }
-            if session.feedback == .multicast, !advice.flags.contains(.hasGroupCaller) {
+            if session.feedback == .multicast, !advice.flags.contains(.hasGroupRequester) {
                 session.repairer.startEarly(now: now, random: &session.random)
             }
             session.noteSource(peer)
@@ -375,8 +377,8 @@ public struct GroupRepair: ~Copyable {
         let isPassive =
             isAtRest && session.feedback == .multicast && session.configuration.role == .member && !isRepairer
         return GroupStanding(
-            nextDeadline: nextDeadline, hasWork: hasWork, openHoleCount: nacks.openCount,
-            newest: detector.highest, answerer: isPassive ? session.repairer.holder?.peer : nil)
+            nextDeadline: nextDeadline, hasWork: hasWork, openGapCount: nacks.openCount,
+            newest: detector.highest, localRepairer: isPassive ? session.repairer.holder?.peer : nil)
     }
 
     /// Does what is due. Afterwards, drain ``nextTransmit(into:now:)`` and ``nextRepair(pool:now:)``.

@@ -26,7 +26,7 @@ struct GroupReporter {
     /// The first advice starts the reports.
     mutating func note(_ advice: GroupAdvice, random: inout PRNG, now: Instant) {
         (adviceTimestamp, adviceArrival) = (advice.stamp, now)
-        groupHasRequester = advice.flags.contains(.hasGroupCaller)
+        groupHasRequester = advice.flags.contains(.hasGroupRequester)
         let interval = Nanoseconds.milliseconds(Int64(advice.reportInterval))
         clock.set(max(interval, GroupCensus.shortestInterval), now: now, random: &random)
     }

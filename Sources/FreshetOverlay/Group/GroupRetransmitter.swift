@@ -4,7 +4,7 @@ import FreshetWire
 /// Caches packets and retransmits them, the source to the group and a member to its LAN. A token bucket limits the total,
 /// and each requester has a bounded share.
 struct GroupRetransmitter: ~Copyable {
-    private var pending: PendingAnswers
+    private var pending: PendingRetransmissions
     /// False for a member that never retransmits.
     let isEnabled: Bool
     /// False while nobody can request the packets that arrive.
@@ -12,18 +12,19 @@ struct GroupRetransmitter: ~Copyable {
     /// How often members of its LAN have turned to this one, whether it had the packets or not.
     private(set) var requestCount = 0
     private var cache: HeldPackets
-    private var budget: RepairAllowance
-    private var requesters: AskerTable
+    private var budget: RepairTokenBucket
+    private var requesters: RequesterTable
 
     init(_ configuration: GroupConfiguration) {
         let isSource = configuration.role == .source
         isEnabled = configuration.retransmits
         cache = HeldPackets(capacity: configuration.cacheSize, duration: configuration.historyDuration)
-        pending = PendingAnswers(capacity: configuration.pendingTableSize)
-        budget = RepairAllowance(
+        pending = PendingRetransmissions(capacity: configuration.pendingTableSize)
+        budget = RepairTokenBucket(
             perMille: isSource ? configuration.repairPerMille : configuration.segmentRepairPerMille,
             burst: configuration.repairBurst)
-        requesters = AskerTable(perMille: configuration.askerPerMille, burst: configuration.askerBurst)
+        requesters = RequesterTable(
+            perMille: configuration.requesterPerMille, burst: configuration.requesterBurst)
     }
 
     var deadline: Instant? { pending.nextDue }
@@ -33,7 +34,7 @@ struct GroupRetransmitter: ~Copyable {
 
     mutating func restart(_ configuration: GroupConfiguration) {
         cache.removeAll()
-        pending = PendingAnswers(capacity: configuration.pendingTableSize)
+        pending = PendingRetransmissions(capacity: configuration.pendingTableSize)
     }
 
     // MARK: Packets
@@ -45,8 +46,8 @@ struct GroupRetransmitter: ~Copyable {
         }
     }
 
-    mutating func store(_ run: ClosedRange<Int64>, from shelf: PacketShelf) {
-        if isEnabled { cache.putRun(run, from: shelf) }
+    mutating func store(_ run: ClosedRange<Int64>, from sharedCache: SharedPacketCache) {
+        if isEnabled { cache.putRun(run, from: sharedCache) }
     }
 
     /// Adds tokens for `count` original packets of `byteCount` bytes each.
@@ -105,7 +106,8 @@ struct GroupRetransmitter: ~Copyable {
         guard admit(origin.peer, in: &session) else { return false }
         // NACKs within an RTT crossed the retransmission. A retry comes after 1.25 RTTs.
         return pending.request(
-            sequence, scope: .group, port: origin.port, due: now + session.configuration.answerHoldOff,
+            sequence, scope: .group, port: origin.port,
+            due: now + session.configuration.retransmissionHoldOff,
             holdOff: roundTrip + roundTrip / 8, now: now)
     }
 
@@ -125,7 +127,7 @@ struct GroupRetransmitter: ~Copyable {
             } else if admit(origin.peer, in: &session) {
                 _ = pending.request(
                     sequence, scope: session.isSource ? .group : .segment, port: origin.port,
-                    onlyAsker: origin.peer, due: now + interval, holdOff: interval * 2, now: now)
+                    onlyRequester: origin.peer, due: now + interval, holdOff: interval * 2, now: now)
             }
         }
     }

@@ -13,7 +13,7 @@ struct GroupSession: ~Copyable {
     /// The group's RTT, as the source advertises it.
     private(set) var roundTrip: Nanoseconds
     /// The time from a NACK to the group until its retransmission.
-    var groupResponse: AnswerTime
+    var groupResponse: RepairDelay
     /// The configured upstream, or else the sender of the source's messages.
     private(set) var source: Peer?
     let configuration: GroupConfiguration
@@ -21,7 +21,7 @@ struct GroupSession: ~Copyable {
     private(set) var feedback: GroupFeedback
     private let inPlace = InPlace()
     /// The time from a NACK on the LAN until its retransmission.
-    var lanResponse: AnswerTime
+    var lanResponse: RepairDelay
     var repairer: LocalRepairer
     var mediaSSRC: UInt32
 
@@ -30,8 +30,8 @@ struct GroupSession: ~Copyable {
         self.random = random
         size = SizeEstimate(configuration.groupSizeEstimate)
         roundTrip = configuration.groupRoundTrip
-        groupResponse = AnswerTime(guess: configuration.groupRoundTrip)
-        lanResponse = AnswerTime(guess: configuration.segmentAnswerTime)
+        groupResponse = RepairDelay(guess: configuration.groupRoundTrip)
+        lanResponse = RepairDelay(guess: configuration.segmentRepairDelay)
         source = configuration.upstream
         feedback = configuration.feedback
         repairer = LocalRepairer(
@@ -46,7 +46,7 @@ struct GroupSession: ~Copyable {
     var isSource: Bool { configuration.role == .source }
 
     /// When `gap` counts as lost.
-    func deadline(of gap: GroupHole) -> Instant { gap.noticed + latency }
+    func deadline(of gap: GroupGap) -> Instant { gap.noticed + latency }
 
     /// How long to wait for the retransmission after anyone's NACK.
     func responseTimeout(_ scope: RepairScope) -> Nanoseconds {
@@ -71,14 +71,14 @@ struct GroupSession: ~Copyable {
     }
 
     /// A retransmission filled `gap`. It gives a response time only if there was one NACK, this member's (Karn's rule).
-    mutating func noteRecovery(of gap: GroupHole, from scope: RepairScope, now: Instant) {
-        let isSample = gap.scope == scope && gap.asks == 1 && gap.heard == 0 && gap.suppressions == 0
+    mutating func noteRecovery(of gap: GroupGap, from scope: RepairScope, now: Instant) {
+        let isSample = gap.scope == scope && gap.nackCount == 1 && gap.heard == 0 && gap.suppressions == 0
         if scope == .segment {
             counts.recoveredByNeighbour &+= 1
-            if isSample { lanResponse.note(now - gap.askedAt) }
+            if isSample { lanResponse.note(now - gap.firstNackTime) }
         } else {
             counts.recoveredBySource &+= 1
-            if isSample { groupResponse.note(now - gap.askedAt) }
+            if isSample { groupResponse.note(now - gap.firstNackTime) }
         }
     }
 

@@ -5,7 +5,7 @@ import FreshetWire
 /// shares the packets' slots and copies nothing.
 ///
 /// What is kept is bounded twice: by the number of places, and by age, which is looked at once in eight packets. A
-/// packet takes the place of the one `capacity` before it. Whole runs of packets may stay on a ``PacketShelf``; their
+/// packet takes the place of the one `capacity` before it. Whole runs of packets may stay on a ``SharedPacketCache``; their
 /// age is not looked at, the number of places bounds them.
 public struct HeldPackets: ~Copyable {
     /// Old packets go once in so many.
@@ -20,7 +20,7 @@ public struct HeldPackets: ~Copyable {
     private var newest: Int64 = -1
     private var isEmpty = true
     private let inPlace = InPlace()
-    private var shelf: PacketShelf?
+    private var sharedCache: SharedPacketCache?
     /// What is held by way of the shelf.
     private var runs = SequenceRuns()
     /// Between these numbers are the packets that have places of their own.
@@ -81,12 +81,12 @@ public struct HeldPackets: ~Copyable {
         }
     }
 
-    /// Keeps packets `run`, which came in order and are on `shelf`, without touching each: the same as
+    /// Keeps packets `run`, which came in order and are on `sharedCache`, without touching each: the same as
     /// ``put(_:now:)`` of each of them, but for their age.
-    public mutating func putRun(_ run: ClosedRange<Int64>, from shelf: PacketShelf) {
-        if self.shelf !== shelf {
-            while let old = runs.removeFirst() { takeFromShelf(old) }
-            self.shelf = shelf
+    public mutating func putRun(_ run: ClosedRange<Int64>, from sharedCache: SharedPacketCache) {
+        if self.sharedCache !== sharedCache {
+            while let old = runs.removeFirst() { takeFromSharedCache(old) }
+            self.sharedCache = sharedCache
         }
         let first = max(run.lowerBound, run.upperBound &- mask)
         if isEmpty || first > newest &+ mask {
@@ -95,7 +95,7 @@ public struct HeldPackets: ~Copyable {
             isEmpty = false
         }
         // A few runs are remembered; the packets of an older one get places of their own.
-        if let old = runs.append(first, run.upperBound) { takeFromShelf(old) }
+        if let old = runs.append(first, run.upperBound) { takeFromSharedCache(old) }
         newest = max(newest, run.upperBound)
         oldest = max(min(oldest, first), newest &- mask)
         releaseOwn(below: oldest)
@@ -126,11 +126,11 @@ public struct HeldPackets: ~Copyable {
         }
     }
 
-    private mutating func takeFromShelf(_ run: SequenceRuns.Run) {
-        guard let shelf, run.last >= oldest else { return }
+    private mutating func takeFromSharedCache(_ run: SequenceRuns.Run) {
+        guard let sharedCache, run.last >= oldest else { return }
         for sequence in max(run.first, oldest)...run.last {
             var share: Packet?
-            _ = shelf.withPacket(sequence) { share = $0.share() }
+            _ = sharedCache.withPacket(sequence) { share = $0.share() }
             if let packet = share.take() { keep(packet, sequence, at: .distantFuture) }
         }
     }
@@ -153,7 +153,7 @@ public struct HeldPackets: ~Copyable {
     public func contains(_ sequence: Int64) -> Bool {
         if isEmpty || sequence > newest || sequence < oldest { return false }
         // The shelf first: it is looked at by many.
-        return runs.contains(sequence) && shelf?.contains(sequence) == true || isInOwnSlot(sequence)
+        return runs.contains(sequence) && sharedCache?.contains(sequence) == true || isInOwnSlot(sequence)
     }
 
     /// The numbers between which packets are held; `nil` when none is.
@@ -167,7 +167,7 @@ public struct HeldPackets: ~Copyable {
         if isInOwnSlot(sequence) {
             isWhole = slots.withElement(place(sequence)) { copy.fill(from: $0) }
         } else {
-            isWhole = shelf?.withPacket(sequence) { copy.fill(from: $0) }
+            isWhole = sharedCache?.withPacket(sequence) { copy.fill(from: $0) }
         }
         guard isWhole == true else { return nil }
         copy.info.flags.insert(.isRetransmission)

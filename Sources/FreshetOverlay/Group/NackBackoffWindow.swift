@@ -40,20 +40,21 @@ struct NackBackoffWindow {
     }
 
     /// A NACK round has ended.
-    mutating func noteRound(of gap: GroupHole, in session: inout GroupSession) {
-        guard gap.scope == .group, gap.asks > 0 || gap.heard > 0 else { return }
+    mutating func noteRound(of gap: GroupGap, in session: inout GroupSession) {
+        guard gap.scope == .group, gap.nackCount > 0 || gap.heard > 0 else { return }
         if halvings > 0 { halvings &-= 1 }
-        session.size.note(requests: Int(gap.asks) &+ Int(gap.heard))
+        session.size.note(requests: Int(gap.nackCount) &+ Int(gap.heard))
     }
 
     /// No more NACKs will be counted for a closed gap.
-    mutating func noteFinalCount(of gap: SettledHoles.Entry) {
+    mutating func noteFinalCount(of gap: SettledGaps.Entry) {
         if gap.scope == .segment, gap.requestCount > 0 { lanStretch.note(requests: gap.requestCount) }
     }
 
     /// `gap` is lost. If nobody NACKed it although there was time, the advertised size or RTT is too large.
-    mutating func noteLoss(of gap: GroupHole, in session: borrowing GroupSession) {
-        guard session.feedback == .multicast, !gap.isMuted, gap.scope == .group || gap.yields, gap.asks == 0,
+    mutating func noteLoss(of gap: GroupGap, in session: borrowing GroupSession) {
+        guard session.feedback == .multicast, !gap.isMuted, gap.scope == .group || gap.yields,
+            gap.nackCount == 0,
             gap.heard == 0, gap.suppressions == 0, session.latency > session.groupResponse.smoothed * 2
         else { return }
         halvings = min(halvings &+ 1, Self.halvingLimit)

@@ -33,7 +33,7 @@ struct NackScopeSelector {
     }
 
     /// True when `gap` has used its LAN rounds, or another would leave no time for the group.
-    static func shouldEscalate(_ gap: GroupHole, in session: borrowing GroupSession, now: Instant) -> Bool {
+    static func shouldEscalate(_ gap: GroupGap, in session: borrowing GroupSession, now: Instant) -> Bool {
         // If nobody answers the local repairer, all who heard it lack the packet too.
         if gap.rounds >= (session.repairer.isElected ? 1 : session.configuration.segmentRounds) {
             return true

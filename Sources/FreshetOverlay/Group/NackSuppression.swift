@@ -22,7 +22,7 @@ struct NackSuppression {
 
     /// Another member NACKed `gap`. Returns false if the NACK does not count for this round.
     mutating func noteNack(
-        for gap: inout GroupHole, from origin: inout NackOrigin, in session: inout GroupSession, now: Instant
+        for gap: inout GroupGap, from origin: inout NackOrigin, in session: inout GroupSession, now: Instant
     ) -> Bool {
         guard let slot = slot(of: &origin, in: &session, now: now) else { return false }
         switch (origin.scope, gap.scope) {
@@ -42,11 +42,11 @@ struct NackSuppression {
         // Retries after a lost retransmission do not compete for the designated requester's role.
         let competes = gap.scope == .segment || gap.rounds <= 1
         if origin.hasPriority(in: session), competes, gap.betterHeard < .max { gap.betterHeard &+= 1 }
-        if gap.asks == 0, gap.heard == 1 { gap.askedAt = now }
+        if gap.nackCount == 0, gap.heard == 1 { gap.firstNackTime = now }
         // A retry arrives about when the suppression by the first NACK ends.
         let isRetry =
             gap.phase == .quiet && gap.scope == .group && gap.due - now < session.responseTimeout(.group) / 4
-        if gap.phase == .waiting || gap.phase == .asking || isRetry {
+        if gap.phase == .waiting || gap.phase == .nackDue || isRetry {
             gap.rounds = min(gap.rounds &+ 1, 200)
             let timeout = session.responseTimeout(origin.scope)
             // The margin lets the same requester retry first.
@@ -58,7 +58,7 @@ struct NackSuppression {
 
     /// The peer in `slot` promises to repair `gap` by `deadline`. Returns true if that suppresses it.
     static func noteLossNotice(
-        for gap: inout GroupHole, from slot: UInt8, deadline: Instant, in session: inout GroupSession,
+        for gap: inout GroupGap, from slot: UInt8, deadline: Instant, in session: inout GroupSession,
         now: Instant
     ) -> Bool {
         guard gap.suppressions < limit, gap.liar != slot else { return false }
@@ -71,7 +71,7 @@ struct NackSuppression {
     }
 
     /// No retransmission came in this round. One that a loss notice promised may only be late, so it is judged later.
-    mutating func noteTimeout(of gap: inout GroupHole, now: Instant) {
+    mutating func noteTimeout(of gap: inout GroupGap, now: Instant) {
         if gap.promiser != .max {
             if gap.wasPromised {
                 gap.liar = gap.promiser
@@ -83,12 +83,12 @@ struct NackSuppression {
         gap.wasPromised = false
     }
 
-    mutating func noteRecovery(of gap: GroupHole, now: Instant) {
+    mutating func noteRecovery(of gap: GroupGap, now: Instant) {
         if gap.promiser != .max { promises.keep(gap.promiser) }
-        if gap.liar != .max, gap.asks > 0 { promises.breakPromise(gap.liar, now: now) }
+        if gap.liar != .max, gap.nackCount > 0 { promises.breakPromise(gap.liar, now: now) }
     }
 
-    mutating func noteLoss(of gap: GroupHole, now: Instant) {
+    mutating func noteLoss(of gap: GroupGap, now: Instant) {
         if gap.promiser != .max { promises.breakPromise(gap.promiser, now: now) }
         if gap.liar != .max { promises.breakPromise(gap.liar, now: now) }
     }
@@ -106,7 +106,7 @@ struct NackSuppression {
     }
 
     private static func suppress(
-        _ gap: inout GroupHole, until end: Instant, by slot: UInt8, in session: inout GroupSession
+        _ gap: inout GroupGap, until end: Instant, by slot: UInt8, in session: inout GroupSession
     ) {
         guard gap.suppressions < limit else { return }
         gap.suppressions &+= 1

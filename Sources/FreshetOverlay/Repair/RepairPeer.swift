@@ -17,8 +17,8 @@ struct RepairPeer: Sendable {
     var owed: (stamp: UInt64, arrival: Instant)?
     var queuedCount = 0
     /// What it may still ask in this moment: work, not bytes.
-    var allowance = RepairPeer.allowanceLimit
-    var allowanceAt: Instant
+    var tokenCount = RepairPeer.tokenLimit
+    var lastRefillTime: Instant
     /// When it is told the highest number again, in the pause that began with the packet of that instant.
     var heartbeatDue = Instant.distantFuture
     var heartbeatPause = Instant.distantFuture
@@ -33,47 +33,47 @@ struct RepairPeer: Sendable {
     var skip = (before: Int64.min, deadline: Instant.zero)
     var congestion = PeerCongestion()
 
-    /// Requests of a plain RIST receiver that were answered since `askedSince` packets had been sent, and the share of
+    /// Requests of a plain RIST receiver that were answered since `requestedSince` packets had been sent, and the share of
     /// packets that it asked for lately, in parts per million.
-    private var askedCount = 0
-    private var askedSince: UInt64 = 0
-    private var askedShare = 0
+    private var requestedCount = 0
+    private var requestedSince: UInt64 = 0
+    private var requestedShare = 0
     var echo = EchoExchange()
 
-    static let allowanceLimit = 20_000
+    static let tokenLimit = 20_000
     /// From which share on a copy alone will not do: the answer is lost as often as the packet was.
     private static let copyFrom = 30_000
 
     init(now: Instant, mediaBytes: Int, floor: Int) {
         lastHeard = now
-        allowanceAt = now
+        lastRefillTime = now
         budget = RepairBudget(mediaBytes: mediaBytes, floor: floor)
     }
 
     /// One packet is asked for; false when the peer has asked for too much lately (500 a millisecond, for long).
-    mutating func takeAllowance(_ now: Instant) -> Bool {
-        if allowance > 0 {
-            allowance -= 1
+    mutating func takeToken(_ now: Instant) -> Bool {
+        if tokenCount > 0 {
+            tokenCount -= 1
             return true
         }
-        let elapsed = (now - allowanceAt).count / 2_000
+        let elapsed = (now - lastRefillTime).count / 2_000
         if elapsed < 100 { return false }
-        allowance = Int(min(elapsed, Int64(RepairPeer.allowanceLimit))) - 1
-        allowanceAt = now
+        tokenCount = Int(min(elapsed, Int64(RepairPeer.tokenLimit))) - 1
+        lastRefillTime = now
         return true
     }
 
     /// A plain RIST receiver's request is answered, `packetCount` packets having been sent so far: with so many copies.
     mutating func takeCopies(packetCount: UInt64) -> Int {
-        askedCount += 1
-        let sent = packetCount &- askedSince
+        requestedCount += 1
+        let sent = packetCount &- requestedSince
         // At the beginning sooner: some receivers ask for what they miss then once only.
-        if sent >= (askedSince == 0 ? 64 : 512) {
-            askedShare = (askedShare + askedCount * 1_000_000 / Int(min(sent, 1 << 40))) / 2
-            askedCount = 0
-            askedSince = packetCount
+        if sent >= (requestedSince == 0 ? 64 : 512) {
+            requestedShare = (requestedShare + requestedCount * 1_000_000 / Int(min(sent, 1 << 40))) / 2
+            requestedCount = 0
+            requestedSince = packetCount
         }
-        return askedShare >= RepairPeer.copyFrom ? 2 : 1
+        return requestedShare >= RepairPeer.copyFrom ? 2 : 1
     }
 
     /// A request is answered, `packetCount` packets having been sent so far.

@@ -13,11 +13,11 @@ public struct RepairPolicy: Sendable {
         /// Nothing can come in time.
         case hopeless
         /// One copy now; more rounds can follow.
-        case ask
+        case oneCopy
         /// Several copies now: there is little time.
-        case askTwice
+        case severalCopies
         /// Parity over all that is missing: only one round fits, and copies would cost more than allowed.
-        case parity
+        case fec
         /// It may only be late: wait a little.
         case wait
     }
@@ -29,11 +29,11 @@ public struct RepairPolicy: Sendable {
         /// Copies of each packet, in quarters.
         public var quarterCopies: Int
         /// How often the request is sent.
-        public var asks: Int
+        public var nackCount: Int
         /// When the next round begins, from now; `nil`: this is the last.
         public var nextRound: Nanoseconds?
         /// How long from now a request is of use.
-        public var askWindow: Nanoseconds
+        public var nackWindow: Nanoseconds
     }
 
     /// What is known of the link.
@@ -53,16 +53,16 @@ public struct RepairPolicy: Sendable {
         /// Mean time between two media packets.
         public var interval: Nanoseconds
         /// True when the source answers each round once, however often it is asked.
-        public var answersOnce: Bool
+        public var retransmitsOnce: Bool
         /// True when the source can answer with parity.
-        public var hasParity: Bool
+        public var hasFEC: Bool
         /// True when the source may miss the same packets, and passes them on once it has them.
         public var isRelayed: Bool
 
         /// A link of these properties.
         public init(
             soonest: Nanoseconds, latest: Nanoseconds, latency: Nanoseconds, tick: Nanoseconds, loss: Int,
-            burst: Int, interval: Nanoseconds, answersOnce: Bool, hasParity: Bool, isRelayed: Bool = false
+            burst: Int, interval: Nanoseconds, retransmitsOnce: Bool, hasFEC: Bool, isRelayed: Bool = false
         ) {
             self.soonest = soonest
             self.latest = latest
@@ -71,8 +71,8 @@ public struct RepairPolicy: Sendable {
             self.loss = loss
             self.burst = burst
             self.interval = interval
-            self.answersOnce = answersOnce
-            self.hasParity = hasParity
+            self.retransmitsOnce = retransmitsOnce
+            self.hasFEC = hasFEC
             self.isRelayed = isRelayed
         }
     }
@@ -84,7 +84,7 @@ public struct RepairPolicy: Sendable {
     /// The most repair bytes per media byte that a round may be expected to cost, in parts per million.
     public var shareLimit = 580_000
     /// From which loss on parity is better than copies, in parts per million.
-    public var parityFrom = 80_000
+    public var fecLossThreshold = 80_000
     /// The most copies in the last round.
     public var copyLimit = 8
     /// The most in a later round where losses come in bursts: what strikes one copy strikes those near it, so that few
@@ -102,7 +102,7 @@ public struct RepairPolicy: Sendable {
 
     /// True when a hole with `slack` left is asked for at others beside the source, a relay: once half of its time is over.
     /// The relay sends on what it missed itself as soon as it has that, so whatever others give comes twice.
-    static func asksOthers(slack: Nanoseconds, _ link: Link) -> Bool {
+    static func nacksOthers(slack: Nanoseconds, _ link: Link) -> Bool {
         link.isRelayed && slack <= link.latency / 2
     }
 
@@ -122,7 +122,7 @@ public struct RepairPolicy: Sendable {
         let rounds = rounds(in: slack, link)
         guard rounds > 0 else {
             return Plan(
-                choice: .hopeless, quarterCopies: 0, asks: 0, nextRound: nil, askWindow: .zero)
+                choice: .hopeless, quarterCopies: 0, nackCount: 0, nextRound: nil, nackWindow: .zero)
         }
         let loss = max(link.loss, 2_000)
         // A hole that comes to its first round late, because a machine stood still, is one of few: it gets what others get
@@ -131,8 +131,8 @@ public struct RepairPolicy: Sendable {
         let wanted =
             4 * (RepairPolicy.transmissions(loss: loss, target: isOnly ? targetOfOneRound : target) - 1)
         let limit = quarterLimit(loss: loss, spent: spent)
-        let isParity = isOnly && isParityBetter(loss: loss, window: slack - link.soonest, wanted, link)
-        var quarters = isParity ? parityQuarters(loss: loss) : wanted - spent
+        let isFEC = isOnly && isFECBetter(loss: loss, window: slack - link.soonest, wanted, link)
+        var quarters = isFEC ? fecQuarters(loss: loss) : wanted - spent
         if rounds > 1 { quarters -= 4 * (copyLimit + 3 * (rounds - 2)) }
         let most = link.burst > 1 && !isFirst ? copyLimitInBursts : copyLimit
         quarters = max(4, min(quarters, 4 * most, limit))
@@ -140,12 +140,12 @@ public struct RepairPolicy: Sendable {
             return planEarly(quarters, rounds: rounds, isFirst: isFirst, slack: slack, loss: loss, link)
         }
         let window = slack - link.soonest
-        let asks =
-            link.answersOnce ? max(2, min(64, Int(window.count / max(link.tick.count, 1)))) : quarters / 4
-        var choice: Choice = quarters > 4 ? .askTwice : .ask
-        if isParity { choice = .parity }
+        let nackCount =
+            link.retransmitsOnce ? max(2, min(64, Int(window.count / max(link.tick.count, 1)))) : quarters / 4
+        var choice: Choice = quarters > 4 ? .severalCopies : .oneCopy
+        if isFEC { choice = .fec }
         return Plan(
-            choice: choice, quarterCopies: quarters, asks: asks, nextRound: nil, askWindow: window)
+            choice: choice, quarterCopies: quarters, nackCount: nackCount, nextRound: nil, nackWindow: window)
     }
 
     private func planEarly(
@@ -164,18 +164,19 @@ public struct RepairPolicy: Sendable {
             next = max(next, min((link.latency - slack) / 2, slack / 4))
         }
         return Plan(
-            choice: quarters > 4 ? .askTwice : .ask, quarterCopies: quarters,
-            asks: link.answersOnce ? repeats : max(1, quarters / 4), nextRound: next, askWindow: next)
+            choice: quarters > 4 ? .severalCopies : .oneCopy, quarterCopies: quarters,
+            nackCount: link.retransmitsOnce ? repeats : max(1, quarters / 4), nextRound: next,
+            nackWindow: next)
     }
 
     /// Copies and parity together, in quarters, for each packet of a round that has no second. Parity serves whichever
     /// packets still miss, so a little more than the mean need suffices; the more, the fewer holes share it.
-    private func parityQuarters(loss: Int) -> Int { 8 + loss / 33_000 }
+    private func fecQuarters(loss: Int) -> Int { 8 + loss / 33_000 }
 
     /// True when parity leaves fewer holes than copies for the same bytes: enough holes share it, and they do
     /// not come all at once; or as many copies as wanted would cost too much.
-    private func isParityBetter(loss: Int, window: Nanoseconds, _ wanted: Int, _ link: Link) -> Bool {
-        guard link.hasParity, loss >= parityFrom, link.burst == 1 else { return false }
+    private func isFECBetter(loss: Int, window: Nanoseconds, _ wanted: Int, _ link: Link) -> Bool {
+        guard link.hasFEC, loss >= fecLossThreshold, link.burst == 1 else { return false }
         let sharing = Int(window.count / max(link.interval.count, 1)) * loss / 1_000_000
         return sharing >= 3 || wanted > 4 * shareLimit / loss
     }

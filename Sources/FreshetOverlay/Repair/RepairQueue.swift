@@ -6,7 +6,7 @@ struct QueuedRepair: Sendable {
     var due: Instant
     /// After this instant it would come too late.
     var end: Instant
-    /// The packet; ``parity`` for parity over all that the peer misses.
+    /// The packet; ``fec`` for parity over all that the peer misses.
     var sequence: Int64
     /// Between two copies.
     var spacing: Nanoseconds
@@ -16,7 +16,7 @@ struct QueuedRepair: Sendable {
     var copies: Int32
 
     /// Stands for no packet.
-    static let parity = Int64.min
+    static let fec = Int64.min
 
     /// True when it leaves before `other`. Of two that are due together, the older packet is first: it has less time
     /// left, and GStreamer discards a retransmission that is far behind the previous one.

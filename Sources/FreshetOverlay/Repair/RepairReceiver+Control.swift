@@ -44,7 +44,7 @@ extension RepairReceiver {
     public var nextDeadline: Instant? {
         // Before the first packet nobody knows whose stream it is, and nothing can be said.
         guard mediaSSRC != nil else { return nil }
-        if owedEcho != nil || isAskDue { return lastArrival }
+        if owedEcho != nil || isNackDue { return lastArrival }
         let next = min(nextVisit, nextReport)
         return next == .distantFuture ? nil : next
     }
@@ -62,8 +62,8 @@ extension RepairReceiver {
             // Requests follow each other by a quarter of a tick where there is more to ask for.
             latest: echo.roundTrip.latest(margin: margin + tick / 4, assumed), latency: latency, tick: tick,
             loss: loss.partsPerMillion, burst: loss.burst, interval: Nanoseconds(meanInterval),
-            answersOnce: isFreshetPeer,
-            hasParity: isFreshetPeer && configuration.takesParity && underWay < RepairReceiver.parityReach,
+            retransmitsOnce: isFreshetPeer,
+            hasFEC: isFreshetPeer && configuration.acceptsFEC && underWay < RepairReceiver.fecReach,
             isRelayed: configuration.isRelayed)
     }
 
@@ -73,86 +73,87 @@ extension RepairReceiver {
         standstills.noteCall(at: now, due: nextVisit)
         excuseStandstills(now)
         let silence = standstills.silence(at: now, limit: latency)
-        while let hole = holes.popSettled(now: now - silence) {
-            if !hole.isFilled { giveUp(hole) }
+        while let gap = gaps.popSettled(now: now - silence) {
+            if !gap.isFilled { giveUp(gap) }
         }
         var visit = Instant.distantFuture
-        if holes.count > 0 {
-            visit = holes[0].deadline + silence
+        if gaps.count > 0 {
+            visit = gaps[0].deadline + silence
             visitAll(now, link, &visit)
         }
         nextVisit = max(visit, now + .microseconds(50))
-        if isAskDue { askCursor = .min }
+        if isNackDue { nackCursor = .min }
     }
 
     /// What is missing is waited for as much longer as everything stood still meanwhile: so does playout.
     private mutating func excuseStandstills(_ now: Instant) {
         guard standstills.span(since: now - latency * 2) > .zero else { return }
-        for index in 0..<holes.count where !holes[index].isFilled {
-            let noticed = holes[index].noticed
+        for index in 0..<gaps.count where !gaps[index].isFilled {
+            let noticed = gaps[index].noticed
             let span = standstills.span(since: noticed)
-            if span > .zero { holes[index].deadline = noticed + latency + span }
+            if span > .zero { gaps[index].deadline = noticed + latency + span }
         }
     }
 
     /// By when a repair has to come. Playout keeps a record of standstills too, and may have seen a short one otherwise: an
     /// answer that came only just in time by this one could be too late there.
-    private func wanted(_ hole: Hole) -> Instant {
-        hole.deadline - min(max(hole.deadline - hole.noticed - latency, .zero), .milliseconds(2))
+    private func wanted(_ gap: Gap) -> Instant {
+        gap.deadline - min(max(gap.deadline - gap.noticed - latency, .zero), .milliseconds(2))
     }
 
-    private mutating func giveUp(_ hole: Hole) {
+    private mutating func giveUp(_ gap: Gap) {
         statistics.lost += 1
-        if configuration.fitsLatency, hole.rounds > 0 { givenUp.note(hole) }
+        if configuration.fitsLatency, gap.rounds > 0 { givenUp.note(gap) }
     }
 
     private mutating func visitAll(_ now: Instant, _ link: RepairPolicy.Link, _ visit: inout Instant) {
-        let gap = link.tick / 4
-        for index in 0..<holes.count {
-            let hole = holes[index]
-            if hole.isFilled || hole.deadline <= now { continue }
-            if hole.nextRound <= now { beginRound(index, now, link) }
-            visit = min(visit, holes[index].nextRound)
-            guard holes[index].asksLeft > 0 else { continue }
-            if holes[index].nextAsk <= now, now - lastAsk >= gap || lastAsk == .zero {
-                isAskDue = true
+        let spacing = link.tick / 4
+        for index in 0..<gaps.count {
+            let gap = gaps[index]
+            if gap.isFilled || gap.deadline <= now { continue }
+            if gap.nextRound <= now { beginRound(index, now, link) }
+            visit = min(visit, gaps[index].nextRound)
+            guard gaps[index].nacksLeft > 0 else { continue }
+            if gaps[index].nextNackTime <= now, now - lastNackTime >= spacing || lastNackTime == .zero {
+                isNackDue = true
             } else {
-                visit = min(visit, max(holes[index].nextAsk, lastAsk + gap))
+                visit = min(visit, max(gaps[index].nextNackTime, lastNackTime + spacing))
             }
         }
     }
 
     private mutating func beginRound(_ index: Int, _ now: Instant, _ link: RepairPolicy.Link) {
-        var hole = holes[index]
-        let slack = wanted(hole) - now
+        var gap = gaps[index]
+        let slack = wanted(gap) - now
         var plan = configuration.policy.plan(
-            slack: slack, spent: Int(hole.spentQuarters), isFirst: hole.rounds == 0, link)
+            slack: slack, spent: Int(gap.spentQuarters), isFirst: gap.rounds == 0, link)
         if throttle.setting.isActive {
             plan = throttle.limit(
-                plan, isFirst: hole.rounds == 0, slack: slack, roundTrip: echo.roundTrip.smoothed ?? .zero,
+                plan, isFirst: gap.rounds == 0, slack: slack, roundTrip: echo.roundTrip.smoothed ?? .zero,
                 position: highest / stride)
         }
         statistics.choices[plan.choice.rawValue] += 1
-        if hole.rounds > 0, RepairPolicy.asksOthers(slack: slack, link) { hole.lateRounds &+= 1 }
-        hole.nextRound = plan.nextRound.map { now + $0 } ?? .distantFuture
-        hole.asksLeft = Int16(plan.asks)
-        hole.askEnd = now + plan.askWindow
-        hole.nextAsk = now
-        hole.askGap = link.tick
-        if !link.answersOnce, plan.asks > 1 {
+        if gap.rounds > 0, RepairPolicy.nacksOthers(slack: slack, link) { gap.lateRounds &+= 1 }
+        gap.nextRound = plan.nextRound.map { now + $0 } ?? .distantFuture
+        gap.nacksLeft = Int16(plan.nackCount)
+        gap.nackDeadline = now + plan.nackWindow
+        gap.nextNackTime = now
+        gap.nackInterval = link.tick
+        if !link.retransmitsOnce, plan.nackCount > 1 {
             // Each request is a copy of its own.
-            hole.askGap = max(.milliseconds(1), min(spacing(link), plan.askWindow / Int64(plan.asks)))
-        } else if !link.answersOnce, link.loss >= RepairReceiver.repeatFrom, plan.choice != .hopeless,
+            gap.nackInterval = max(
+                .milliseconds(1), min(spacing(link), plan.nackWindow / Int64(plan.nackCount)))
+        } else if !link.retransmitsOnce, link.loss >= RepairReceiver.repeatFrom, plan.choice != .hopeless,
             !throttle.setting.isActive
         {
             // Requests are lost too. What was answered less than a round trip ago is not answered again.
-            hole.asksLeft = 2
+            gap.nacksLeft = 2
         }
-        hole.quarterCopies = UInt8(clamping: plan.quarterCopies)
-        hole.spentQuarters = UInt8(clamping: Int(hole.spentQuarters) + plan.quarterCopies)
-        hole.allowsParity = plan.choice == .parity
-        if plan.choice != .hopeless { hole.rounds = min(hole.rounds + 1, 127) }
-        holes[index] = hole
+        gap.quarterCopies = UInt8(clamping: plan.quarterCopies)
+        gap.spentQuarters = UInt8(clamping: Int(gap.spentQuarters) + plan.quarterCopies)
+        gap.allowsFEC = plan.choice == .fec
+        if plan.choice != .hopeless { gap.rounds = min(gap.rounds + 1, 127) }
+        gaps[index] = gap
     }
 
     /// Time between two copies of one packet: two packets, or four bursts of loss, of which one in fifty lasts as long. The
@@ -188,7 +189,7 @@ extension RepairReceiver {
         guard let ssrc = mediaSSRC else { return nil }
         requestDetour = nil
         if owedEcho != nil { return count(writeEchoResponse(into: &bytes, ssrc, now)) }
-        if isAskDue {
+        if isNackDue {
             let length = writeRequest(into: &bytes, ssrc, now)
             if length > 0 { return count(length) }
         }
@@ -255,7 +256,7 @@ extension RepairReceiver {
     private mutating func writeRequest(into bytes: inout MutableRawSpan, _ ssrc: UInt32, _ now: Instant)
         -> Int
     {
-        lastAsk = now
+        lastNackTime = now
         let link = link
         let length =
             isFreshetPeer
@@ -265,19 +266,19 @@ extension RepairReceiver {
     }
 
     /// True when hole `index` belongs into the request of `now`; counts it as asked.
-    private mutating func takeAsk(_ index: Int, _ now: Instant, _ link: RepairPolicy.Link) -> Bool {
-        let hole = holes[index]
-        guard !hole.isFilled, hole.asksLeft > 0 else { return false }
-        if hole.askEnd < now {
-            holes[index].asksLeft = 0
+    private mutating func takeNack(_ index: Int, _ now: Instant, _ link: RepairPolicy.Link) -> Bool {
+        let gap = gaps[index]
+        guard !gap.isFilled, gap.nacksLeft > 0 else { return false }
+        if gap.nackDeadline < now {
+            gaps[index].nacksLeft = 0
             return false
         }
         // One that is not due yet goes along for free; one that nearly is counts as asked.
-        let isDue = hole.nextAsk <= now + link.tick / 2
+        let isDue = gap.nextNackTime <= now + link.tick / 2
         if !isDue { return isFreshetPeer }
-        holes[index].asksLeft -= 1
-        holes[index].nextAsk = now + hole.askGap
-        if holes[index].asksLeft > 0 { nextVisit = min(nextVisit, holes[index].nextAsk) }
+        gaps[index].nacksLeft -= 1
+        gaps[index].nextNackTime = now + gap.nackInterval
+        if gaps[index].nacksLeft > 0 { nextVisit = min(nextVisit, gaps[index].nextNackTime) }
         return true
     }
 
@@ -286,21 +287,21 @@ extension RepairReceiver {
     ) -> Int {
         var base: Int64 = 0
         var used = 0
-        var index = holes.index(from: askCursor)
-        while index < holes.count {
+        var index = gaps.index(from: nackCursor)
+        while index < gaps.count {
             // What another is asked for goes into the next datagram.
-            if used > 0, holes[index].asksLeft > 0, holes[index].detour != requestDetour { break }
-            guard takeAsk(index, now, link) else {
+            if used > 0, gaps[index].nacksLeft > 0, gaps[index].detour != requestDetour { break }
+            guard takeNack(index, now, link) else {
                 index += 1
                 continue
             }
-            let hole = holes[index]
-            if used == 0 { (base, requestDetour) = (hole.sequence, hole.detour) }
-            guard add(hole, base: base, now, link, used: &used) else { break }
+            let gap = gaps[index]
+            if used == 0 { (base, requestDetour) = (gap.sequence, gap.detour) }
+            guard add(gap, base: base, now, link, used: &used) else { break }
             index += 1
         }
-        isAskDue = index < holes.count
-        if isAskDue { askCursor = holes[index].sequence }
+        isNackDue = index < gaps.count
+        if isNackDue { nackCursor = gaps[index].sequence }
         if used == 0 { return 0 }
         let request = RepairRequest(
             senderSSRC: configuration.ssrc, mediaSSRC: ssrc, spacing: RepairRequest.tenths(spacing(link)),
@@ -310,19 +311,19 @@ extension RepairReceiver {
         return writer.byteCount
     }
 
-    /// Puts `hole` into the entries; false when the datagram is full.
+    /// Puts `gap` into the entries; false when the datagram is full.
     private mutating func add(
-        _ hole: Hole, base: Int64, _ now: Instant, _ link: RepairPolicy.Link, used: inout Int
+        _ gap: Gap, base: Int64, _ now: Instant, _ link: RepairPolicy.Link, used: inout Int
     ) -> Bool {
-        let offset = hole.sequence &- base
+        let offset = gap.sequence &- base
         if offset > 0xFFFF { return false }
-        let window = RepairRequest.tenths(wanted(hole) - now - link.soonest - .microseconds(200))
-        let round = hole.rounds &- 1
+        let window = RepairRequest.tenths(wanted(gap) - now - link.soonest - .microseconds(200))
+        let round = gap.rounds &- 1
         if used > 0 {
             let last = entries[used - 1]
             let step = offset &- Int64(last.offset)
-            if step <= 16, last.round == round, last.quarterCopies == hole.quarterCopies,
-                last.allowsParity == hole.allowsParity, abs(Int(last.window) - Int(window)) <= 10
+            if step <= 16, last.round == round, last.quarterCopies == gap.quarterCopies,
+                last.allowsFEC == gap.allowsFEC, abs(Int(last.window) - Int(window)) <= 10
             {
                 entries[used - 1].lostMask |= 1 << UInt16(step &- 1)
                 entries[used - 1].window = min(last.window, window)
@@ -331,8 +332,8 @@ extension RepairReceiver {
         }
         if used >= RepairRequest.entryLimit { return false }
         entries[used] = RepairEntry(
-            offset: UInt16(offset), round: round, allowsParity: hole.allowsParity,
-            quarterCopies: hole.quarterCopies, window: window)
+            offset: UInt16(offset), round: round, allowsFEC: gap.allowsFEC,
+            quarterCopies: gap.quarterCopies, window: window)
         used += 1
         return true
     }
@@ -341,17 +342,17 @@ extension RepairReceiver {
         into bytes: inout MutableRawSpan, _ ssrc: UInt32, _ now: Instant, _ link: RepairPolicy.Link
     ) -> Int {
         var used = 0
-        var index = holes.index(from: askCursor)
-        while index < holes.count {
-            guard takeAsk(index, now, link) else {
+        var index = gaps.index(from: nackCursor)
+        while index < gaps.count {
+            guard takeNack(index, now, link) else {
                 index += 1
                 continue
             }
-            guard addNACK(holes[index].sequence, used: &used) else { break }
+            guard addNACK(gaps[index].sequence, used: &used) else { break }
             index += 1
         }
-        isAskDue = index < holes.count
-        if isAskDue { askCursor = holes[index].sequence }
+        isNackDue = index < gaps.count
+        if isNackDue { nackCursor = gaps[index].sequence }
         if used == 0 { return 0 }
         requestDetour = 0
         var writer = CompoundWriter(&bytes)

@@ -21,7 +21,7 @@ public struct RepairReceiver: ~Copyable {
         /// RIST's range form instead of the bitmask form, to sources that are not Freshet's.
         public var usesRanges = false
         /// Missing packets kept in mind at once; what is missing beyond that is not asked for.
-        public var maximumHoles = 4096
+        public var maximumGaps = 4096
         /// Between two receiver reports (VSF TR-06-1 §5.2.1: 100 ms at most).
         public var reportInterval = Nanoseconds.milliseconds(100)
         /// The round trip assumed before one is measured.
@@ -29,7 +29,7 @@ public struct RepairReceiver: ~Copyable {
         /// The latency fits itself to the link: see ``RepairReceiver/latency``.
         public var fitsLatency = false
         /// Parity is understood by whoever uses this receiver.
-        public var takesParity = false
+        public var acceptsFEC = false
         /// Packets sent before the first one that came are wanted too, when the source says that there were any.
         public var wantsHead = true
         /// The source is a relay: what is missing may be missing there too, and comes behind later packets once it has
@@ -57,7 +57,7 @@ public struct RepairReceiver: ~Copyable {
         /// A repair of what was not missing, or no longer is.
         case unneeded
         /// A repair of what was never asked for and cannot be missing: it should be dropped.
-        case unasked
+        case unrequested
     }
 
     /// What happened so far.
@@ -66,7 +66,7 @@ public struct RepairReceiver: ~Copyable {
         public init() {}
 
         /// Holes noticed.
-        public var holes = 0
+        public var gaps = 0
         /// Holes filled by repairs.
         public var recovered = 0
         /// Holes filled by the packet itself, which was only late.
@@ -74,11 +74,11 @@ public struct RepairReceiver: ~Copyable {
         /// Holes given up.
         public var lost = 0
         /// Missing packets that were never asked for, since there were too many.
-        public var unaskable = 0
+        public var untracked = 0
         /// Repairs of what was not missing any more, and of what never was.
         public var unneeded = 0
         /// Repairs of what nobody asked for.
-        public var unasked = 0
+        public var unrequested = 0
         /// Request datagrams sent, and their bytes.
         public var requests = 0
         /// Bytes of all that was sent.
@@ -94,7 +94,7 @@ public struct RepairReceiver: ~Copyable {
     /// The source whose packets come, retransmission bit clear; `nil` before the first.
     public internal(set) var mediaSSRC: UInt32?
     /// Requests are due: holes above the cursor are still to be put into datagrams.
-    var isAskDue = false
+    var isNackDue = false
     /// True once the source has shown a Freshet heartbeat.
     public internal(set) var isFreshetPeer = false
     /// When the holes must be looked at again.
@@ -106,7 +106,7 @@ public struct RepairReceiver: ~Copyable {
     var lastArrival = Instant.zero
     var meanInterval: Int64 = 0
     var suspect: Int64?
-    var holes: HoleTable
+    var gaps: GapTable
     var entries: [RepairEntry]
     var loss = LossEstimate()
     var report = ReceptionReport()
@@ -126,9 +126,9 @@ public struct RepairReceiver: ~Copyable {
     var followsHeartbeats = true
     /// How long to wait before asking, since packets overtake each other that much.
     var tolerance = Nanoseconds.zero
-    var askCursor: Int64 = .min
-    var lastAsk = Instant.zero
-    /// Whom the datagram written last asks (see `Hole.detour`); `nil` when it is no request.
+    var nackCursor: Int64 = .min
+    var lastNackTime = Instant.zero
+    /// Whom the datagram written last asks (see `Gap.detour`); `nil` when it is no request.
     var requestDetour: UInt8?
     var nackEntries: [NACKEntry]
     var nackRanges: [NACKRange]
@@ -149,7 +149,7 @@ public struct RepairReceiver: ~Copyable {
         stride = configuration.stride
         standstills = StallTracker(stride: stride)
         latencyControl = LatencyControl(initial: configuration.latency)
-        holes = HoleTable(capacity: configuration.maximumHoles)
+        gaps = GapTable(capacity: configuration.maximumGaps)
         let none = RepairEntry(offset: 0, round: 0, window: 0)
         entries = Array(repeating: none, count: RepairRequest.entryLimit)
         nackEntries = Array(repeating: NACKEntry(packetID: 0, lostMask: 0), count: RepairReceiver.nackLimit)
@@ -161,7 +161,7 @@ public struct RepairReceiver: ~Copyable {
     static let repeatFrom = 20_000
     /// With so many packets in a round trip, parity in answer finds the packets of its window gone from the decoder:
     /// copies are asked for.
-    static let parityReach = Int64(RLCDecoder.usualWindow) * 7 / 8
+    static let fecReach = Int64(RLCDecoder.usualWindow) * 7 / 8
     /// The most entries in one RIST request.
     static let nackLimit = 240
 
@@ -194,13 +194,13 @@ public struct RepairReceiver: ~Copyable {
         _ sequence: Int64, _ isRetransmission: Bool, _ ssrc: UInt32, _ arrival: Instant
     ) -> Verdict {
         if highest == .min || mediaSSRC != ssrc & ~1 {
-            if isRetransmission { return .unasked }
+            if isRetransmission { return .unrequested }
             start(sequence, ssrc, arrival)
             return .original
         }
         if sequence > highest {
             // A repair ahead of all that came tells no more than that its number was sent.
-            if isRetransmission { return .unasked }
+            if isRetransmission { return .unrequested }
             noteAhead(sequence, arrival)
             return .original
         }
@@ -245,7 +245,7 @@ public struct RepairReceiver: ~Copyable {
         isFreshetPeer = true
         guard highest != .min, sequence > highest else { return }
         let ahead = (sequence &- highest) / stride
-        guard ahead > 0, ahead <= Int64(holes.capacity) else { return }
+        guard ahead > 0, ahead <= Int64(gaps.capacity) else { return }
         let last = highest &+ ahead &* stride
         // Media may be on the way still, behind the control packet that told of it.
         let patience = max(tolerance, Nanoseconds(min(meanInterval * 2, 5_000_000)))
@@ -257,24 +257,24 @@ public struct RepairReceiver: ~Copyable {
         var sequence = highest &+ stride
         let count = Int((last &- highest) / stride)
         if count <= 0 { return }
-        let room = holes.capacity - holes.count
+        let room = gaps.capacity - gaps.count
         if count > room {
             // The newest have the most time left.
-            statistics.unaskable += count - room
+            statistics.untracked += count - room
             sequence = last &+ stride &- Int64(room) &* stride
         }
         if patience.count > 0 { statistics.choices[RepairPolicy.Choice.wait.rawValue] += 1 }
         let begin = now + patience
         while sequence <= last {
-            holes.append(hole(sequence, noticed: now, begin: begin))
+            gaps.append(gap(sequence, noticed: now, begin: begin))
             sequence &+= stride
         }
         nextVisit = min(nextVisit, begin)
     }
 
-    private mutating func hole(_ sequence: Int64, noticed: Instant, begin: Instant) -> Hole {
-        statistics.holes += 1
-        return Hole(sequence: sequence, noticed: noticed, deadline: noticed + latency, nextRound: begin)
+    private mutating func gap(_ sequence: Int64, noticed: Instant, begin: Instant) -> Gap {
+        statistics.gaps += 1
+        return Gap(sequence: sequence, noticed: noticed, deadline: noticed + latency, nextRound: begin)
     }
 
     /// The stream began with `sequence`: what is missing from there to the first packet that came was lost. Only for who
@@ -282,10 +282,10 @@ public struct RepairReceiver: ~Copyable {
     public mutating func noteFirst(_ sequence: Int64, now: Instant) {
         guard highest != .min, sequence < firstSequence, now - firstArrival < latency else { return }
         let missing = (firstSequence &- sequence) / stride
-        guard missing > 0, missing <= Int64(holes.capacity - holes.count) else { return }
+        guard missing > 0, missing <= Int64(gaps.capacity - gaps.count) else { return }
         for step in 1...missing {
             let number = firstSequence &- step &* stride
-            holes.prepend(hole(number, noticed: firstArrival, begin: now))
+            gaps.prepend(gap(number, noticed: firstArrival, begin: now))
         }
         firstSequence &-= missing &* stride
         nextVisit = min(nextVisit, now)
@@ -298,26 +298,26 @@ public struct RepairReceiver: ~Copyable {
     }
 
     private mutating func fill(_ sequence: Int64, _ isRetransmission: Bool, _ arrival: Instant) -> Verdict {
-        guard let place = holes.find(sequence) else {
+        guard let place = gaps.find(sequence) else {
             if !isRetransmission {
                 if sequence < firstSequence { noteEarlier(sequence, arrival) }
                 return .original
             }
-            guard highest &- sequence < Int64(holes.capacity) * 4 * stride else {
-                statistics.unasked += 1
-                return .unasked
+            guard highest &- sequence < Int64(gaps.capacity) * 4 * stride else {
+                statistics.unrequested += 1
+                return .unrequested
             }
             statistics.unneeded += 1
             if let wait = givenUp.take(sequence, at: arrival) { latencyControl.note(completion: wait) }
             return .unneeded
         }
-        let hole = holes[place]
-        if hole.isFilled {
+        let gap = gaps[place]
+        if gap.isFilled {
             statistics.unneeded += isRetransmission ? 1 : 0
             return isRetransmission ? .unneeded : .original
         }
-        let wait = arrival - hole.noticed
-        holes.fill(place)
+        let wait = arrival - gap.noticed
+        gaps.fill(place)
         if configuration.fitsLatency { latencyControl.note(completion: wait) }
         if isRetransmission {
             statistics.recovered += 1
@@ -349,26 +349,26 @@ public struct RepairReceiver: ~Copyable {
     /// When packets last overtook each other.
     var reorderedAt = Instant.zero
     /// Holes whose repairs may still come, too late.
-    var givenUp = GivenUpHoles()
+    var givenUp = GivenUpGaps()
 
     /// A missing packet came some other way (parity, a second path): it is not asked for any more.
     public mutating func noteFilled(_ sequence: Int64, arrival: Instant) {
-        guard let place = holes.find(sequence), !holes[place].isFilled else { return }
-        if configuration.fitsLatency { latencyControl.note(completion: arrival - holes[place].noticed) }
-        holes.fill(place)
+        guard let place = gaps.find(sequence), !gaps[place].isFilled else { return }
+        if configuration.fitsLatency { latencyControl.note(completion: arrival - gaps[place].noticed) }
+        gaps.fill(place)
         statistics.recovered += 1
     }
 
     /// Forgets the stream: a new source, or a new epoch. What is known of the link stays.
     public mutating func reset() {
-        holes.removeAll()
+        gaps.removeAll()
         highest = .min
         suspect = nil
         meanInterval = 0
         standstills = StallTracker(stride: stride)
         mediaSSRC = nil
         isFreshetPeer = false
-        isAskDue = false
+        isNackDue = false
         nextVisit = .distantFuture
         report = ReceptionReport()
     }
@@ -381,10 +381,10 @@ public struct RepairReceiver: ~Copyable {
         tolerance = .zero
         orderCounts = now + RepairReceiver.changeSpan
         nextReport = min(nextReport, now)
-        for index in 0..<holes.count where !holes[index].isFilled {
-            holes[index].nextRound = now
+        for index in 0..<gaps.count where !gaps[index].isFilled {
+            gaps[index].nextRound = now
             // An even one comes next: the source's.
-            if holes[index].lateRounds > 0 { holes[index].lateRounds |= 1 }
+            if gaps[index].lateRounds > 0 { gaps[index].lateRounds |= 1 }
             nextVisit = now
         }
     }
@@ -393,7 +393,7 @@ public struct RepairReceiver: ~Copyable {
     public mutating func setLatency(_ latency: Nanoseconds) {
         let more = latency - self.latency
         self.latency = latency
-        for index in 0..<holes.count { holes[index].deadline = holes[index].deadline + more }
+        for index in 0..<gaps.count { gaps[index].deadline = gaps[index].deadline + more }
     }
 
     // MARK: What is known
@@ -403,7 +403,7 @@ public struct RepairReceiver: ~Copyable {
     /// The share of packets lost on the way here, in parts per million.
     public var lossPartsPerMillion: Int { loss.meanPartsPerMillion }
     /// Missing packets that may still come.
-    public var openHoleCount: Int { holes.openCount }
+    public var openGapCount: Int { gaps.openCount }
     /// The highest sequence number known to have been sent; `nil` before the first.
     public var highestSequence: Int64? { highest == .min ? nil : highest }
 }

@@ -105,16 +105,16 @@ extension RepairSender {
         let holdOff = RoundHoldOff(roundTrip: peers[place].toldRoundTrip, window: window)
         while mask != 0 {
             if mask & 1 != 0, peers[place].isParked, !history.contains(sequence) {
-                if peers[place].takeAllowance(now) {
+                if peers[place].takeToken(now) {
                     deferred.add(sequence, for: place, until: now + window, now: now)
                 }
-            } else if mask & 1 != 0, mayAsk(sequence, place, now) {
+            } else if mask & 1 != 0, mayRequest(sequence, place, now) {
                 let peer = roll[place].number
                 if !isUnderWay(sequence, place, now),
-                    answers.take(
+                    retransmissions.take(
                         sequence, peer: peer, round: Int32(entry.round), holdOff: holdOff, now: now)
                 {
-                    answer(sequence, entry, spacing, window, place, now)
+                    retransmit(sequence, entry, spacing, window, place, now)
                 } else {
                     statistics.repeated += 1
                 }
@@ -124,7 +124,7 @@ extension RepairSender {
         }
     }
 
-    private mutating func answer(
+    private mutating func retransmit(
         _ sequence: Int64, _ entry: RepairEntry, _ spacing: Nanoseconds, _ window: Nanoseconds, _ place: Int,
         _ now: Instant
     ) {
@@ -133,7 +133,7 @@ extension RepairSender {
         let roundTrip = peers[place].toldRoundTrip
         peers[place].pacer.noteRequest(sequence, roundTrip: roundTrip, now: now)
         let copies = wholeCopies(entry.quarterCopies)
-        guard entry.allowsParity, copies > 1, parity != nil else {
+        guard entry.allowsFEC, copies > 1, fec != nil else {
             // The last leaves a little before it would be too late: where losses come in bursts, others leave with it.
             let widest = copies > 1 ? (window - window / 8) / Int64(copies - 1) : .zero
             enqueue(sequence, copies, min(spacing, widest), due: now, end: now + window, place)
@@ -141,16 +141,16 @@ extension RepairSender {
         }
         // One copy at once; the rest as parity, late enough to serve what will be missed until then.
         enqueue(sequence, 1, .zero, due: now, end: now + window, place)
-        parity?.want(sequence, peer: roll[place].number, until: now + window, now: now)
+        fec?.want(sequence, peer: roll[place].number, until: now + window, now: now)
         for step in 1..<copies {
             let due = now + Nanoseconds(window.count * Int64(step) / Int64(copies))
-            enqueue(QueuedRepair.parity, 1, .zero, due: due, end: now + window, place)
+            enqueue(QueuedRepair.fec, 1, .zero, due: due, end: now + window, place)
         }
     }
 
     /// Packet `sequence` has come: the parked peers that wait for it get it.
     @inline(never)
-    mutating func answerDeferred(_ sequence: Int64, _ now: Instant) {
+    mutating func retransmitDeferred(_ sequence: Int64, _ now: Instant) {
         while let request = deferred.take(sequence, now: now) {
             enqueue(sequence, 1, .zero, due: now, end: request.deadline, request.place)
         }
@@ -210,7 +210,7 @@ extension RepairSender {
         statistics.unknown += Int(first &+ Int64(range.additionalCount) &- last)
         var sequence = max(first, highest &- Int64(history.capacity))
         while sequence <= last, left > 0 {
-            answerOnce(sequence, place, now)
+            retransmitOnce(sequence, place, now)
             sequence &+= 1
             left -= 1
         }
@@ -220,16 +220,16 @@ extension RepairSender {
         var sequence = first
         var mask = mask
         while mask != 0 {
-            if mask & 1 != 0 { answerOnce(sequence, place, now) }
+            if mask & 1 != 0 { retransmitOnce(sequence, place, now) }
             mask >>= 1
             sequence &+= 1
         }
     }
 
-    private mutating func answerOnce(_ sequence: Int64, _ place: Int, _ now: Instant) {
-        guard mayAsk(sequence, place, now) else { return }
+    private mutating func retransmitOnce(_ sequence: Int64, _ place: Int, _ now: Instant) {
+        guard mayRequest(sequence, place, now) else { return }
         let holdOff = peers[place].holdOff
-        guard answers.take(sequence, peer: roll[place].number, holdOff: holdOff, now: now) else {
+        guard retransmissions.take(sequence, peer: roll[place].number, holdOff: holdOff, now: now) else {
             statistics.repeated += 1
             return
         }
@@ -240,9 +240,9 @@ extension RepairSender {
     }
 
     /// True when the packet is there to be asked for and the peer within its allowance.
-    private mutating func mayAsk(_ sequence: Int64, _ place: Int, _ now: Instant) -> Bool {
-        statistics.asked += 1
-        guard peers[place].takeAllowance(now) else {
+    private mutating func mayRequest(_ sequence: Int64, _ place: Int, _ now: Instant) -> Bool {
+        statistics.requested += 1
+        guard peers[place].takeToken(now) else {
             statistics.refused += 1
             return false
         }
@@ -350,8 +350,8 @@ extension RepairSender {
 
     private mutating func writeEchoes(into bytes: inout MutableRawSpan, _ index: Int, _ now: Instant) -> Int?
     {
-        let asks = peers[index].wantsEcho && peers[index].nextEcho <= now
-        guard peers[index].owed != nil || asks else { return nil }
+        let nackCount = peers[index].wantsEcho && peers[index].nextEcho <= now
+        guard peers[index].owed != nil || nackCount else { return nil }
         var writer = CompoundWriter(&bytes)
         writer.writeReceiverReport(ssrc: ssrc)
         writer.writeDescription(ssrc: ssrc, name: configuration.name)
@@ -363,7 +363,7 @@ extension RepairSender {
             writeHeartbeat(&writer)
             peers[index].owed = nil
         }
-        if asks {
+        if nackCount {
             writer.write(peers[index].echo.request(mediaSSRC: ssrc & ~1, now: now, random: &random))
             peers[index].nextEcho = now + peers[index].echo.interval
             settlePeers()

@@ -25,9 +25,9 @@ public struct RepairSender: ~Copyable {
         /// The most peers known at once; a new one takes the place of the one not heard for longest.
         public var maximumPeers = 64
         /// Answers with parity where the peer wants it and it serves better than copies.
-        public var makesParity = false
+        public var sendsRepairSymbols = false
         /// The longest packet that parity covers, in bytes.
-        public var parityPacketByteCount = 1472
+        public var fecPacketByteCount = 1472
         /// The sender's canonical name.
         public var name: CanonicalName
 
@@ -43,13 +43,13 @@ public struct RepairSender: ~Copyable {
         public var peer: Peer
         /// True for parity (the sliding-window code in docs/internals/wire-protocol.md), which goes to the peer's port
         /// of parity.
-        public var isParity: Bool
+        public var isFEC: Bool
 
         @inline(__always)
-        init(packet: consuming Packet, peer: Peer, isParity: Bool) {
+        init(packet: consuming Packet, peer: Peer, isFEC: Bool) {
             self.packet = packet
             self.peer = peer
-            self.isParity = isParity
+            self.isFEC = isFEC
         }
 
         /// Gives the packet out.
@@ -72,13 +72,13 @@ public struct RepairSender: ~Copyable {
         /// Request packets heard, and how many packets they named, repeats among them.
         public var requests = 0
         /// Packets named in requests, repeats among them.
-        public var asked = 0
+        public var requested = 0
         /// Named packets whose request had been answered before.
         public var repeated = 0
         /// Repairs sent, parity among them.
         public var repairs = 0
         /// Of these, parity.
-        public var parity = 0
+        public var fec = 0
         /// Bytes of repairs sent.
         public var repairBytes = 0
         /// Named packets that were never sent, or so long ago that nobody can want them.
@@ -115,9 +115,9 @@ public struct RepairSender: ~Copyable {
 
     let configuration: Configuration
     var random: PRNG
-    var answers: AnswerTable
+    var retransmissions: RetransmissionTable
     var deferred = DeferredRequests()
-    var parity: ParityMaker?
+    var fec: RepairSymbolEncoder?
     private let inPlace = InPlace()
 
     /// A sender that keeps nothing yet; its chance comes from `random`.
@@ -126,13 +126,13 @@ public struct RepairSender: ~Copyable {
         self.random = random
         history = RepairHistory(
             capacity: configuration.historyCapacity, duration: configuration.historyDuration)
-        answers = AnswerTable(capacity: configuration.historyCapacity)
+        retransmissions = RetransmissionTable(capacity: configuration.historyCapacity)
         queue = RepairQueue(capacity: configuration.queueCapacity)
         peers.reserveCapacity(configuration.maximumPeers)
         roll.reserveCapacity(configuration.maximumPeers)
-        if configuration.makesParity {
-            parity = ParityMaker(
-                packetByteCount: configuration.parityPacketByteCount,
+        if configuration.sendsRepairSymbols {
+            fec = RepairSymbolEncoder(
+                packetByteCount: configuration.fecPacketByteCount,
                 ssrc: UInt32(truncatingIfNeeded: self.random.next()),
                 firstNumber: UInt16(truncatingIfNeeded: self.random.next()))
         }
@@ -152,7 +152,7 @@ public struct RepairSender: ~Copyable {
         packetCount &+= 1
         statistics.mediaBytes &+= packet.byteCount
         lastMedia = now
-        if !deferred.isEmpty { answerDeferred(info.extendedSequence, now) }
+        if !deferred.isEmpty { retransmitDeferred(info.extendedSequence, now) }
     }
 
     /// The lowest and the highest number kept; `nil` when nothing is.
@@ -171,10 +171,10 @@ public struct RepairSender: ~Copyable {
         self.stream = stream
         packetCount = 0
         history.removeAll()
-        answers.removeAll()
+        retransmissions.removeAll()
         deferred.removeAll()
         queue.removeAll()
-        parity?.reset()
+        fec?.reset()
         for index in peers.indices { peers[index].queuedCount = 0 }
     }
 
@@ -241,7 +241,7 @@ public struct RepairSender: ~Copyable {
             queue.removeFirst()
             peers[Int(next.peer)].queuedCount -= 1
             let repair =
-                next.sequence == QueuedRepair.parity ? sendParity(next, pool, now) : send(next, pool, now)
+                next.sequence == QueuedRepair.fec ? sendRepairSymbol(next, pool, now) : send(next, pool, now)
             if let repair { return repair }
         }
         return nil
@@ -267,13 +267,15 @@ public struct RepairSender: ~Copyable {
         }
         statistics.repairs += 1
         statistics.repairBytes += byteCount
-        return Repair(packet: packet, peer: roll[place], isParity: false)
+        return Repair(packet: packet, peer: roll[place], isFEC: false)
     }
 
-    private mutating func sendParity(_ next: QueuedRepair, _ pool: PacketPool, _ now: Instant) -> Repair? {
+    private mutating func sendRepairSymbol(_ next: QueuedRepair, _ pool: PacketPool, _ now: Instant)
+        -> Repair?
+    {
         let place = Int(next.peer)
         let number = roll[place].number
-        guard let window = parity?.window(of: number, now: now),
+        guard let window = fec?.window(of: number, now: now),
             let longest = history.withPacket(window.lowerBound, { $0.byteCount })
         else { return nil }
         guard spend(longest + 30, place, now) else {
@@ -281,11 +283,11 @@ public struct RepairSender: ~Copyable {
             return nil
         }
         guard var packet = pool.allocate() else { return nil }
-        guard parity?.write(window, from: history, into: &packet) == true else { return nil }
+        guard fec?.write(window, from: history, into: &packet) == true else { return nil }
         statistics.repairs += 1
-        statistics.parity += 1
+        statistics.fec += 1
         statistics.repairBytes += packet.byteCount
-        return Repair(packet: packet, peer: roll[place], isParity: true)
+        return Repair(packet: packet, peer: roll[place], isFEC: true)
     }
 
     private mutating func spend(_ byteCount: Int, _ place: Int, _ now: Instant) -> Bool {
@@ -303,7 +305,7 @@ public struct RepairSender: ~Copyable {
         later.due = now + .milliseconds(2)
         if later.due <= later.end {
             // Each further NACK would add a copy, and those copies would later use up the budget.
-            answers.postpone(
+            retransmissions.postpone(
                 later.sequence, peer: roll[Int(later.peer)].number, until: later.due + .milliseconds(2))
             requeue(later)
         } else {

@@ -42,9 +42,10 @@ struct RepairThrottle: Sendable {
         let trip = max(roundTrip, setting.queueDelay)
         guard plan.choice != .hopeless, slack >= trip, isFirst || !setting.isCapped, admits(at: position)
         else {
-            return .init(choice: .hopeless, quarterCopies: 0, asks: 0, nextRound: nil, askWindow: .zero)
+            return .init(choice: .hopeless, quarterCopies: 0, nackCount: 0, nextRound: nil, nackWindow: .zero)
         }
         let next = setting.isCapped ? nil : plan.nextRound.map { max($0, trip + trip / 4) }
-        return .init(choice: .ask, quarterCopies: 4, asks: 1, nextRound: next, askWindow: plan.askWindow)
+        return .init(
+            choice: .oneCopy, quarterCopies: 4, nackCount: 1, nextRound: next, nackWindow: plan.nackWindow)
     }
 }

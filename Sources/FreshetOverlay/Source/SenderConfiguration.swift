@@ -16,7 +16,7 @@ package struct SenderConfiguration {
             // The packets come out of the loop's pool, which the other stages need too.
             unicast.historyCapacity = 4096
             unicast.budgetPercent = budgetPercent
-            unicast.makesParity = true
+            unicast.sendsRepairSymbols = true
             group = GroupConfiguration(ssrc: 0, mediaSSRC: 0, latency: history)
             group.role = .source
             group.assumeSmallGroup(latency: GroupLink.assumedLatency)
@@ -42,7 +42,7 @@ package struct SenderConfiguration {
     }
 
     /// True if the sender reads RTCP and retransmits.
-    package var answersRequests: Bool {
+    package var retransmits: Bool {
         repair != nil && destinations.contains { $0.hasControl && $0.scheme != .udp }
     }
 }

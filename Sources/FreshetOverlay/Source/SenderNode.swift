@@ -23,19 +23,19 @@ package struct SenderNode: ~Copyable {
 
     /// A sender that has sent nothing.
     package init(_ configuration: SenderConfiguration, random: inout PRNG) {
-        let answersRequests = configuration.answersRequests
+        let retransmits = configuration.retransmits
         destinations = configuration.destinations
         hasControl = destinations.contains(where: \.hasControl)
         fec = FECSender(configuration.fec, random: &random)
         // RFC 7022: a short-term canonical name says nothing of the host.
         let name = CanonicalName(String(random.next(), radix: 36) + String(random.next(), radix: 36))
-        if answersRequests, let parameters = configuration.repair {
+        if retransmits, let parameters = configuration.repair {
             repair = SenderRepair(destinations, parameters, name: name, random: &random)
         }
-        opening = SenderOpening(answersRequests ? destinations : [])
+        opening = SenderOpening(retransmits ? destinations : [])
         reports = SenderReports(
             name: name, ssrc: UInt32(truncatingIfNeeded: random.next()) & ~1,
-            answersRequests: answersRequests,
+            retransmits: retransmits,
             interval: configuration.reportInterval)
     }
 

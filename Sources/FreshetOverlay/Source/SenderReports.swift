@@ -20,7 +20,7 @@ package struct SenderReports {
     static let goodbyeCount = 3
 
     private let name: CanonicalName
-    private let answersRequests: Bool
+    private let retransmits: Bool
     private let regularInterval: Nanoseconds
     private var stream: StreamIdentity
     private var hasSource = false
@@ -40,14 +40,14 @@ package struct SenderReports {
     /// Reports of the sender called `name`; `ssrc` stands for a stream that has none of its own (bare
     /// transport stream).
     ///
-    /// `answersRequests`: what is lost may be asked for.
+    /// `retransmits`: what is lost may be asked for.
     package init(
-        name: CanonicalName, ssrc: UInt32, answersRequests: Bool = false,
+        name: CanonicalName, ssrc: UInt32, retransmits: Bool = false,
         interval: Nanoseconds = SenderReports.interval
     ) {
         regularInterval = interval
-        self.answersRequests = answersRequests
-        openingsLeft = answersRequests ? SenderReports.openingCount : 0
+        self.retransmits = retransmits
+        openingsLeft = retransmits ? SenderReports.openingCount : 0
         self.name = name
         stream = StreamIdentity(ssrc: ssrc)
     }
@@ -88,7 +88,7 @@ package struct SenderReports {
     /// The first packet goes: its report is due with it.
     package mutating func begin() {
         greetingInterval = nil
-        openingsLeft = answersRequests ? SenderReports.openingCount : 0
+        openingsLeft = retransmits ? SenderReports.openingCount : 0
         deadline = nil
     }
 
@@ -96,7 +96,7 @@ package struct SenderReports {
     private mutating func restart() {
         packetCount = 0
         octetCount = 0
-        openingsLeft = answersRequests ? SenderReports.openingCount : 0
+        openingsLeft = retransmits ? SenderReports.openingCount : 0
         deadline = nil
     }
 
@@ -128,7 +128,7 @@ package struct SenderReports {
         let elapsed = (now - lastDeparture).count
         let ticks = greetingInterval != nil ? 0 : UInt32(truncatingIfNeeded: elapsed / 1_000 * 9 / 100)
         var flags: Heartbeat.Flags = isEnding ? .isEnding : []
-        if answersRequests { flags.insert(.answersRequests) }
+        if retransmits { flags.insert(.retransmits) }
         var writer = CompoundWriter(&bytes)
         writer.write(
             SenderReport(

@@ -62,7 +62,7 @@ struct SenderUnicast: ~Copyable {
         if let deadline = node.nextDeadline, deadline <= context.now { node.advance(to: context.now) }
         while let repair = node.nextRepair(pool: context.pool, now: context.now) {
             let route = routes[Int(repair.peer.number)]
-            context.counters.add(repair.isParity ? .parityOut : .repairsOut)
+            context.counters.add(repair.isFEC ? .parityOut : .repairsOut)
             retransmit(repair.takePacket(), route, by: output, counters: &context.counters)
         }
         sendControl(by: output, now: context.now)

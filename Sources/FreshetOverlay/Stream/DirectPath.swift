@@ -18,7 +18,7 @@ package struct DirectPath: ~Copyable {
         package init(address: PeerAddress) { self.address = address }
 
         /// NACKs go to the source alone; the members of a plain RTP group ask each other.
-        var asksSource: Bool { hasControl && (isRIST || !address.isMulticast) }
+        var nacksSource: Bool { hasControl && (isRIST || !address.isMulticast) }
     }
 
     let configuration: Configuration
@@ -62,11 +62,11 @@ package struct DirectPath: ~Copyable {
 
     /// See ``StreamNode/passRun(_:byteCount:from:lastArrival:)``.
     mutating func pass(
-        _ run: ClosedRange<Int64>, byteCount: Int, from shelf: PacketShelf, lastArrival: Instant
+        _ run: ClosedRange<Int64>, byteCount: Int, from sharedCache: SharedPacketCache, lastArrival: Instant
     ) {
         self.lastArrival = lastArrival
         if let sender = selector.sender { _ = selector.isChosen(sender, selector.ssrc, lastArrival) }
-        group?.link.node.noteRun(run, byteCount: byteCount, from: shelf)
+        group?.link.node.noteRun(run, byteCount: byteCount, from: sharedCache)
     }
 }
 

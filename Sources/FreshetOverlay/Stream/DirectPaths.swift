@@ -52,7 +52,7 @@ package struct DirectPaths: ~Copyable {
         }
         guard configuration.isRTP, !paths.isEmpty else { return }
         if configuration.decodesFEC { fec = FECReceiver(hasProbation: configuration.expectsRepair) }
-        if configuration.repair != .off, configuration.paths.contains(where: \.asksSource) {
+        if configuration.repair != .off, configuration.paths.contains(where: \.nacksSource) {
             unicast = UnicastPath(configuration, random: &context.random)
         }
     }
@@ -85,7 +85,7 @@ package struct DirectPaths: ~Copyable {
         let id = SourceID(path: path, sender: sender, ssrc: ssrc)
         let isSource = sender == paths[path].selector.sender
         if isSource, RLCRepairHeader.isCarried(by: header) {
-            readFECAnswer(packet.bytes, context: &context)
+            readRequestedFEC(packet.bytes, context: &context)
             return nil
         }
         var flags: PacketFlags = []
@@ -260,7 +260,7 @@ package struct DirectPaths: ~Copyable {
 
     /// FEC that the source sent on the media port, in answer to a NACK.
     @inline(never)
-    private mutating func readFECAnswer(_ bytes: RawSpan, context: inout StageContext) {
+    private mutating func readRequestedFEC(_ bytes: RawSpan, context: inout StageContext) {
         guard fec != nil, unicast?.isActive == true else { return context.counters.add(.foreign) }
         fec?.take(bytes, context: &context)
     }

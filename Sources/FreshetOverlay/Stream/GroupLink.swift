@@ -65,7 +65,7 @@ package struct GroupLink: ~Copyable {
     /// Does what ``read(_:from:isFromSource:now:)`` does with the datagram from `sender` that `request` was read from.
     package mutating func hear(_ request: HeardRequest, from sender: PeerAddress, now: Instant) {
         var request = request
-        request.ask.peer = peer(sender)
+        request.origin.peer = peer(sender)
         node.hear(request, now: now)
     }
 

@@ -50,7 +50,7 @@ struct RepairConsent {
         guard !isGiven, var compound = CompoundPacket(parsing: datagram) else { return false }
         while let packet = compound.next() {
             if let heartbeat = Heartbeat(packet), heartbeat.ssrc == ssrc {
-                isGiven = heartbeat.flags.contains(.answersRequests)
+                isGiven = heartbeat.flags.contains(.retransmits)
                 return isGiven && unansweredCount == RepairConsent.unansweredLimit
             }
         }

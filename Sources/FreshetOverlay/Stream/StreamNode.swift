@@ -194,15 +194,15 @@ package struct StreamNode: ~Copyable {
             return context.drop(packet, .malformed)
         }
         guard let link = tree?.upstreamLink(to: sender) else { return context.drop(packet, .foreign) }
-        let isParity = RLCRepairHeader.isCarried(by: header) && tree?.node.hasParityStripe == true
-        if !isParity,
+        let isFEC = RLCRepairHeader.isCarried(by: header) && tree?.node.hasFECStripe == true
+        if !isFEC,
             authenticator?.admits(packet.bytes, from: sender, as: .parent, context: &context) == false
         {
             return
         }
         guard followsTree(header, context: &context) else { return context.drop(packet, .foreign) }
-        if isParity {
-            tree?.takeParity(packet, from: link, context: &context)
+        if isFEC {
+            tree?.takeFEC(packet, from: link, context: &context)
         } else {
             let flags: PacketFlags = header.isRetransmission ? .isRetransmission : []
             take(packet, header, flags, from: .tree(link), context: &context)
@@ -330,7 +330,7 @@ package struct StreamNode: ~Copyable {
     }
 
     private mutating func takeRecoveredByTree(context: inout StageContext) {
-        while let packet = tree?.parity?.next(pool: context.pool) {
+        while let packet = tree?.fecStripe?.next(pool: context.pool) {
             guard isAuthentic(recovered: packet, context: &context) else { continue }
             let duplicateCount = context.counters[.duplicates]
             acceptRecovered(packet, context: &context)
@@ -458,14 +458,14 @@ package struct StreamNode: ~Copyable {
     /// and no tree, no FEC and no unicast repair.
     package var takesRuns: Bool { tree == nil && intake.hasSource && direct.takesRuns }
 
-    /// The packets `run`, which are on `shelf` under these extended numbers, came in order behind the highest. They are
+    /// The packets `run`, which are on `sharedCache` under these extended numbers, came in order behind the highest. They are
     /// not delivered. A simulator skips the packets of idle receivers this way.
     package mutating func passRun(
-        _ run: ClosedRange<Int64>, byteCount: Int, from shelf: PacketShelf, lastArrival: Instant
+        _ run: ClosedRange<Int64>, byteCount: Int, from sharedCache: SharedPacketCache, lastArrival: Instant
     ) {
         intake.pass(run, lastArrival: lastArrival)
         congestion.pass(run, byteCount: byteCount, lastArrival: lastArrival)
         direct.admission.stopJudgingJumps()
-        direct.paths[0].pass(run, byteCount: byteCount, from: shelf, lastArrival: lastArrival)
+        direct.paths[0].pass(run, byteCount: byteCount, from: sharedCache, lastArrival: lastArrival)
     }
 }

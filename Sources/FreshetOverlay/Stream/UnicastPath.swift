@@ -13,10 +13,11 @@ struct UnicastPath: ~Copyable {
         consent = RepairConsent(configuration.paths.contains(where: \.isRIST) ? .on : configuration.repair)
         let ssrc = UInt32(truncatingIfNeeded: random.next()) & ~1
         let name = CanonicalName(String(random.next(), radix: 36))
-        var asking = RepairReceiver.Configuration(latency: configuration.latency, ssrc: ssrc, name: name)
-        asking.takesParity = configuration.decodesFEC
-        asking.fitsLatency = configuration.hasAutomaticLatency
-        node = RepairReceiver(asking, random: random.split(by: 1))
+        var nackConfiguration = RepairReceiver.Configuration(
+            latency: configuration.latency, ssrc: ssrc, name: name)
+        nackConfiguration.acceptsFEC = configuration.decodesFEC
+        nackConfiguration.fitsLatency = configuration.hasAutomaticLatency
+        node = RepairReceiver(nackConfiguration, random: random.split(by: 1))
     }
 
     /// How long a missing packet is waited for.
@@ -26,7 +27,7 @@ struct UnicastPath: ~Copyable {
     var isActive: Bool { consent.isGiven }
 
     /// True when nothing is missing of what is known to have been sent.
-    var isWhole: Bool { isActive && node.openHoleCount == 0 }
+    var isWhole: Bool { isActive && node.openGapCount == 0 }
 
     /// Limits NACKs.
     mutating func setThrottle(_ setting: RepairThrottle.Setting) { node.throttle.setting = setting }

@@ -18,7 +18,7 @@ extension HopRepair {
     /// What nearly all calls need of it lies in its first so many bytes.
     @inlinable public static var packetPathByteCount: Int { 384 }
     /// So it is with a receiver: for its deadline, for a packet in order, and where one is missing.
-    private static var receiverByteCounts: (deadline: Int, packet: Int, hole: Int) { (64, 512, 896) }
+    private static var receiverByteCounts: (deadline: Int, packet: Int, gap: Int) { (64, 512, 896) }
 
     /// See ``Expectation``.
     public func prefetchTables(for expectation: Expectation) {
@@ -30,7 +30,7 @@ extension HopRepair {
             receivers.prefetch(stripe, byteCount: Self.receiverByteCounts.packet)
             sender.history.prefetch(sequence)
         case .datagram: ArrayPlace(sender.roll).prefetch()
-        case .deadline: receivers.prefetch(0, byteCount: Self.receiverByteCounts.hole)
+        case .deadline: receivers.prefetch(0, byteCount: Self.receiverByteCounts.gap)
         }
     }
 
@@ -42,9 +42,9 @@ extension HopRepair {
             stripe = own
         }
         guard stripe < receivers.count else { return }
-        let (holes, entries) = (receivers[stripe].holes.front, ArrayPlace(receivers[stripe].entries))
-        receivers.prefetch(stripe, byteCount: Self.receiverByteCounts.hole)
-        holes.place.prefetch(from: holes.index, byteCount: 3 * MemoryLayout<Hole>.stride)
+        let (gaps, entries) = (receivers[stripe].gaps.front, ArrayPlace(receivers[stripe].entries))
+        receivers.prefetch(stripe, byteCount: Self.receiverByteCounts.gap)
+        gaps.place.prefetch(from: gaps.index, byteCount: 3 * MemoryLayout<Gap>.stride)
         entries.prefetch()
     }
 

@@ -48,12 +48,12 @@ public struct HopRepair: ~Copyable {
     var receivers = FixedRing<RepairReceiver>(capacity: 1)
     private var isYoung = true
     /// When a child last said something.
-    public private(set) var lastAsked = Instant.zero
+    public private(set) var lastRequestTime = Instant.zero
     /// The history, and the answers out of it.
     public var sender: RepairSender
     /// The lowest number that came, and by when packets still come in an order of no meaning.
     private var head: (lowest: Int64, until: Instant)?
-    private let asking: RepairReceiver.Configuration
+    private let nackConfiguration: RepairReceiver.Configuration
     private let random: PRNG
     private let isSource: Bool
     private var throttle = RepairThrottle.Setting()
@@ -66,11 +66,11 @@ public struct HopRepair: ~Copyable {
         let ssrc = UInt32(truncatingIfNeeded: random.next()) & ~1
         let name = CanonicalName(String(random.next(), radix: 36))
         var receiving = RepairReceiver.Configuration(latency: configuration.latency, ssrc: ssrc, name: name)
-        receiving.maximumHoles = configuration.packetLimit
+        receiving.maximumGaps = configuration.packetLimit
         receiving.reportInterval = .seconds(1)
         receiving.wantsHead = false
         receiving.isRelayed = true
-        asking = receiving
+        nackConfiguration = receiving
         self.random = random.split(by: 1)
         var sending = RepairSender.Configuration(name: name)
         sending.historyDuration = configuration.historyDuration
@@ -87,9 +87,9 @@ public struct HopRepair: ~Copyable {
     /// The stream has so many stripes: packet n belongs to stripe n mod `count`.
     public mutating func split(into count: Int) {
         if isSource || count == receivers.count { return }
-        var configuration = asking
+        var configuration = nackConfiguration
         configuration.stride = Int64(count)
-        configuration.maximumHoles = asking.maximumHoles / min(count, 16)
+        configuration.maximumGaps = nackConfiguration.maximumGaps / min(count, 16)
         receivers = FixedRing(capacity: count)
         for stripe in 0..<count {
             receivers.append(RepairReceiver(configuration, random: random.split(by: UInt64(stripe))))
@@ -128,7 +128,7 @@ public struct HopRepair: ~Copyable {
     /// all.
     @inline(never)
     private mutating func noteHead(_ info: PacketInfo, _ now: Instant) {
-        let until = head?.until ?? now + asking.latency
+        let until = head?.until ?? now + nackConfiguration.latency
         isYoung = now < until
         if info.flags.contains(.isRetransmission) { return }
         let lowest = min(head?.lowest ?? info.extendedSequence, info.extendedSequence)
@@ -149,7 +149,7 @@ public struct HopRepair: ~Copyable {
             receivers[stripe].read(control, arrival: arrival, now: max(arrival, now))
         }
         guard node.isBelow(link) else { return }
-        lastAsked = now
+        lastRequestTime = now
         sender.read(
             control, from: Peer(UInt32(link)), isParked: node.hasParkedChild(at: link),
             pacingInterval: pacingInterval, now: now)
@@ -179,9 +179,11 @@ public struct HopRepair: ~Copyable {
     /// a shared uplink.
     mutating func limitBursts() {
         var setting = throttle
-        isInBurst = stripes.reduce(0) { $0 + receivers[$1].openHoleCount } > Self.burstCount
+        isInBurst = stripes.reduce(0) { $0 + receivers[$1].openGapCount } > Self.burstCount
         if isInBurst {
-            let delay = throttle.isActive ? asking.latency / 3 : min(Self.burstDelay, asking.latency / 4)
+            let delay =
+                throttle.isActive
+                ? nackConfiguration.latency / 3 : min(Self.burstDelay, nackConfiguration.latency / 4)
             setting.queueDelay = max(setting.queueDelay, delay)
         }
         for stripe in stripes { receivers[stripe].throttle.setting = setting }
@@ -244,7 +246,7 @@ public struct HopRepair: ~Copyable {
     // MARK: What is known
 
     /// Nothing is missing of what is known to have been sent.
-    public var isWhole: Bool { stripes.allSatisfy { receivers[$0].openHoleCount == 0 } }
+    public var isWhole: Bool { stripes.allSatisfy { receivers[$0].openGapCount == 0 } }
 
     /// The longest round trip to a parent; zero before one is known.
     public var roundTrip: Nanoseconds {

@@ -40,7 +40,7 @@ struct TreeEnding {
         guard isComplete, let last else { return nil }
         var departure = last.at
         if node.childCount > 0 || !node.hasSaidGoodbye {
-            departure = max(repair.lastAsked, departure) + Self.lingerSilence + latency
+            departure = max(repair.lastRequestTime, departure) + Self.lingerSilence + latency
         }
         // Viewers that wait for a very short stream learn of its source only after the source has connected.
         if node.isSource, let connectedAt { departure = max(departure, connectedAt + Self.lingerSilence) }

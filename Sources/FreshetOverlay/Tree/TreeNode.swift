@@ -4,7 +4,7 @@ public import FreshetWire
 /// A member of a relay tree: source, relay or viewer. Per stripe it has one parent and warm backups, and forwards to the
 /// children that show a ticket. This type hands each event to its parts.
 ///
-/// The caller passes in RTP packets by ``note(_:isParity:from:now:)``, other datagrams by ``read(_:from:now:)`` and the
+/// The caller passes in RTP packets by ``note(_:isFEC:from:now:)``, other datagrams by ``read(_:from:now:)`` and the
 /// coordinator's messages by ``receive(_:now:)``, and calls ``advance(to:)`` at ``nextDeadline``. It then drains
 /// ``nextTransmit(into:)``, ``nextMessage()`` and ``nextEvent()``. Packets, history and repair stay with the caller.
 public struct TreeNode: ~Copyable {
@@ -29,7 +29,7 @@ public struct TreeNode: ~Copyable {
 
     // MARK: Packets
 
-    /// What ``note(_:isParity:from:now:)`` found.
+    /// What ``note(_:isFEC:from:now:)`` found.
     public struct Noted: Equatable, Sendable {
         /// The stripe: forward to ``forwardLinks(of:)``.
         public var stripe: Int
@@ -38,12 +38,12 @@ public struct TreeNode: ~Copyable {
     }
 
     /// Notes a packet or retransmission that came by `link`; `nil` if it came from outside the tree.
-    public mutating func note(_ sequence: Int64, isParity: Bool = false, from link: Int?, now: Instant)
+    public mutating func note(_ sequence: Int64, isFEC: Bool = false, from link: Int?, now: Instant)
         -> Noted
     {
         state.now = now
-        let stripe = isParity ? state.stripes.count - 1 : stripe(of: sequence)
-        let isNew = isParity ? state.receivedFEC.insert(sequence) : state.received.insert(sequence, now: now)
+        let stripe = isFEC ? state.stripes.count - 1 : stripe(of: sequence)
+        let isNew = isFEC ? state.receivedFEC.insert(sequence) : state.received.insert(sequence, now: now)
         if let link { upstream.notePacket(sequence, stripe: stripe, from: link, in: &state) }
         if isNew {
             state.tally.receivedCount += 1
@@ -58,7 +58,7 @@ public struct TreeNode: ~Copyable {
     /// FEC is far ahead while the media catches up. It still shows that its parent is alive.
     mutating func noteUnusableFEC(from link: Int, now: Instant) {
         state.now = now
-        if hasParityStripe { upstream.notePacket(.max, stripe: stripeCount, from: link, in: &state) }
+        if hasFECStripe { upstream.notePacket(.max, stripe: stripeCount, from: link, in: &state) }
     }
 
     /// The stripe of packet `sequence`, which may be negative.
@@ -203,7 +203,7 @@ public struct TreeNode: ~Copyable {
         downstream.slots.limit = Int(welcome.slotLimit)
         nat.start(welcome, in: &state)
         reports.start(welcome, in: &state)
-        if welcome.stripeCount == stripeCount, welcome.hasParity == hasParityStripe { return }
+        if welcome.stripeCount == stripeCount, welcome.hasParity == hasFECStripe { return }
         closeLinks()
         state.resetStripes(count: welcome.stripeCount, hasFEC: welcome.hasParity)
     }
@@ -418,7 +418,7 @@ public struct TreeNode: ~Copyable {
     /// Stripes, with the FEC stripe.
     public var totalStripes: Int { state.stripes.count }
     /// The last stripe carries FEC.
-    public var hasParityStripe: Bool { state.hasFECStripe }
+    public var hasFECStripe: Bool { state.hasFECStripe }
     /// The highest extended sequence number received.
     public var highestSequence: Int64? { state.received.window.highest }
     /// The highest sequence number that anybody has reported. Numbers on the wire are extended to the nearest.

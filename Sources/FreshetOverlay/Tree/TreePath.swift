@@ -42,7 +42,7 @@ package struct TreePath: ~Copyable {
     /// Nobody needed the member at its last turn. Its owner may keep it longer.
     private var wasDone = false
     private(set) var forwarder = TreeForwarder()
-    private(set) var parity: ParityStripe?
+    private(set) var fecStripe: FECStripe?
     /// The groups; `nil` while the stream has none, or the member uses none.
     private(set) var multicast: MulticastPaths?
     /// Probes, in the tree of a scaled rendition.
@@ -110,37 +110,37 @@ package struct TreePath: ~Copyable {
         repair.note(packet, stripe: noted.stripe, now: now)
         meter.byteCount &+= packet.byteCount
         forwarder.forward(packet, stripe: noted.stripe, node, output, now: now)
-        if parity == nil, node.hasParityStripe {
-            parity = ParityStripe(stripeCount: node.stripeCount, isSource: node.isSource)
+        if fecStripe == nil, node.hasFECStripe {
+            fecStripe = FECStripe(stripeCount: node.stripeCount, isSource: node.isSource)
         }
-        parity?.note(packet)
+        fecStripe?.note(packet)
         multicast?.bridge?.forward(packet, now: now)
         return true
     }
 
     /// A packet of the FEC stripe came by `link`.
-    mutating func takeParity(_ packet: borrowing Packet, from link: Int, context: inout StageContext) {
-        guard let parity, let highest = node.highestSequence,
-            let first = parity.first(in: packet, ssrc: node.epoch, near: highest)
+    mutating func takeFEC(_ packet: borrowing Packet, from link: Int, context: inout StageContext) {
+        guard let fecStripe, let highest = node.highestSequence,
+            let first = fecStripe.first(in: packet, ssrc: node.epoch, near: highest)
         else {
             node.noteUnusableFEC(from: link, now: context.now)
             return context.counters.add(.foreign)
         }
-        guard forwardParity(packet, first, from: link, now: context.now) else {
+        guard forwardFEC(packet, first, from: link, now: context.now) else {
             return context.counters.add(.duplicates)
         }
         context.counters.add(.parityIn)
         // It may overtake the group, and would recover packets that are only under way.
         if node.isParked(0) { return }
-        let former = parity.malformedCount
-        parity.take(packet)
-        context.counters.add(.malformed, parity.malformedCount - former)
+        let former = fecStripe.malformedCount
+        fecStripe.take(packet)
+        context.counters.add(.malformed, fecStripe.malformedCount - former)
     }
 
-    private mutating func forwardParity(
+    private mutating func forwardFEC(
         _ packet: borrowing Packet, _ first: Int64, from link: Int?, now: Instant
     ) -> Bool {
-        let noted = node.note(first, isParity: true, from: link, now: now)
+        let noted = node.note(first, isFEC: true, from: link, now: now)
         if noted.isNew { output.forward(packet, stripe: noted.stripe, now: now) }
         return noted.isNew
     }
@@ -177,7 +177,7 @@ package struct TreePath: ~Copyable {
     mutating func forgetStream() {
         repair.restart()
         forwarder.restart()
-        parity = nil
+        fecStripe = nil
     }
 
     // MARK: The source
@@ -198,9 +198,9 @@ package struct TreePath: ~Copyable {
         }
         if info.isDamaged { node.delivery.damagedCount &+= 1 }
         guard note(packet, from: nil, now: context.now),
-            let sum = parity?.sum(behind: packet, pool: context.pool)
+            let repairSymbol = fecStripe?.repairSymbol(after: packet, pool: context.pool)
         else { return }
-        _ = forwardParity(sum, sum.info.extendedSequence, from: nil, now: context.now)
+        _ = forwardFEC(repairSymbol, repairSymbol.info.extendedSequence, from: nil, now: context.now)
     }
 
     /// The input has a new epoch from `first` on. To the tree that is a restart of its source.
@@ -255,7 +255,7 @@ package struct TreePath: ~Copyable {
     mutating func receive(_ event: CoordinatorEvent, context: inout StageContext) {
         // The coordinator hangs up on a member that leaves or has seen the end, which must not join again.
         if case .connected = event, isLeaving || ending.isKnown && !node.isSource { return }
-        let former = (node.stripeCount, node.hasParityStripe)
+        let former = (node.stripeCount, node.hasFECStripe)
         session.receive(event, &node, context: &context)
         if case .message(let message) = event {
             noteGroups(in: message, context: &context)
@@ -264,9 +264,9 @@ package struct TreePath: ~Copyable {
         }
         if case .message(.forward(let child)) = event { forwarder.note(child) }
         // Another coordinator may use other stripes.
-        guard former != (node.stripeCount, node.hasParityStripe) else { return }
+        guard former != (node.stripeCount, node.hasFECStripe) else { return }
         repair.split(into: node.stripeCount)
-        parity = nil
+        fecStripe = nil
     }
 
     /// This host has other addresses from now on.

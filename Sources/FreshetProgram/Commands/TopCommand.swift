@@ -115,18 +115,18 @@ struct TopCommand {
             screen = Screen()
             view = TreeView()
         }
-        var askAt: Instant?
+        var requestDeadline: Instant?
         var drawn: [String] = []
-        while try readEvents(askAt: &askAt) {
-            if let due = askAt, due <= MonotonicClock.now {
-                askAt = nil
+        while try readEvents(requestDeadline: &requestDeadline) {
+            if let due = requestDeadline, due <= MonotonicClock.now {
+                requestDeadline = nil
                 _ = client.send(request)
             }
             for key in screen?.takeKeys() ?? [] {
                 if key == .quit { return CommandLineTool.Status.done }
                 view?.scroll(key)
             }
-            var deadline = askAt
+            var deadline = requestDeadline
             if let size = Screen.size, let lines = view?.lines(columns: size.columns, lines: size.lines) {
                 if lines != drawn {
                     Terminal.offer(lines.joined(separator: "\n"), to: STDOUT_FILENO, erasing: .screen)
@@ -141,18 +141,18 @@ struct TopCommand {
     }
 
     /// Takes what the coordinator has sent, and plans the next request; false when the command is done.
-    private mutating func readEvents(askAt: inout Instant?) throws(PipelineError) -> Bool {
+    private mutating func readEvents(requestDeadline: inout Instant?) throws(PipelineError) -> Bool {
         while let event = client.next() {
             switch event {
-            case .connected: askAt = .zero
+            case .connected: requestDeadline = .zero
             case .disconnected(let reason):
-                askAt = nil
+                requestDeadline = nil
                 try tell(reason)
             case .refused(let reason): throw PipelineError(.failure, reason)
             case .message(let text):
                 try show(text)
                 if isOnce || StandardStreams.isOutputAbandoned { return false }
-                askAt = MonotonicClock.now + interval
+                requestDeadline = MonotonicClock.now + interval
             }
         }
         return true

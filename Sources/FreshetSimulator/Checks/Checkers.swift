@@ -19,8 +19,8 @@ struct Checkers {
     private let interval: Nanoseconds
     /// Asks that leave their segment, asks that stay in each, and newly lost packets of the second that runs, and lost
     /// packets of the one before.
-    private var windowAsks = 0
-    private var windowLocalAsks: [Int]
+    private var windowNacks = 0
+    private var windowLocalNacks: [Int]
     private var windowLosses = 0
     private var formerLosses = 0
     /// Players that nothing may be missing at from here on: the end of the last fault and time to heal.
@@ -37,7 +37,7 @@ struct Checkers {
         latency = scenario.latency
         interval = scenario.stream.interval
         players = Array(repeating: PlayerRecord(), count: names.count)
-        windowLocalAsks = Array(repeating: 0, count: segmentCount)
+        windowLocalNacks = Array(repeating: 0, count: segmentCount)
         healedAt = lastFault + scenario.limits.heal + scenario.latency
     }
 
@@ -87,7 +87,7 @@ struct Checkers {
     }
 
     /// A packet reached `count` hosts that have it already.
-    mutating func sawAgain(_ count: Int = 1) { totals.surplusCount += count }
+    mutating func noteDuplicate(_ count: Int = 1) { totals.surplusCount += count }
 
     private mutating func noteMissed(_ first: Int64, _ end: Int64) {
         var number = max(first, end - 4096)
@@ -206,25 +206,25 @@ struct Checkers {
 
     /// `host` asks for packet `number`, which can be there `reach` from now at the earliest; of `segment` when it asks its
     /// own segment only.
-    mutating func asked(_ number: Int64, by host: Int32, of segment: Int32?, reach: Nanoseconds) {
-        totals.askCount += 1
-        if let segment { windowLocalAsks[Int(segment)] += 1 } else { windowAsks += 1 }
+    mutating func noteNack(_ number: Int64, by host: Int32, of segment: Int32?, reach: Nanoseconds) {
+        totals.nackCount += 1
+        if let segment { windowLocalNacks[Int(segment)] += 1 } else { windowNacks += 1 }
         if let missed = players[Int(host)].missing[number], now + reach > missed + latency {
-            totals.hopelessAskCount += 1
-            let allowed = (totals.askCount * limits.hopelessAsks) / 1_000_000 + 20
-            if totals.hopelessAskCount > allowed {
+            totals.hopelessNackCount += 1
+            let allowed = (totals.nackCount * limits.hopelessNacks) / 1_000_000 + 20
+            if totals.hopelessNackCount > allowed {
                 fail(
                     .hopeless, host,
                     "packet \(number) is asked for and cannot come in time; "
-                        + "\(totals.hopelessAskCount) of \(totals.askCount) requests so far")
+                        + "\(totals.hopelessNackCount) of \(totals.nackCount) requests so far")
             }
         }
         let count = packets.with(number) { record -> Int32 in
-            record.askCount += 1
-            if segment == nil { record.farAskCount += 1 }
-            return record.askCount
+            record.nackCount += 1
+            if segment == nil { record.farNackCount += 1 }
+            return record.nackCount
         }
-        if let count, Int(count) > limits.asksPerPacket {
+        if let count, Int(count) > limits.nacksPerPacket {
             fail(.storm, host, "packet \(number) is asked for the \(count)th time")
         }
     }
@@ -234,15 +234,15 @@ struct Checkers {
     /// Looks at sums; to be called once a simulated second.
     mutating func inspect() {
         // What is heard in one place: what stays in a segment is a storm there, or nowhere.
-        let windowAsks = windowAsks + (windowLocalAsks.max() ?? 0)
-        if windowAsks * 100 > limits.asksPerLoss * (windowLosses + formerLosses) + 10_000 {
+        let windowNacks = windowNacks + (windowLocalNacks.max() ?? 0)
+        if windowNacks * 100 > limits.nacksPerLoss * (windowLosses + formerLosses) + 10_000 {
             fail(
                 .storm, -1,
-                "\(windowAsks) requests in a second in which \(windowLosses + formerLosses) packets were lost"
+                "\(windowNacks) requests in a second in which \(windowLosses + formerLosses) packets were lost"
             )
         }
-        self.windowAsks = 0
-        for index in windowLocalAsks.indices { windowLocalAsks[index] = 0 }
+        self.windowNacks = 0
+        for index in windowLocalNacks.indices { windowLocalNacks[index] = 0 }
         formerLosses = windowLosses
         windowLosses = 0
         let share = Int(Int128(totals.mediaByteCount) * Int128(limits.repair) / 1_000_000)

@@ -10,9 +10,9 @@ struct PacketRecord {
     /// Copies of it that were lost on their first way, counted by receivers.
     var lossCount: Int32 = 0
     /// Requests that named it.
-    var askCount: Int32 = 0
+    var nackCount: Int32 = 0
     /// Of those, the ones that were to leave their segment.
-    var farAskCount: Int32 = 0
+    var farNackCount: Int32 = 0
     /// Times it was sent again.
     var repairCount: Int32 = 0
 }
@@ -31,17 +31,17 @@ struct PacketLedger {
     /// Packets that at least one receiver lost.
     private(set) var lostPacketCount = 0
     /// Requests for each such packet.
-    private(set) var asks = DelayHistogram()
+    private(set) var nacks = DelayHistogram()
     /// Requests for each packet that more than half of the receivers lost.
-    private(set) var commonAsks = DelayHistogram()
+    private(set) var commonNacks = DelayHistogram()
     /// Of all requests, the ones that the source hears: segments ask among themselves first.
-    private(set) var farAsks = DelayHistogram()
+    private(set) var farNacks = DelayHistogram()
     /// Repairs sent for each such packet.
     private(set) var repairs = DelayHistogram()
     /// From the first sight of a loss to the first departure of a repair.
     private(set) var repairDeparture = DelayHistogram()
     /// Requests for packets that nobody had lost.
-    private(set) var needlessAskCount = 0
+    private(set) var needlessNackCount = 0
 
     /// A ledger of what a source sends to `receiverCount` receivers.
     init(receiverCount: Int) { commonLimit = receiverCount / 2 }
@@ -91,13 +91,13 @@ struct PacketLedger {
         let record = records[Int(first & (PacketLedger.capacity - 1))]
         first += 1
         if record.lossCount == 0 {
-            needlessAskCount += Int(record.askCount)
+            needlessNackCount += Int(record.nackCount)
             return
         }
         lostPacketCount += 1
-        asks.add(Int64(record.askCount))
-        if Int(record.lossCount) > commonLimit { commonAsks.add(Int64(record.askCount)) }
-        farAsks.add(Int64(record.farAskCount))
+        nacks.add(Int64(record.nackCount))
+        if Int(record.lossCount) > commonLimit { commonNacks.add(Int64(record.nackCount)) }
+        farNacks.add(Int64(record.farNackCount))
         repairs.add(Int64(record.repairCount))
         if record.missedAt < record.repairedAt, record.repairedAt != .distantFuture {
             repairDeparture.add((record.repairedAt - record.missedAt).count)

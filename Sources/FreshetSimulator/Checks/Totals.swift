@@ -25,9 +25,9 @@ public struct Totals: Sendable {
     /// Bytes of them.
     public var controlByteCount = 0
     /// Packets named in requests.
-    public var askCount = 0
+    public var nackCount = 0
     /// Those of them that could not come in time any more.
-    public var hopelessAskCount = 0
+    public var hopelessNackCount = 0
     /// Missing packets that came as repairs.
     public var recoveredCount = 0
     /// Those of them that came from the receiver's own segment.

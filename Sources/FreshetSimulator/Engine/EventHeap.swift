@@ -16,15 +16,15 @@ struct EventHeap<Kind: BitwiseCopyable>: ~Copyable {
 
     mutating func insert(_ event: Item) {
         if count == capacity { grow() }
-        var hole = count
+        var vacancy = count
         count &+= 1
-        while hole > 0 {
-            let parent = (hole &- 1) >> 2
+        while vacancy > 0 {
+            let parent = (vacancy &- 1) >> 2
             guard event < storage[parent] else { break }
-            storage[hole] = storage[parent]
-            hole = parent
+            storage[vacancy] = storage[parent]
+            vacancy = parent
         }
-        storage[hole] = event
+        storage[vacancy] = event
     }
 
     /// Takes the first event out; there must be one.
@@ -35,9 +35,9 @@ struct EventHeap<Kind: BitwiseCopyable>: ~Copyable {
 
     /// Puts `event` where it belongs, from the root down.
     private mutating func sink(_ event: Item) {
-        var hole = 0
+        var vacancy = 0
         while true {
-            let child = hole &* 4 &+ 1
+            let child = vacancy &* 4 &+ 1
             guard child < count else { break }
             var least = child
             var other = child &+ 1
@@ -47,10 +47,10 @@ struct EventHeap<Kind: BitwiseCopyable>: ~Copyable {
                 other &+= 1
             }
             guard storage[least] < event else { break }
-            storage[hole] = storage[least]
-            hole = least
+            storage[vacancy] = storage[least]
+            vacancy = least
         }
-        storage[hole] = event
+        storage[vacancy] = event
     }
 
     private mutating func grow() {

@@ -145,7 +145,7 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
         case .reachesClient: reachesClient(event.target)
         case .coordinatorDeadline: coordinatorIsDue()
         case .fault: breaks(Int(event.target))
-        case .remedy: mends(Int(event.target), extra: event.extra)
+        case .remedy: endFault(Int(event.target), extra: event.extra)
         case .inspection:
             if let due = line.checkers.numberDue { sweep(behind: due) }
             line.checkers.inspect()

@@ -165,7 +165,7 @@ extension World where Node: ~Copyable {
         {
             count -= 1
         }
-        line.checkers.sawAgain(count)
+        line.checkers.noteDuplicate(count)
     }
 
     /// Inattentive members who do not get `cargo` are told of what was before it, and not of it.
@@ -220,7 +220,7 @@ extension World where Node: ~Copyable {
         guard repairsInGroup, scenario.collapses, members.last >= 0 else { return nil }
         if let number = cargo.media?.number {
             guard number <= members.last else { return nil }
-            let isOurs = members.isMissed(number) || members.isAsked(number)
+            let isOurs = members.isMissed(number) || members.isRequested(number)
             return isOurs ? .repair(number) : .trifle(isRepair: true)
         }
         guard var compound = CompoundPacket(parsing: cargo.packet.bytes, allowsReducedSize: true) else {
@@ -304,7 +304,7 @@ extension World where Node: ~Copyable {
         {
             members.sleep(member)
         }
-        members.setAnswerer(standing.answerer, of: member)
+        members.setLocalRepairer(standing.localRepairer, of: member)
     }
 
     /// Tells the members asleep who were told nothing for long what they slept through: most hear something now and then.

@@ -34,7 +34,7 @@ extension World where Node: ~Copyable {
     }
 
     /// Fault `index` is over; −1: a host comes for the first time.
-    mutating func mends(_ index: Int, extra: Int32) {
+    mutating func endFault(_ index: Int, extra: Int32) {
         if index < 0 { return arrive(extra) }
         let item = faults.items[index]
         switch scenario.faults[item.plan].action {

@@ -91,7 +91,7 @@ extension World where Node: ~Copyable {
         if requested.numbers.isEmpty { return }
         let reach = blueprint.leastRoundTrip(of: sender)
         for number in requested.numbers {
-            line.checkers.asked(number, by: sender, of: segment, reach: reach)
+            line.checkers.noteNack(number, by: sender, of: segment, reach: reach)
         }
     }
 

@@ -37,7 +37,7 @@ struct HostStanding {
     var isQuiet = true
     /// The node that answers requests in its place, while it misses nothing: repairs, and requests that are the first for
     /// a packet, then change nothing but what it knows; -1: nobody.
-    var answerer: Int32 = -1
+    var localRepairer: Int32 = -1
 }
 
 /// A datagram that changes nothing for members that miss nothing and leave answers to another.

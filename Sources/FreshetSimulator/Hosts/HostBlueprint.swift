@@ -104,7 +104,7 @@ struct HostBlueprint {
         // Bounded by number alone: members asleep are told of whole runs of packets.
         configuration.historyDuration = .seconds(1_000_000_000)
         configuration.historyCapacity = heldCount
-        configuration.holeCapacity = 256
+        configuration.gapCapacity = 256
         configuration.repairBurst = carried(configuration.repairBurst)
         return configuration
     }

@@ -18,13 +18,13 @@ struct NaiveHistory: ~Copyable {
     }
 
     /// Sends what `datagram` asks for.
-    mutating func answer(_ datagram: RawSpan, to peer: Int32, _ line: inout HostLine) {
+    mutating func retransmit(_ datagram: RawSpan, to peer: Int32, _ line: inout HostLine) {
         var requested = RequestedNumbers(near: highest)
         requested.read(datagram, ssrc: ssrc)
-        for number in requested.numbers { answer(number, to: peer, &line) }
+        for number in requested.numbers { retransmit(number, to: peer, &line) }
     }
 
-    private func answer(_ number: Int64, to peer: Int32, _ line: inout HostLine) {
+    private func retransmit(_ number: Int64, to peer: Int32, _ line: inout HostLine) {
         guard number <= highest, highest - number < NaiveHistory.capacity else { return }
         var copy = line.allocateMedia()
         let isHeld: Void? = packets.withElement(Int(number & (NaiveHistory.capacity - 1))) {

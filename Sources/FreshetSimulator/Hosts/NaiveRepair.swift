@@ -5,13 +5,13 @@ import FreshetWire
 /// given up. It knows nothing of budgets, of deadlines' reach or of others, and is the measure for those that
 /// do.
 struct NaiveRepair {
-    private struct Hole {
+    private struct Gap {
         var sequence: Int64
         var due: Instant
         var end: Instant
     }
 
-    private var holes: [Hole] = []
+    private var gaps: [Gap] = []
     private var highest: Int64 = -1
     private let roundTrip: Nanoseconds
     private let latency: Nanoseconds
@@ -25,12 +25,12 @@ struct NaiveRepair {
         self.latency = latency
     }
 
-    var isQuiet: Bool { holes.isEmpty && highest >= 0 }
+    var isQuiet: Bool { gaps.isEmpty && highest >= 0 }
 
     /// Packet `sequence` came.
     mutating func note(_ sequence: Int64, now: Instant) {
         if sequence <= highest {
-            if let index = holes.firstIndex(where: { $0.sequence == sequence }) { holes.remove(at: index) }
+            if let index = gaps.firstIndex(where: { $0.sequence == sequence }) { gaps.remove(at: index) }
             return
         }
         noteHighest(sequence - 1, now: now)
@@ -42,7 +42,7 @@ struct NaiveRepair {
         guard sequence > highest else { return }
         if highest >= 0 && sequence - highest < 4096 {
             for missing in highest + 1...sequence {
-                holes.append(Hole(sequence: missing, due: now, end: now + latency))
+                gaps.append(Gap(sequence: missing, due: now, end: now + latency))
             }
             nextDeadline = earliest(nextDeadline, now)
         }
@@ -54,20 +54,20 @@ struct NaiveRepair {
 
     /// Writes a request for what is due; its length, 0 when nothing is.
     mutating func request(into bytes: inout MutableRawSpan, now: Instant) -> Int {
-        holes.removeAll { $0.end <= now }
+        gaps.removeAll { $0.end <= now }
         var entries: [NACKEntry] = []
         nextDeadline = nil
-        for index in holes.indices {
-            if holes[index].due <= now && entries.count < 64 {
-                holes[index].due = now + roundTrip
-                let number = UInt16(truncatingIfNeeded: holes[index].sequence)
+        for index in gaps.indices {
+            if gaps[index].due <= now && entries.count < 64 {
+                gaps[index].due = now + roundTrip
+                let number = UInt16(truncatingIfNeeded: gaps[index].sequence)
                 if let last = entries.last, number &- last.packetID >= 1, number &- last.packetID <= 16 {
                     entries[entries.count - 1].lostMask |= 1 << (number &- last.packetID &- 1)
                 } else {
                     entries.append(NACKEntry(packetID: number, lostMask: 0))
                 }
             }
-            nextDeadline = earliest(nextDeadline, min(holes[index].due, holes[index].end))
+            nextDeadline = earliest(nextDeadline, min(gaps[index].due, gaps[index].end))
         }
         if entries.isEmpty { return 0 }
         var writer = CompoundWriter(&bytes)

@@ -91,7 +91,7 @@ struct StreamSource: ~Copyable {
             tree.value?.pointee.receive(packet.share(), on: .tree, from: peer, context: &line.stage)
             runTree(&line)
         } else if cargo.media == nil {
-            naive?.answer(cargo.packet.bytes, to: SimulatedAddress.peer(of: peer), &line)
+            naive?.retransmit(cargo.packet.bytes, to: SimulatedAddress.peer(of: peer), &line)
             sender.receive(cargo.packet.bytes, from: peer, context: &line.stage)
         }
     }

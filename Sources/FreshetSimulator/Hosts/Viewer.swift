@@ -59,9 +59,10 @@ struct Viewer: ~Copyable {
             return standing
         }
         standing.isQuiet = !group.hasWork && group.newest == highest
-        if let peer = group.answerer, let address = node.direct.paths[0].group?.link.address(of: .peer(peer))
+        if let peer = group.localRepairer,
+            let address = node.direct.paths[0].group?.link.address(of: .peer(peer))
         {
-            standing.answerer = PeerNumber.node(SimulatedAddress.peer(of: address))
+            standing.localRepairer = PeerNumber.node(SimulatedAddress.peer(of: address))
         }
         return standing
     }
@@ -89,7 +90,7 @@ struct Viewer: ~Copyable {
         packet.info.arrival = line.now
         let duplicates = line.stage.counters[.duplicates]
         node.receive(packet, on: port, from: sender, context: &line.stage)
-        line.checkers.sawAgain(line.stage.counters[.duplicates] - duplicates)
+        line.checkers.noteDuplicate(line.stage.counters[.duplicates] - duplicates)
         if cargo.channel == .control, naive != nil, highest != nil {
             noteHeartbeat(cargo.packet.bytes, now: line.now)
         }
@@ -175,7 +176,7 @@ struct Viewer: ~Copyable {
             let now = slept.run.clock.reading(at: note.time)
             if case .repair(let number) = note.content {
                 node.direct.paths[0].group?.link.node.noteForeignRepair(number, now: now)
-                line.checkers.sawAgain()
+                line.checkers.noteDuplicate()
                 continue
             }
             if next <= note.newest {
@@ -200,7 +201,7 @@ struct Viewer: ~Copyable {
 
     private mutating func pass(_ run: PacketRun, _ line: inout HostLine) {
         node.passRun(
-            run.first...run.last, byteCount: packetByteCount, from: run.log.pointee.shelf,
+            run.first...run.last, byteCount: packetByteCount, from: run.log.pointee.sharedCache,
             lastArrival: run.arrival(of: run.last))
         naive?.passRun(through: run.last)
         highest = run.last

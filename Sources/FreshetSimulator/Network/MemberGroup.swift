@@ -37,10 +37,10 @@ final class MemberGroup {
     /// And of so many datagrams that passed.
     @exclusivity(unchecked) var sweptCount: Int64 = 0
     /// To whom all inattentive members leave answers.
-    @exclusivity(unchecked) private var answerer: Int32 = -1
+    @exclusivity(unchecked) private var localRepairer: Int32 = -1
     @exclusivity(unchecked) private(set) var inattentiveCount = 0
     /// The last packets that were asked for in the segment, by their numbers' last bits.
-    @exclusivity(unchecked) private var asked: [Int64] = []
+    @exclusivity(unchecked) private var requested: [Int64] = []
     /// The last packets that a member lost, in the same way.
     @exclusivity(unchecked) private var missed: [Int64] = []
 
@@ -98,14 +98,14 @@ final class MemberGroup {
 
     /// `member`, which is there, leaves answers to the node `other`; −1 when it does not.
     @inline(__always)
-    func setAnswerer(_ other: Int32, of member: Int) {
+    func setLocalRepairer(_ other: Int32, of member: Int) {
         if other < 0 || isAwake(member) { return attend(member) }
         if isAttentive(member) {
-            if inattentiveCount > 0, other != answerer { return }
-            answerer = other
+            if inattentiveCount > 0, other != localRepairer { return }
+            localRepairer = other
             inattentiveCount += 1
             inattentive[member >> 6] |= 1 << UInt64(member & 63)
-        } else if other != answerer {
+        } else if other != localRepairer {
             attend(member)
         }
     }
@@ -120,7 +120,9 @@ final class MemberGroup {
     func isMissed(_ number: Int64) -> Bool { !missed.isEmpty && missed[Int(number & 4095)] == number }
 
     /// True when somebody on the segment asked for packet `number`.
-    func isAsked(_ number: Int64) -> Bool { !asked.isEmpty && asked[Int(number & 4095)] == number }
+    func isRequested(_ number: Int64) -> Bool {
+        !requested.isEmpty && requested[Int(number & 4095)] == number
+    }
 
     /// Adds the members that are there to `list`, all or the attentive ones, in their order.
     func list(into list: inout [Int32], onlyAttentive: Bool) {
@@ -138,11 +140,11 @@ final class MemberGroup {
     /// True when a request of `sender` means something to those who leave answers to another: it is the other
     /// himself, or asks for something for the second time.
     func isRemarkable(_ numbers: [Int64], from sender: Int32) -> Bool {
-        if asked.isEmpty { asked = Array(repeating: -1, count: 4096) }
-        var isKnown = sender == answerer
+        if requested.isEmpty { requested = Array(repeating: -1, count: 4096) }
+        var isKnown = sender == localRepairer
         for number in numbers {
-            if asked[Int(number & 4095)] == number { isKnown = true }
-            asked[Int(number & 4095)] = number
+            if requested[Int(number & 4095)] == number { isKnown = true }
+            requested[Int(number & 4095)] = number
         }
         return isKnown
     }

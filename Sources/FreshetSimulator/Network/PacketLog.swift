@@ -9,17 +9,17 @@ struct PacketLog: ~Copyable {
     let capacity: Int64
     private let arrivals: UnsafeMutablePointer<Instant>
     /// The packets, as those who were told of them hold them.
-    let shelf: PacketShelf
+    let sharedCache: SharedPacketCache
     /// Pools outlive their packets.
     private let pool: PacketPool
 
     /// An empty log of packets of `pool`, for as many as members hold, four times over.
     init(pool: PacketPool, heldCount: Int) {
         self.pool = pool
-        shelf = PacketShelf(capacity: max(1024, heldCount * 4))
-        capacity = Int64(shelf.capacity)
-        arrivals = .allocate(capacity: shelf.capacity)
-        arrivals.initialize(repeating: .zero, count: shelf.capacity)
+        sharedCache = SharedPacketCache(capacity: max(1024, heldCount * 4))
+        capacity = Int64(sharedCache.capacity)
+        arrivals = .allocate(capacity: sharedCache.capacity)
+        arrivals.initialize(repeating: .zero, count: sharedCache.capacity)
     }
 
     deinit { arrivals.deallocate() }
@@ -30,7 +30,7 @@ struct PacketLog: ~Copyable {
     /// Notes that packet `number` came at `time` of the world; its ticket is `packet`.
     mutating func note(_ number: Int64, at time: Instant, _ packet: consuming Packet) {
         arrivals[place(number)] = time
-        shelf.put(packet)
+        sharedCache.put(packet)
     }
 
     /// When packet `number` came.
@@ -40,7 +40,7 @@ struct PacketLog: ~Copyable {
     /// Looks at packet `number`.
     @inline(__always)
     func withPacket(_ number: Int64, _ body: (borrowing Packet) -> Void) {
-        _ = shelf.withPacket(number, body)
+        _ = sharedCache.withPacket(number, body)
     }
 }
 

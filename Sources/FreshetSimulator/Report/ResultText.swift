@@ -31,24 +31,27 @@ extension SimulationResult {
                 "controlShare", "control bytes for each of media",
                 Self.decimal(totals.controlByteCount, totals.mediaByteCount, 6)
             ),
-            ("asks", "packets asked for", "\(totals.askCount)"),
-            ("asksPerLoss", "  for each packet lost, mean", Self.decimal(Int(asks.meanThousandths), 1000, 3)),
-            ("asksPerLossP99", "    p99", "\(asks.quantile(99, of: 100))"),
-            ("asksPerLossMax", "    max", "\(asks.maximum)"),
+            ("asks", "packets asked for", "\(totals.nackCount)"),
+            (
+                "asksPerLoss", "  for each packet lost, mean",
+                Self.decimal(Int(nacks.meanThousandths), 1000, 3)
+            ),
+            ("asksPerLossP99", "    p99", "\(nacks.quantile(99, of: 100))"),
+            ("asksPerLossMax", "    max", "\(nacks.maximum)"),
             (
                 "asksAtSource", "  of these at the source, mean",
-                Self.decimal(Int(farAsks.meanThousandths), 1000, 3)
+                Self.decimal(Int(farNacks.meanThousandths), 1000, 3)
             ),
-            ("asksAtSourceP99", "    p99", "\(farAsks.quantile(99, of: 100))"),
-            ("asksAtSourceMax", "    max", "\(farAsks.maximum)"),
-            ("commonLosses", "  packets that more than half lost", "\(commonAsks.count)"),
+            ("asksAtSourceP99", "    p99", "\(farNacks.quantile(99, of: 100))"),
+            ("asksAtSourceMax", "    max", "\(farNacks.maximum)"),
+            ("commonLosses", "  packets that more than half lost", "\(commonNacks.count)"),
             (
                 "asksPerCommonLoss", "    asked for, mean",
-                Self.decimal(Int(commonAsks.meanThousandths), 1000, 3)
+                Self.decimal(Int(commonNacks.meanThousandths), 1000, 3)
             ),
-            ("asksPerCommonLossMax", "    max", "\(commonAsks.maximum)"),
-            ("needlessAsks", "  that nobody had lost", "\(needlessAskCount)"),
-            ("hopelessAsks", "  too late to help", "\(totals.hopelessAskCount)"),
+            ("asksPerCommonLossMax", "    max", "\(commonNacks.maximum)"),
+            ("needlessAsks", "  that nobody had lost", "\(needlessNackCount)"),
+            ("hopelessAsks", "  too late to help", "\(totals.hopelessNackCount)"),
             (
                 "repairDelayP50", "repair delay, ms, p50",
                 Self.milliseconds(totals.repairDelay.quantile(50, of: 100))

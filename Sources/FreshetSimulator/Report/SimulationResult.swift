@@ -17,17 +17,17 @@ public struct SimulationResult: Sendable {
     /// Sums.
     public var totals: Totals
     /// Requests for each packet that was lost.
-    public var asks: DelayHistogram
+    public var nacks: DelayHistogram
     /// Requests for each packet that more than half of the receivers lost.
-    public var commonAsks: DelayHistogram
+    public var commonNacks: DelayHistogram
     /// Of all requests, the ones that the source hears: segments ask among themselves first.
-    public var farAsks: DelayHistogram
+    public var farNacks: DelayHistogram
     /// Repairs sent for each packet that was lost.
     public var repairs: DelayHistogram
     /// From the first sight of a loss to the first departure of a repair, nanoseconds.
     public var repairDeparture: DelayHistogram
     /// Requests for packets that nobody had lost.
-    public var needlessAskCount: Int
+    public var needlessNackCount: Int
     /// Events that the queue handled.
     public var eventCount: UInt64
     /// How members of the tree were fed.
@@ -42,12 +42,12 @@ public struct SimulationResult: Sendable {
         violation = world.line.checkers.violation
         totals = world.line.checkers.totals
         paths = world.line.checkers.paths.totals
-        asks = world.line.checkers.packets.asks
-        commonAsks = world.line.checkers.packets.commonAsks
-        farAsks = world.line.checkers.packets.farAsks
+        nacks = world.line.checkers.packets.nacks
+        commonNacks = world.line.checkers.packets.commonNacks
+        farNacks = world.line.checkers.packets.farNacks
         repairs = world.line.checkers.packets.repairs
         repairDeparture = world.line.checkers.packets.repairDeparture
-        needlessAskCount = world.line.checkers.packets.needlessAskCount
+        needlessNackCount = world.line.checkers.packets.needlessNackCount
         eventCount = world.queue.totalCount
     }
 }

@@ -225,11 +225,11 @@ public struct Limits: Sendable {
     /// Most bytes of repair for the bytes of media.
     public var repair = 1_000_000
     /// Most requests that name one packet, by anybody.
-    public var asksPerPacket = 64
+    public var nacksPerPacket = 64
     /// Most requests for each lost packet on the average of a second, in hundredths.
-    public var asksPerLoss = 800
+    public var nacksPerLoss = 800
     /// Most of the requests for packets that could not come in time any more.
-    public var hopelessAsks = 100_000
+    public var hopelessNacks = 100_000
     /// How soon after the last fault everything must be whole again.
     public var heal = Nanoseconds.seconds(2)
     /// How members of the tree use multicast.

@@ -76,9 +76,9 @@ extension Scenario {
                 "repair must be a whole percentage such as 12%, not '\(repair)'", at: value.location)
         }
         limits.repair = percent * 10_000
-        limits.asksPerPacket = words.integer("asks-per-packet") ?? limits.asksPerPacket
-        limits.asksPerLoss = (words.integer("asks-per-loss") ?? 8) * 100
-        limits.hopelessAsks = words.partsPerMillion("hopeless")
+        limits.nacksPerPacket = words.integer("asks-per-packet") ?? limits.nacksPerPacket
+        limits.nacksPerLoss = (words.integer("asks-per-loss") ?? 8) * 100
+        limits.hopelessNacks = words.partsPerMillion("hopeless")
         limits.heal = words.duration("heal") ?? limits.heal
         limits.paths = PathLimits(words)
     }

@@ -56,7 +56,7 @@ final class MemoryCache: LocalCache, PacketArchive {
         }
     }
 
-    func ask(_ request: FeedRequest) {
+    func fetch(_ request: FeedRequest) {
         var answer = FeedAnswer(request, now: .zero)
         answers = []
         while !answer.isFinished, let message = answer.next(from: self, CacheState(), now: .zero) {

@@ -34,11 +34,11 @@ extension TreeSimulation {
     mutating func strayArrives(_ number: Int64, at index: Int32, from peer: Int32) {
         guard views[Int(index)].firstAt >= 0 else { return }
         take(number, at: index, link: nil, .stray)
-        plead(index, from: peer, before: number)
+        sendNack(index, from: peer, before: number)
     }
 
     /// Asks `peer`, which just sent packet `number`, for what it has and `index` misses.
-    mutating func plead(_ index: Int32, from peer: Int32, before number: Int64) {
+    mutating func sendNack(_ index: Int32, from peer: Int32, before number: Int64) {
         guard isAlive[Int(peer)], peer >= 0, views[Int(index)].firstAt >= 0 else { return }
         if number != hosts[Int(index)].held.highest { return }
         let first = max(
@@ -53,29 +53,29 @@ extension TreeSimulation {
             missing += 1
         }
         // Those asked for a moment ago are under way.
-        if now < hosts[Int(index)].pleadedAt + RandomForwarding.pause {
-            wanted &= ~shifted(hosts[Int(index)].pleaded, by: number - hosts[Int(index)].pleadedNumber)
+        if now < hosts[Int(index)].lastNackTime + RandomForwarding.pause {
+            wanted &= ~shifted(hosts[Int(index)].lastNackMask, by: number - hosts[Int(index)].lastNackNumber)
         }
         if wanted == 0 { return }
-        hosts[Int(index)].pleaded = wanted
-        hosts[Int(index)].pleadedNumber = number
-        hosts[Int(index)].pleadedAt = now
+        hosts[Int(index)].lastNackMask = wanted
+        hosts[Int(index)].lastNackNumber = number
+        hosts[Int(index)].lastNackTime = now
         guard var packet = pool.allocate() else { return }
         packet.append(byteCount: 20) { bytes in
             bytes.write(wanted, at: 0)
             bytes.write(UInt64(bitPattern: number), at: 8)
         }
-        sendDatagram(packet, from: index, to: peer, .plea)
+        sendDatagram(packet, from: index, to: peer, .nack)
     }
 
     private func shifted(_ bits: UInt64, by count: Int64) -> UInt64 {
         count >= 64 ? 0 : bits >> UInt64(max(0, count))
     }
 
-    mutating func answerPlea(_ cargo: consuming Cargo) {
+    mutating func handleNack(_ cargo: consuming Cargo) {
         let index = cargo.receiver
-        let asker = cargo.sender
-        guard isAlive[Int(index)], isAlive[Int(asker)] else { return }
+        let requester = cargo.sender
+        guard isAlive[Int(index)], isAlive[Int(requester)] else { return }
         let packet = cargo.packet
         let number = Int64(bitPattern: packet.bytes.uint64(at: 8))
         var wanted = packet.bytes.uint64(at: 0)
@@ -84,7 +84,7 @@ extension TreeSimulation {
             wanted &= wanted - 1
             let missing = number - RandomForwarding.window + Int64(bit)
             if hosts[Int(index)].held.contains(missing) {
-                launch(missing, from: index, to: asker, .stray, now)
+                launch(missing, from: index, to: requester, .stray, now)
             }
         }
     }

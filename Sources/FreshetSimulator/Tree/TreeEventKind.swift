@@ -9,7 +9,7 @@ enum TreeEventKind: UInt8, BitwiseCopyable {
     /// The same, sent at random to somebody who is no child.
     case stray
     /// A request for packets. `cargo`: the place of what is asked.
-    case plea
+    case nack
     /// A datagram of the link arrives. `cargo`: its place in the hold, `extra`: from whom.
     case datagram
     /// A datagram of repair arrives.

@@ -37,9 +37,9 @@ struct TreeHost: ~Copyable {
     var member = MemberID.none
     var ticketKey = SipKey(low: 0, high: 0)
     /// What was asked for last: bits from 64 below that number.
-    var pleaded: UInt64 = 0
-    var pleadedNumber: Int64 = 0
-    var pleadedAt = Instant.zero
+    var lastNackMask: UInt64 = 0
+    var lastNackNumber: Int64 = 0
+    var lastNackTime = Instant.zero
     /// Since when it has more children than its line carries; `nil` while it has not.
     var isOverSince: Instant?
     /// It does nothing until then.

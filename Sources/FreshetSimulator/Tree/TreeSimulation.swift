@@ -150,7 +150,7 @@ struct TreeSimulation: ~Copyable {
         case .packet: packetArrives(Int64(event.cargo), at: event.target, from: event.extra, .original)
         case .repair: packetArrives(Int64(event.cargo), at: event.target, from: event.extra, .repair)
         case .stray: packetArrives(Int64(event.cargo), at: event.target, from: event.extra, .stray)
-        case .plea: answerPlea(hold.take(event.cargo))
+        case .nack: handleNack(hold.take(event.cargo))
         case .datagram: datagramArrives(hold.take(event.cargo), isRepair: false)
         case .repairControl: datagramArrives(hold.take(event.cargo), isRepair: true)
         case .wake: wake(event.target, life: event.cargo)

@@ -13,7 +13,7 @@ extension TreeSimulation {
         emitted += 1
         queue.insert(.emit, at: Instant(nanoseconds: clock.sent(emitted)), target: 0)
         guard isAlive[0] else { return }
-        if hosts[0].repair.value != nil { shelve(number) }
+        if hosts[0].repair.value != nil { cachePacket(number) }
         take(number, at: 0, link: nil, .original)
     }
 
@@ -25,7 +25,7 @@ extension TreeSimulation {
         let link = hosts[Int(index)].link(to: peer)
         if link < 0 { return }
         take(number, at: index, link: link, passage)
-        if scenario.scheme == .prm { plead(index, from: peer, before: number) }
+        if scenario.scheme == .prm { sendNack(index, from: peer, before: number) }
     }
 
     mutating func take(_ number: Int64, at index: Int32, link: Int?, _ passage: Passage) {

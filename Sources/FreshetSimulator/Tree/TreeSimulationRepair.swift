@@ -16,7 +16,7 @@ extension TreeSimulation {
     }
 
     /// Makes the packet `number` that all histories share: a header, and nothing behind it.
-    mutating func shelve(_ number: Int64) {
+    mutating func cachePacket(_ number: Int64) {
         guard var packet = pool.allocate() else { preconditionFailure("the network is full") }
         let sequence = TreeSimulation.firstSequence + number
         packet.append(byteCount: RTPHeader.fixedByteCount) { bytes in

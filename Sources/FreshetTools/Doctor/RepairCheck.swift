@@ -121,7 +121,7 @@ struct RepairCheck {
         var offersRepair = false
         while let packet = packets.next() {
             if let report = SenderReport(packet), report.ssrc == ssrc { isReport = true }
-            if Heartbeat(packet)?.flags.contains(.answersRequests) == true { offersRepair = true }
+            if Heartbeat(packet)?.flags.contains(.retransmits) == true { offersRepair = true }
         }
         return isReport ? Report(offersRepair: offersRepair) : nil
     }

@@ -32,8 +32,8 @@ public struct Heartbeat: Equatable, Sendable {
         /// The stream is over: `highestSequence` is its last packet.
         public static let isEnding = Flags(rawValue: 1 << 0)
         /// The source keeps what it sent for a while and sends it again when asked.
-        public static let answersRequests = Flags(rawValue: 1 << 1)
-        static let known: Flags = [.isEnding, .answersRequests]
+        public static let retransmits = Flags(rawValue: 1 << 1)
+        static let known: Flags = [.isEnding, .retransmits]
     }
 
     /// The source, retransmission bit clear.

@@ -181,7 +181,7 @@ public struct CompoundWriter: ~Copyable, ~Escapable {
             let entry = entries[index]
             writer.write(entry.offset)
             writer.write(entry.lostMask)
-            writer.write(entry.round & 0x7F | (entry.allowsParity ? 0x80 : 0))
+            writer.write(entry.round & 0x7F | (entry.allowsFEC ? 0x80 : 0))
             writer.write(entry.quarterCopies)
             writer.write(entry.window)
         }

@@ -10,7 +10,7 @@ public struct RepairEntry: Equatable, Sendable {
     /// is the same request, sent again because the first may have been lost; it is answered once.
     public var round: UInt8
     /// Parity over the missing packets is as welcome as copies.
-    public var allowsParity: Bool
+    public var allowsFEC: Bool
     /// How many copies of each are wanted, in quarters; less than one whole copy is one.
     public var quarterCopies: UInt8
     /// How long after the request's arrival a copy may still leave and come in time, in tenths of a millisecond.
@@ -18,13 +18,13 @@ public struct RepairEntry: Equatable, Sendable {
 
     /// An entry of these values.
     public init(
-        offset: UInt16, lostMask: UInt16 = 0, round: UInt8, allowsParity: Bool = false,
+        offset: UInt16, lostMask: UInt16 = 0, round: UInt8, allowsFEC: Bool = false,
         quarterCopies: UInt8 = 4, window: UInt16
     ) {
         self.offset = offset
         self.lostMask = lostMask
         self.round = round & 0x7F
-        self.allowsParity = allowsParity
+        self.allowsFEC = allowsFEC
         self.quarterCopies = quarterCopies
         self.window = window
     }
@@ -107,7 +107,7 @@ extension RTCPPacket {
         let round = bytes.uint8(at: place &+ 4)
         return RepairEntry(
             offset: bytes.uint16(at: place), lostMask: bytes.uint16(at: place &+ 2), round: round & 0x7F,
-            allowsParity: round & 0x80 != 0, quarterCopies: bytes.uint8(at: place &+ 5),
+            allowsFEC: round & 0x80 != 0, quarterCopies: bytes.uint8(at: place &+ 5),
             window: bytes.uint16(at: place &+ 6))
     }
 }

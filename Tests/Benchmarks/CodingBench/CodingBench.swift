@@ -58,8 +58,8 @@ import Glibc
     private static func gridShare(overhead: Int, seeds: Range<UInt64>) -> Int {
         var sums = (window: 0, block: 0)
         for run in runs(overhead: overhead) {
-            sums.window += run.over(seeds: seeds) { $0.slidingWindow() }.holes
-            sums.block += run.over(seeds: seeds) { $0.blocks(.spread) }.holes
+            sums.window += run.over(seeds: seeds) { $0.slidingWindow() }.gaps
+            sums.block += run.over(seeds: seeds) { $0.blocks(.spread) }.gaps
         }
         return sums.window * 100 / max(1, sums.block)
     }
@@ -91,11 +91,11 @@ import Glibc
             )
             for run in runs(overhead: overhead) {
                 let window = run.over(seeds: seeds) { $0.slidingWindow() }
-                let spread = run.over(seeds: seeds) { $0.blocks(.spread) }.holes
-                let paced = run.over(seeds: seeds) { $0.blocks(.paced) }.holes
-                let instant = run.over(seeds: seeds) { $0.blocks(.atOnce) }.holes
+                let spread = run.over(seeds: seeds) { $0.blocks(.spread) }.gaps
+                let paced = run.over(seeds: seeds) { $0.blocks(.paced) }.gaps
+                let instant = run.over(seeds: seeds) { $0.blocks(.atOnce) }.gaps
                 sums = (
-                    sums.window + window.holes, sums.spread + spread, sums.paced + paced,
+                    sums.window + window.gaps, sums.spread + spread, sums.paced + paced,
                     sums.instant + instant
                 )
                 func share(_ count: Int) -> String {
@@ -103,7 +103,7 @@ import Glibc
                 }
                 print(
                     "| \(overhead / 10_000) % | \(text(Double(run.loss) / 10_000)) % | \(run.burst) "
-                        + "| \(share(window.holes)) | \(share(spread)) | \(fewer(window.holes, spread)) "
+                        + "| \(share(window.gaps)) | \(share(spread)) | \(fewer(window.gaps, spread)) "
                         + "| \(share(paced)) | \(share(instant)) |")
             }
             print(
@@ -124,15 +124,15 @@ import Glibc
                 let window = run.over(seeds: seeds) { $0.slidingWindow() }
                 let block = run.over(seeds: seeds) { $0.reedSolomon() }
                 let counted = run.over(seeds: seeds) { $0.blocks(.spread) }
-                if block.holes != counted.holes { fatalError("the coder is no Reed–Solomon code") }
-                sums = (sums.window + window.holes, sums.block + block.holes)
+                if block.gaps != counted.gaps { fatalError("the coder is no Reed–Solomon code") }
+                sums = (sums.window + window.gaps, sums.block + block.gaps)
                 func percent(_ count: Int) -> String {
                     text(Double(count) * 100 / Double(window.windows), 2)
                 }
                 print(
                     "| \(overhead / 10_000) % | \(text(Double(run.loss) / 10_000)) % | \(run.burst) "
-                        + "| \(percent(window.holes)) | \(percent(block.holes)) "
-                        + "| \(fewer(window.holes, block.holes)) |")
+                        + "| \(percent(window.gaps)) | \(percent(block.gaps)) "
+                        + "| \(fewer(window.gaps, block.gaps)) |")
             }
             print("all at \(overhead / 10_000) %: \(fewer(sums.window, sums.block)) fewer")
         }

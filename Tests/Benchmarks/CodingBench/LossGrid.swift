@@ -7,7 +7,7 @@ import FreshetWire
 struct LossResult {
     /// Windows of 20 ms, and those of them with a hole after repair.
     var windows = 0
-    var holes = 0
+    var gaps = 0
     /// Packets sent, lost on the link, and lost after repair.
     var packets = 0
     var lost = 0
@@ -17,7 +17,7 @@ struct LossResult {
 
     static func += (a: inout LossResult, b: LossResult) {
         a.windows += b.windows
-        a.holes += b.holes
+        a.gaps += b.gaps
         a.packets += b.packets
         a.lost += b.lost
         a.residual += b.residual
@@ -62,13 +62,13 @@ struct LossRun {
         var index = 0
         while index < end {
             let windowEnd = instant(index) + .milliseconds(20)
-            var hasHole = false
+            var hasGap = false
             while index < end, instant(index) < windowEnd {
-                if !isThere[index] { hasHole = true }
+                if !isThere[index] { hasGap = true }
                 index += 1
             }
             result.windows += 1
-            if hasHole { result.holes += 1 }
+            if hasGap { result.gaps += 1 }
         }
         return result
     }
@@ -178,7 +178,7 @@ struct LossRun {
         var left = 0
         var sent = 0
         var total = 0
-        func sendParity(_ now: Instant) {
+        func sendRepairSymbol(_ now: Instant) {
             parity += 1
             left -= 1
             sent += 1
@@ -192,9 +192,9 @@ struct LossRun {
             let now = instant(index)
             if LossRun.arrives(&link, now) { isThere[index] = true } else { lost += 1 }
             let place = index % blockCount
-            if left > 0, (place + 1) * total >= (sent + 1) * blockCount { sendParity(now) }
+            if left > 0, (place + 1) * total >= (sent + 1) * blockCount { sendRepairSymbol(now) }
             if place == blockCount - 1 {
-                while left > 0 { sendParity(now) }
+                while left > 0 { sendRepairSymbol(now) }
                 credit += overhead * blockCount
                 total = credit / 1_000_000
                 credit -= total * 1_000_000
@@ -202,7 +202,7 @@ struct LossRun {
                 sent = 0
                 came = 0
                 start = index + 1 - blockCount
-                if !isSpread { while left > 0 { sendParity(now) } }
+                if !isSpread { while left > 0 { sendRepairSymbol(now) } }
             }
         }
         return result(isThere, lost: lost, parity: parity)

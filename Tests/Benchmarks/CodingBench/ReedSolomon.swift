@@ -79,7 +79,7 @@ extension LossRun {
         var isThere = [Bool](repeating: false, count: packetCount)
         var came: [(number: Int, symbol: [UInt8])] = []
         var (start, sent, total, credit, lost, parity) = (0, 0, 0, 0, 0, 0)
-        func sendParity(_ now: Instant) {
+        func sendRepairSymbol(_ now: Instant) {
             let block = start..<min(start + blockCount, packetCount)
             parity += 1
             sent += 1
@@ -96,9 +96,9 @@ extension LossRun {
             let now = instant(index)
             if LossRun.arrives(&link, now) { isThere[index] = true } else { lost += 1 }
             let place = index % blockCount
-            if sent < total, (place + 1) * total >= (sent + 1) * blockCount { sendParity(now) }
+            if sent < total, (place + 1) * total >= (sent + 1) * blockCount { sendRepairSymbol(now) }
             guard place == blockCount - 1 else { continue }
-            while sent < total { sendParity(now) }
+            while sent < total { sendRepairSymbol(now) }
             credit += overhead * blockCount
             total = credit / 1_000_000
             credit -= total * 1_000_000

@@ -33,7 +33,7 @@ for point in RepairPoint.grid where only.isEmpty || point.name.contains(only) {
     scenario.seed = seed
     scenario.isFreshet = mode == "freshet" || mode == "parity"
     scenario.usesRanges = mode == "ranges"
-    scenario.hasParity = mode == "parity"
+    scenario.hasFEC = mode == "parity"
     scenario.standstill = .microseconds(standstill)
     let outcome = RepairLoop.run(scenario)
     let seconds = Double(packets) / Double(scenario.rate)
@@ -47,5 +47,5 @@ for point in RepairPoint.grid where only.isEmpty || point.name.contains(only) {
         text(Double(outcome.controls) / seconds, 0, 6),
         text(Double(outcome.controlBytes) * 100 / Double(packets * 1328), 2, 6),
         "  \(outcome.lostAt.prefix(6).map { $0 - 60_000 })",
-        "  \(choices[.ask])/\(choices[.askTwice])/\(choices[.parity])/\(choices[.hopeless])")
+        "  \(choices[.oneCopy])/\(choices[.severalCopies])/\(choices[.fec])/\(choices[.hopeless])")
 }

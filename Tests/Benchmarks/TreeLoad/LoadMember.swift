@@ -42,7 +42,7 @@ final class LoadMember {
             name: CanonicalName(String(random.next(), radix: 36)))
         asking.reportInterval = .seconds(1)
         asking.wantsHead = false
-        asking.maximumHoles = 256
+        asking.maximumGaps = 256
         repair = RepairReceiver(asking, random: random.split(by: 2))
         client = try url.map { try ControlClient($0, seed: seed, thread: thread) }
     }

@@ -30,7 +30,7 @@ public struct RepairLoop: ~Copyable {
         /// RIST's range form.
         public var usesRanges = false
         /// Parity may answer where it serves better.
-        public var hasParity = false
+        public var hasFEC = false
         /// Percent of media bytes that may be spent on repairs.
         public var budgetPercent = 100
 
@@ -49,7 +49,7 @@ public struct RepairLoop: ~Copyable {
         /// Repairs sent.
         public var repairs = 0
         /// Parity packets sent.
-        public var parity = 0
+        public var fec = 0
         /// Datagrams of control from the receiver, and their bytes.
         public var controls = 0
         /// Bytes of control from the receiver.
@@ -66,7 +66,7 @@ public struct RepairLoop: ~Copyable {
         /// Lost packets in a million.
         public var lossPerMillion: Double { Double(lost) * 1e6 / Double(max(packets, 1)) }
         /// Repair packets in percent of media packets.
-        public var repairPercent: Double { Double(repairs + parity) * 100 / Double(max(packets, 1)) }
+        public var repairPercent: Double { Double(repairs + fec) * 100 / Double(max(packets, 1)) }
     }
 
     struct Event {
@@ -75,7 +75,7 @@ public struct RepairLoop: ~Copyable {
         var kind: Kind
         var sequence: Int64
 
-        enum Kind { case media, repair, parity, toReceiver, toSender }
+        enum Kind { case media, repair, fec, toReceiver, toSender }
     }
 
     /// A decoder in a place of its own: an optional one of the loop would be copied at each call.
@@ -116,14 +116,14 @@ public struct RepairLoop: ~Copyable {
         var sending = RepairSender.Configuration(name: CanonicalName("sender"))
         sending.budgetPercent = scenario.budgetPercent
         sending.budgetFloor = 64 * 60
-        sending.makesParity = scenario.hasParity
-        sending.parityPacketByteCount = 64
-        decoding = scenario.hasParity ? Decoding() : nil
+        sending.sendsRepairSymbols = scenario.hasFEC
+        sending.fecPacketByteCount = 64
+        decoding = scenario.hasFEC ? Decoding() : nil
         sender = RepairSender(sending, random: random.split(by: 1))
         var receiving = RepairReceiver.Configuration(
             latency: scenario.latency, ssrc: 99, name: CanonicalName("receiver"))
         receiving.usesRanges = scenario.usesRanges
-        receiving.takesParity = scenario.hasParity
+        receiving.acceptsFEC = scenario.hasFEC
         receiver = RepairReceiver(receiving, random: random.split(by: 2))
         nextMedia = now
         nextHeartbeat = now
@@ -247,7 +247,7 @@ public struct RepairLoop: ~Copyable {
                 byteCount: 1328,
                 arrival: now)
             learn(event.sequence)
-        case .parity: solve(event.sequence)
+        case .fec: solve(event.sequence)
         case .toReceiver:
             if let bytes = datagrams.removeValue(forKey: event.sequence) {
                 receiver.read(bytes.span.bytes, now: now)
@@ -286,10 +286,10 @@ public struct RepairLoop: ~Copyable {
         sender.advance(to: now)
         while let repair = sender.nextRepair(pool: pool, now: now) {
             let info = repair.packet.info
-            if repair.isParity {
-                outcome.parity += 1
+            if repair.isFEC {
+                outcome.fec += 1
                 parityBytes[nextDatagram] = copy(repair.packet.bytes)
-                pass(.parity, nextDatagram)
+                pass(.fec, nextDatagram)
                 nextDatagram += 1
             } else {
                 outcome.repairs += 1

@@ -8,11 +8,11 @@ package struct ControlDatagram {
     /// A report of `ssrc`; with a heartbeat when `highest` is given, which may say that requests are answered, with a
     /// goodbye when asked.
     package init(
-        ssrc: UInt32, highest: Int64? = nil, count: UInt64 = 0, answersRequests: Bool = false,
+        ssrc: UInt32, highest: Int64? = nil, count: UInt64 = 0, retransmits: Bool = false,
         isGoodbye: Bool = false
     ) {
         var flags: Heartbeat.Flags = isGoodbye ? .isEnding : []
-        if answersRequests { flags.insert(.answersRequests) }
+        if retransmits { flags.insert(.retransmits) }
         bytes = [UInt8](repeating: 0, count: CompoundWriter.sufficientByteCount)
         var length = 0
         do {

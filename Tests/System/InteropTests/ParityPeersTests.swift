@@ -53,12 +53,12 @@ struct ParityPeersTests {
         return path
     }
 
-    private func expectMended(_ statistics: String, _ ended: Outcome) throws {
+    private func expectRecovered(_ statistics: String, _ ended: Outcome) throws {
         #expect(ended.status == 0, "\(ended)")
         let figures = try Statistics(statistics)
         timing { #expect(figures["lost"] == 0) }
-        let mended = figures["recoveredByFEC"]
-        #expect(mended >= 20, "only \(mended) packets were mended")
+        let recovered = figures["recoveredByFEC"]
+        #expect(recovered >= 20, "only \(recovered) packets were mended")
     }
 
     @Test("What GStreamer protects, Freshet mends")
@@ -87,7 +87,7 @@ struct ParityPeersTests {
             #expect(sent.status == 0, "\(sent)")
             let ended = try await recorder.end(within: 15)
             try await protector.stop(SIGINT)
-            try expectMended(scratch.file("stats"), ended)
+            try expectRecovered(scratch.file("stats"), ended)
             let found = difference(input, scratch.file("out.ts"))
             timing { #expect(found == nil, "\(found ?? "")") }
         }
@@ -152,7 +152,7 @@ struct ParityPeersTests {
                 let sent = try await sender.end()
                 #expect(sent.status == 0, "\(sent)")
                 let ended = try await recorder.end(within: 15)
-                if name == "mended" { try expectMended(scratch.file(name + ".stats"), ended) }
+                if name == "mended" { try expectRecovered(scratch.file(name + ".stats"), ended) }
             }
             let isWhole = try Statistics(scratch.file("whole.stats"))["lost"] == 0
             let found = difference(scratch.file("whole"), scratch.file("mended"), strict: isWhole)

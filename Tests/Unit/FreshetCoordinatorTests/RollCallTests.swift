@@ -11,14 +11,14 @@ import Testing
         _ = bench.join(.source)
         let viewers = (0..<400).map { _ in bench.join() }
         func answer() -> Int {
-            var askedCount = 0
+            var requestedCount = 0
             for viewer in viewers {
                 for case .probe(let probe) in bench.take(viewer) {
                     bench.say(.probeReply(probe), viewer)
-                    if viewer == viewers[1] { askedCount += 1 }
+                    if viewer == viewers[1] { requestedCount += 1 }
                 }
             }
-            return askedCount
+            return requestedCount
         }
         _ = answer()
         let silence = MovedMessage(

@@ -50,7 +50,7 @@ import Testing
         _ = client.send(bytes.span.bytes, to: entry)
         let outlet = try sender(to: target, through: proxy, links)
         _ = target.send(bytes.span.bytes, to: outlet)
-        let answerer = try sender(to: client, through: proxy, links)
-        #expect(answerer == entry)
+        let localRepairer = try sender(to: client, through: proxy, links)
+        #expect(localRepairer == entry)
     }
 }

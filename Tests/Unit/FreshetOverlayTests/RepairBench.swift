@@ -63,7 +63,7 @@ enum RepairBench {
     }
 
     /// Every number asked for in `datagrams`, as 16 bits, in either form.
-    static func asked(_ datagrams: [[UInt8]]) -> Set<UInt16> {
+    static func requested(_ datagrams: [[UInt8]]) -> Set<UInt16> {
         var numbers: Set<UInt16> = []
         for datagram in datagrams {
             guard var packets = CompoundPacket(parsing: datagram.span.bytes, allowsReducedSize: true) else {

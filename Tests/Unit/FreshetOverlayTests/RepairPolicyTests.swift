@@ -4,12 +4,12 @@ import Testing
 
 @Suite struct RepairPolicyTests {
     private func link(
-        _ percent: Int, burst: Int = 1, once: Bool = true, parity: Bool = false, latency: Int64 = 0
+        _ percent: Int, burst: Int = 1, once: Bool = true, fec: Bool = false, latency: Int64 = 0
     ) -> RepairPolicy.Link {
         RepairPolicy.Link(
             soonest: .milliseconds(100), latest: .milliseconds(106), latency: .milliseconds(latency),
             tick: .milliseconds(5), loss: percent * 10_000, burst: burst, interval: .microseconds(1316),
-            answersOnce: once, hasParity: parity)
+            retransmitsOnce: once, hasFEC: fec)
     }
 
     /// Copies in quarters, round after round, when nothing ever comes.
@@ -51,12 +51,13 @@ import Testing
         var relayed = link(5)
         relayed.isRelayed = true
         let policy = RepairPolicy()
-        func asks(_ slack: Int64, isFirst: Bool) -> Int {
-            policy.plan(slack: .milliseconds(slack), spent: 4, isFirst: isFirst, relayed).asks
+        func nackCount(_ slack: Int64, isFirst: Bool) -> Int {
+            policy.plan(slack: .milliseconds(slack), spent: 4, isFirst: isFirst, relayed).nackCount
         }
-        #expect(asks(400, isFirst: true) > 1 && asks(400, isFirst: false) == 1)
-        #expect(asks(500, isFirst: true) == 1, "three more rounds can make up for a request that is lost")
-        #expect(asks(150, isFirst: false) > 1, "the last round is the last chance")
+        #expect(nackCount(400, isFirst: true) > 1 && nackCount(400, isFirst: false) == 1)
+        #expect(
+            nackCount(500, isFirst: true) == 1, "three more rounds can make up for a request that is lost")
+        #expect(nackCount(150, isFirst: false) > 1, "the last round is the last chance")
     }
 
     @Test func aRelayNextDoorIsAskedEverMoreSeldom() {
@@ -83,16 +84,17 @@ import Testing
     @Test func parityServesWhereCopiesCostTooMuch() {
         let policy = RepairPolicy()
         #expect(
-            policy.plan(slack: .milliseconds(200), spent: 0, isFirst: true, link(20, parity: true)).choice
-                == .parity)
+            policy.plan(slack: .milliseconds(200), spent: 0, isFirst: true, link(20, fec: true)).choice
+                == .fec)
         #expect(
-            policy.plan(slack: .milliseconds(200), spent: 0, isFirst: true, link(1, parity: true)).choice
-                == .askTwice)
+            policy.plan(slack: .milliseconds(200), spent: 0, isFirst: true, link(1, fec: true)).choice
+                == .severalCopies)
         #expect(
-            policy.plan(slack: .milliseconds(400), spent: 0, isFirst: true, link(20, parity: true)).choice
-                == .ask)
-        let bursts = link(20, burst: 9, parity: true)
-        #expect(policy.plan(slack: .milliseconds(200), spent: 0, isFirst: true, bursts).choice == .askTwice)
+            policy.plan(slack: .milliseconds(400), spent: 0, isFirst: true, link(20, fec: true)).choice
+                == .oneCopy)
+        let bursts = link(20, burst: 9, fec: true)
+        #expect(
+            policy.plan(slack: .milliseconds(200), spent: 0, isFirst: true, bursts).choice == .severalCopies)
     }
 
     @Test func burstsAreMetByFewCopies() {
@@ -106,9 +108,9 @@ import Testing
     @Test func requestsToOthersAreCopies() {
         let plan = RepairPolicy().plan(
             slack: .milliseconds(150), spent: 0, isFirst: true, link(10, once: false))
-        #expect(plan.asks == plan.quarterCopies / 4)
+        #expect(plan.nackCount == plan.quarterCopies / 4)
         let early = RepairPolicy().plan(
             slack: .milliseconds(300), spent: 0, isFirst: true, link(10, once: false))
-        #expect(early.asks == 1)
+        #expect(early.nackCount == 1)
     }
 }

@@ -12,7 +12,7 @@ import Testing
         var scenario = point.scenario
         scenario.packets = 6_000
         scenario.seed = 8
-        scenario.hasParity = true
+        scenario.hasFEC = true
         let outcome = RepairLoop.run(scenario)
         #expect(outcome.missed > 0, "\(point.name)")
         #expect(point.isMet(outcome), "\(point.name): \(outcome.lost), \(outcome.repairPercent) %")
@@ -26,7 +26,7 @@ import Testing
         var scenario = point.scenario
         scenario.packets = 100_000
         scenario.seed = 77
-        scenario.hasParity = true
+        scenario.hasFEC = true
         let outcome = RepairLoop.run(scenario)
         #expect(outcome.missed > 19_000 && outcome.lost == 0, "\(outcome.lostAt)")
     }
@@ -42,10 +42,10 @@ import Testing
         scenario.link.loss = loss
         scenario.packets = 40_000
         scenario.seed = 4
-        scenario.hasParity = true
+        scenario.hasFEC = true
         let outcome = RepairLoop.run(scenario)
         #expect(outcome.lossPerMillion <= Double(most) && outcome.repairPercent <= 62, "\(outcome)")
-        #expect((outcome.parity > 0) == (rate == 7600))
+        #expect((outcome.fec > 0) == (rate == 7600))
     }
 
     @Test(arguments: [false, true])

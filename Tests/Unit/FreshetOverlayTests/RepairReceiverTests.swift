@@ -69,8 +69,8 @@ import Testing
         for index in 150..<800 { _ = note(&receiver, Int64(index), Double(index)) }
         _ = RepairBench.drain(&receiver, RepairBench.instant(801))
         _ = note(&receiver, 801, 802)
-        let asked = RepairBench.asked(RepairBench.drain(&receiver, RepairBench.instant(803)))
-        #expect(asked.contains(800))
+        let requested = RepairBench.requested(RepairBench.drain(&receiver, RepairBench.instant(803)))
+        #expect(requested.contains(800))
     }
 
     @Test func ofAnUnknownWayNoSecondRoundIsHopedFor() {
@@ -78,13 +78,13 @@ import Testing
         _ = note(&receiver, 0, 10)
         _ = note(&receiver, 2, 11)
         _ = RepairBench.drain(&receiver, RepairBench.instant(11.1))
-        #expect(receiver.statistics[.askTwice] == 1)
+        #expect(receiver.statistics[.severalCopies] == 1)
         // Where several fit whatever the way is like, one copy is enough to begin with.
         var patient = RepairBench.receiver(latency: 400)
         _ = note(&patient, 0, 10)
         _ = note(&patient, 2, 11)
         _ = RepairBench.drain(&patient, RepairBench.instant(11.1))
-        #expect(patient.statistics[.ask] == 1)
+        #expect(patient.statistics[.oneCopy] == 1)
     }
 
     /// 50 ms of latency, a way of 20 ms there and back, a packet a millisecond, and at 2001.1 the first request: for 2000.
@@ -95,21 +95,21 @@ import Testing
             if index % 100 == 0 { measure(&receiver, 20, at: Double(index)) }
         }
         _ = note(&receiver, 2_001, 2_001)
-        #expect(RepairBench.asked(RepairBench.drain(&receiver, RepairBench.instant(2_001.1))) == [2_000])
+        #expect(RepairBench.requested(RepairBench.drain(&receiver, RepairBench.instant(2_001.1))) == [2_000])
         return receiver
     }
 
     @Test func whoWasHeldUpAsksForWhatPlayoutNowWaitsLongerFor() {
         var receiver = receiverThatAsked()
         // In time an answer would come until 2051: no use asking 19 ms before, but for the delay.
-        #expect(RepairBench.asked(RepairBench.drain(&receiver, RepairBench.instant(2_032))) == [2_000])
+        #expect(RepairBench.requested(RepairBench.drain(&receiver, RepairBench.instant(2_032))) == [2_000])
         #expect(receiver.statistics[.hopeless] == 0)
     }
 
     @Test func whatWasLostWhileNobodyReadIsAskedForAsIfItWereNew() {
         var receiver = receiverThatAsked()
         // Held up for 60 ms, the receiver reads what came meanwhile, in two turns.
-        var asked: Set<UInt16> = []
+        var requested: Set<UInt16> = []
         for turn in 0..<2 {
             for index in 2_002 + 30 * turn..<2_032 + 30 * turn where index % 10 != 0 {
                 _ = note(&receiver, Int64(index), Double(index))
@@ -117,21 +117,21 @@ import Testing
             let now = RepairBench.instant(2_062 + 0.5 * Double(turn))
             // What the source says of its last packet is read before that packet.
             if turn == 0 { receiver.read(RepairBench.heartbeat(2_035).span.bytes, now: now) }
-            asked.formUnion(RepairBench.asked(RepairBench.drain(&receiver, now)))
+            requested.formUnion(RepairBench.requested(RepairBench.drain(&receiver, now)))
         }
-        #expect(asked == [2_000, 2_010, 2_020, 2_030, 2_040, 2_050, 2_060])
+        #expect(requested == [2_000, 2_010, 2_020, 2_030, 2_040, 2_050, 2_060])
         #expect(receiver.statistics[.hopeless] == 0)
     }
 
     @Test func aStreamInOrderIsAskedForNothing() {
         var receiver = RepairBench.receiver()
-        var asked: Set<UInt16> = []
+        var requested: Set<UInt16> = []
         for index in 0..<1000 {
             #expect(note(&receiver, Int64(index), Double(index)) == .original)
-            asked.formUnion(
-                RepairBench.asked(RepairBench.drain(&receiver, RepairBench.instant(Double(index)))))
+            requested.formUnion(
+                RepairBench.requested(RepairBench.drain(&receiver, RepairBench.instant(Double(index)))))
         }
-        #expect(asked.isEmpty && receiver.statistics.holes == 0)
+        #expect(requested.isEmpty && receiver.statistics.gaps == 0)
     }
 
     @Test func reportsGoOutTenTimesASecond() {
@@ -152,10 +152,10 @@ import Testing
         _ = note(&receiver, 65_534, 0)
         _ = note(&receiver, 65_539, 1)
         let sent = RepairBench.drain(&receiver, RepairBench.instant(1))
-        #expect(RepairBench.asked(sent) == [65_535, 0, 1, 2])
+        #expect(RepairBench.requested(sent) == [65_535, 0, 1, 2])
         #expect(note(&receiver, 65_536, 5, repair: true) == .repair)
         #expect(note(&receiver, 65_536, 6, repair: true) == .unneeded)
-        #expect(receiver.statistics.recovered == 1 && receiver.openHoleCount == 3)
+        #expect(receiver.statistics.recovered == 1 && receiver.openGapCount == 3)
     }
 
     @Test func aStripeIsAskedForItsOwnNumbersOnly() {
@@ -163,13 +163,13 @@ import Testing
         for sequence in stride(from: 65_521, through: 65_533, by: 4) {
             _ = note(&receiver, Int64(sequence), 0)
         }
-        #expect(receiver.openHoleCount == 0)
+        #expect(receiver.openGapCount == 0)
         _ = note(&receiver, 65_545, 1)
-        #expect(RepairBench.asked(RepairBench.drain(&receiver, RepairBench.instant(1))) == [1, 5])
+        #expect(RepairBench.requested(RepairBench.drain(&receiver, RepairBench.instant(1))) == [1, 5])
         _ = note(&receiver, 65_537, 2, repair: true)
         // The stream has come to a packet of another stripe.
         receiver.noteHighest(65_551, now: RepairBench.instant(2))
-        #expect(receiver.openHoleCount == 2 && receiver.highestSequence == 65_549)
+        #expect(receiver.openGapCount == 2 && receiver.highestSequence == 65_549)
     }
 
     @Test func whatLiesBeforeTheFirstPacketIsAskedForOnceItIsKnown() {
@@ -179,11 +179,12 @@ import Testing
         }
         _ = note(&receiver, 117, 0)
         _ = note(&receiver, 109, 1)
-        #expect(receiver.openHoleCount == 1, "113 lies between")
+        #expect(receiver.openGapCount == 1, "113 lies between")
         receiver.noteFirst(100, now: RepairBench.instant(2))
-        #expect(RepairBench.asked(RepairBench.drain(&receiver, RepairBench.instant(2))) == [101, 105, 113])
+        #expect(
+            RepairBench.requested(RepairBench.drain(&receiver, RepairBench.instant(2))) == [101, 105, 113])
         receiver.noteFirst(90, now: RepairBench.instant(300))
-        #expect(receiver.openHoleCount == 3, "too late: nobody waits for it any more")
+        #expect(receiver.openGapCount == 3, "too late: nobody waits for it any more")
     }
 
     @Test func freshetIsAskedInItsOwnWay() {
@@ -211,12 +212,12 @@ import Testing
         _ = note(&receiver, 0, 0)
         measure(&receiver, 60, at: 0)
         _ = note(&receiver, 2, 100)
-        var asked: Set<UInt16> = []
+        var requested: Set<UInt16> = []
         for step in 0..<200 {
-            asked.formUnion(
-                RepairBench.asked(RepairBench.drain(&receiver, RepairBench.instant(100 + Double(step)))))
+            requested.formUnion(
+                RepairBench.requested(RepairBench.drain(&receiver, RepairBench.instant(100 + Double(step)))))
         }
-        #expect(asked.isEmpty)
+        #expect(requested.isEmpty)
         #expect(receiver.statistics[.hopeless] == 1 && receiver.statistics.lost == 1)
     }
 
@@ -230,7 +231,7 @@ import Testing
         for step in 0..<400 {
             let now = 100 + Double(step)
             _ = note(&receiver, Int64(3 + step), now)
-            if !RepairBench.asked(RepairBench.drain(&receiver, RepairBench.instant(now))).isEmpty {
+            if !RepairBench.requested(RepairBench.drain(&receiver, RepairBench.instant(now))).isEmpty {
                 last = now
             }
         }
@@ -239,26 +240,28 @@ import Testing
 
     @Test func reorderingIsWaitedForOnceItWasSeen() {
         var receiver = RepairBench.receiver()
-        var asked: Set<UInt16> = []
+        var requested: Set<UInt16> = []
         for group in 0..<200 {
             let first = Int64(group * 2)
             let now = Double(group * 4)
             _ = note(&receiver, first + 1, now)
             if group >= 20 {
-                asked.formUnion(RepairBench.asked(RepairBench.drain(&receiver, RepairBench.instant(now))))
+                requested.formUnion(
+                    RepairBench.requested(RepairBench.drain(&receiver, RepairBench.instant(now))))
             }
             _ = note(&receiver, first, now + 2)
             if group >= 20 {
-                asked.formUnion(RepairBench.asked(RepairBench.drain(&receiver, RepairBench.instant(now + 2))))
+                requested.formUnion(
+                    RepairBench.requested(RepairBench.drain(&receiver, RepairBench.instant(now + 2))))
             }
         }
-        #expect(asked.isEmpty && receiver.statistics.reordered >= 198)
+        #expect(requested.isEmpty && receiver.statistics.reordered >= 198)
         #expect(receiver.lossPartsPerMillion < 20_000, "late is not lost")
     }
 
     /// 2,000 packets, one a millisecond, of which one in twenty comes `late` milliseconds behind its place; then one is
     /// missing. When it is asked for, after the packet behind it.
-    private func askedAfter(_ receiver: inout RepairReceiver, late: Int) -> Int? {
+    private func requestedAfter(_ receiver: inout RepairReceiver, late: Int) -> Int? {
         for index in 0..<2_000 {
             if index % 20 != 10 { _ = note(&receiver, Int64(index), Double(index)) }
             let passedOn = index - late
@@ -269,19 +272,19 @@ import Testing
         _ = note(&receiver, 2_001, 2_001)
         return (0..<100).first {
             let now = RepairBench.instant(2_001.1 + Double($0))
-            return RepairBench.asked(RepairBench.drain(&receiver, now)).contains(2_000)
+            return RepairBench.requested(RepairBench.drain(&receiver, now)).contains(2_000)
         }
     }
 
     @Test func `what a relay had to ask for itself is no reason to wait`() {
         var relayed = RepairBench.receiver { $0.isRelayed = true }
-        #expect(askedAfter(&relayed, late: 25) == 0)
+        #expect(requestedAfter(&relayed, late: 25) == 0)
         #expect(relayed.lossPartsPerMillion < 10_000, "nothing was lost on this hop")
         var direct = RepairBench.receiver()
-        #expect(askedAfter(&direct, late: 25) ?? 0 > 25)
+        #expect(requestedAfter(&direct, late: 25) ?? 0 > 25)
         // Packets that overtake each other by less than it costs to wait for them are waited for.
         var shuffled = RepairBench.receiver { $0.isRelayed = true }
-        #expect(askedAfter(&shuffled, late: 2) ?? 0 > 0)
+        #expect(requestedAfter(&shuffled, late: 2) ?? 0 > 0)
     }
 
     @Test func aLostTailIsToldByTheHeartbeat() {
@@ -289,7 +292,7 @@ import Testing
         for index in 0..<50 { _ = note(&receiver, Int64(index), Double(index)) }
         receiver.read(RepairBench.heartbeat(52).span.bytes, now: RepairBench.instant(60))
         let sent = RepairBench.drain(&receiver, RepairBench.instant(70))
-        #expect(RepairBench.asked(sent) == [50, 51, 52])
+        #expect(RepairBench.requested(sent) == [50, 51, 52])
     }
 
     @Test func aLostHeadIsToldByTheHeartbeat() {
@@ -297,7 +300,7 @@ import Testing
         _ = note(&receiver, 1003, 0)
         receiver.read(RepairBench.heartbeat(1003, count: 4).span.bytes, now: RepairBench.instant(1))
         #expect(
-            RepairBench.asked(RepairBench.drain(&receiver, RepairBench.instant(1))) == [1000, 1001, 1002])
+            RepairBench.requested(RepairBench.drain(&receiver, RepairBench.instant(1))) == [1000, 1001, 1002])
         #expect(note(&receiver, 1001, 20, repair: true) == .repair)
     }
 
@@ -306,25 +309,25 @@ import Testing
         for index in 0..<100 { _ = note(&receiver, Int64(index), Double(index)) }
         _ = note(&receiver, 9_000, 100)
         _ = note(&receiver, 100, 101)
-        #expect(receiver.openHoleCount == 0 && receiver.highestSequence == 100)
+        #expect(receiver.openGapCount == 0 && receiver.highestSequence == 100)
         // Two near each other are a gap.
         _ = note(&receiver, 400, 102)
         _ = note(&receiver, 401, 103)
-        #expect(receiver.openHoleCount == 300 && receiver.highestSequence == 401)
+        #expect(receiver.openGapCount == 300 && receiver.highestSequence == 401)
     }
 
     @Test func holesAreBounded() {
-        var receiver = RepairBench.receiver { $0.maximumHoles = 64 }
+        var receiver = RepairBench.receiver { $0.maximumGaps = 64 }
         for index in 0..<40 { _ = note(&receiver, Int64(index * 100), Double(index)) }
-        #expect(receiver.openHoleCount == 64 && receiver.statistics.unaskable == 39 * 99 - 64)
+        #expect(receiver.openGapCount == 64 && receiver.statistics.untracked == 39 * 99 - 64)
     }
 
     @Test func repairsNobodyAskedForAreTold() {
         var receiver = RepairBench.receiver()
-        #expect(note(&receiver, 5, 0, repair: true) == .unasked)
+        #expect(note(&receiver, 5, 0, repair: true) == .unrequested)
         _ = note(&receiver, 100_000, 1)
-        #expect(note(&receiver, 100_007, 2, repair: true) == .unasked, "ahead of all that came")
-        #expect(note(&receiver, 50_000, 2, repair: true) == .unasked, "long past")
+        #expect(note(&receiver, 100_007, 2, repair: true) == .unrequested, "ahead of all that came")
+        #expect(note(&receiver, 50_000, 2, repair: true) == .unrequested, "long past")
         #expect(note(&receiver, 99_999, 2, repair: true) == .unneeded)
     }
 
@@ -349,13 +352,13 @@ import Testing
         let other = receiver.note(
             sequence: 900, isRetransmission: false, mediaSSRC: 0x10, byteCount: 100,
             arrival: RepairBench.instant(2))
-        #expect(other == .original && receiver.openHoleCount == 0 && receiver.mediaSSRC == 0x10)
+        #expect(other == .original && receiver.openGapCount == 0 && receiver.mediaSSRC == 0x10)
     }
 
     @Test func numbersThatAreNoStrideApartDoNoHarm() {
         var receiver = RepairBench.receiver { $0.stride = 3 }
         _ = note(&receiver, -1, 0)
         _ = note(&receiver, 1, 1)
-        #expect(receiver.highestSequence == 1 && receiver.openHoleCount == 0)
+        #expect(receiver.highestSequence == 1 && receiver.openGapCount == 0)
     }
 }

@@ -226,7 +226,7 @@ import Testing
         }
         let flood = RepairBench.request(1000, entries)
         for _ in 0..<200 { sender.read(flood.span.bytes, from: Peer(9), now: now) }
-        #expect(sender.statistics.asked - sender.statistics.refused <= 20_001)
+        #expect(sender.statistics.requested - sender.statistics.refused <= 20_001)
         let sent = RepairBench.repairs(&sender, pool: pool, now).count
         #expect(sent <= 2400)
         sender.reset()
@@ -352,7 +352,7 @@ import Testing
             $0.writeRequest(mediaSSRC: RepairBench.ssrc, ranges: ranges.span)
         }
         sender.read(greedy.span.bytes, from: Peer(1), now: RepairBench.instant(4_100))
-        #expect((4_000...4_096).contains(sender.statistics.asked))
+        #expect((4_000...4_096).contains(sender.statistics.requested))
         sender.reset()
     }
 

@@ -270,7 +270,7 @@ final class TreeWorld {
                 host.wake = .distantFuture
                 host.node.advance(to: now)
             }
-        case .repair(let sequence, let tries): askRepair(sequence, tries, event.node)
+        case .repair(let sequence, let tries): requestRepair(sequence, tries, event.node)
         case .repaired(let sequence):
             if !host.isDeaf { take(sequence, at: event.node, from: sender) }
         default: break
@@ -304,7 +304,7 @@ final class TreeWorld {
         else {
             return
         }
-        for hole in (before + 1)..<sequence { schedule(.milliseconds(40), index, 0, .repair(hole, 0)) }
+        for gap in (before + 1)..<sequence { schedule(.milliseconds(40), index, 0, .repair(gap, 0)) }
     }
 
     private func forward(_ sequence: Int64, from index: Int, to link: Int) {
@@ -320,23 +320,23 @@ final class TreeWorld {
     }
 
     /// Hop repair as a model: the parent is asked, then backups; the answer takes a round trip.
-    private func askRepair(_ hole: Int64, _ tries: Int, _ index: Int) {
+    private func requestRepair(_ gap: Int64, _ tries: Int, _ index: Int) {
         let host = hosts[index]
-        let stripe = Int(hole % Int64(settings.stripeCount))
-        guard tries < 6, !host.history.contains(hole), hole >= host.firstSequence ?? hole else { return }
+        let stripe = Int(gap % Int64(settings.stripeCount))
+        guard tries < 6, !host.history.contains(gap), gap >= host.firstSequence ?? gap else { return }
         let parent = host.node.parent(of: stripe)
         if let other = hostOfMember[parent] {
             let peer = hosts[other]
             let wait = delay(index, other) + delay(index, other)
-            if peer.isAlive, !peer.isFrozen, peer.history.contains(hole),
+            if peer.isAlive, !peer.isFrozen, peer.history.contains(gap),
                 !random.chance(settings.lossPerMille * 2, in: 1000)
             {
-                schedule(wait, index, other, .repaired(hole))
+                schedule(wait, index, other, .repaired(gap))
             }
-            schedule(wait + .milliseconds(30), index, 0, .repair(hole, tries + 1))
+            schedule(wait + .milliseconds(30), index, 0, .repair(gap, tries + 1))
             return
         }
-        schedule(.milliseconds(60), index, 0, .repair(hole, tries + 1))
+        schedule(.milliseconds(60), index, 0, .repair(gap, tries + 1))
     }
 
     private func noteDelivery(_ sequence: Int64, _ host: Host) {

@@ -55,14 +55,14 @@ extension TreeWorld {
 
     /// A mirror's answer, two ways to the coordinator later.
     private func answer(_ kind: Kind, at mirror: PeerAddress, to index: Int, seenAt outside: PeerAddress) {
-        guard case .datagram(let asked) = kind,
+        guard case .datagram(let requested) = kind,
             let number = TreeWorld.mirrorPorts.firstIndex(of: mirror.port)
         else { return }
         var bytes = [UInt8](repeating: 0, count: LinkMessage.byteCountLimit)
         var span = bytes.mutableSpan
         var raw = span.mutableBytes
         let count = PlaceMirror(number, key: TreeWorld.mirrorKey)
-            .answer(asked.span.bytes, from: outside, into: &raw)
+            .answer(requested.span.bytes, from: outside, into: &raw)
         if count == 0 { return }
         let told = Kind.datagram(Array(bytes.prefix(count)))
         schedule(delay(index, 0) + delay(index, 0), index, 0, told, way: (mirror, outside))

@@ -131,12 +131,12 @@ import Testing
     }
 
     @Test func `plain on one branch does not allow another`() {
-        let (plain, unasked) = ("decrypt secret-file=a plain=true", "decrypt secret-file=a")
+        let (plain, unrequested) = ("decrypt secret-file=a plain=true", "decrypt secret-file=a")
         let send = "udp-send to=rtp://127.0.0.1:6000"
         #expect(throws: PipelineError.self) {
             try Pipeline(
                 text:
-                    "udp-receive url=rtp://127.0.0.1:5004 ! tee [ \(plain) ! \(send) ] [ \(unasked) ! \(send) ]"
+                    "udp-receive url=rtp://127.0.0.1:5004 ! tee [ \(plain) ! \(send) ] [ \(unrequested) ! \(send) ]"
             )
         }
     }

@@ -156,7 +156,7 @@ struct SimulationTests {
         if !hasTree {
             scenario.hosts[2].via = .group
             // The NACKs for the whole outage come within one second, and must not end the run before the loss is judged.
-            scenario.limits.asksPerLoss *= 2
+            scenario.limits.nacksPerLoss *= 2
         }
         let result = Simulation.run(scenario, seed: 3)
         #expect(result.violation?.invariant == (hasTree ? nil : .residual), "\(result.report.table)")

@@ -48,7 +48,7 @@ struct RepairScene {
                 SenderReport(
                     ssrc: 8, ntpTime: NTPTime(bits: 0), rtpTimestamp: 0, packetCount: 1, octetCount: 1))
             if reports != .foreign {
-                let flags: Heartbeat.Flags = reports == .offer ? .answersRequests : []
+                let flags: Heartbeat.Flags = reports == .offer ? .retransmits : []
                 writer.write(Heartbeat(ssrc: 8, flags: flags, highestSequence: 0, packetCount: 1))
             }
             return writer.byteCount

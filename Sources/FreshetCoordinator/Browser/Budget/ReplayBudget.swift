@@ -29,7 +29,7 @@ struct ReplayBudget {
 
     private struct Replay {
         var demand: ReplayDemand
-        let askedAt: Instant
+        let requestedAt: Instant
         var grantedAt: Instant?
         var isRefused = false
         /// When it was granted, or last had the least lead.
@@ -62,7 +62,7 @@ struct ReplayBudget {
     /// Notes what `page` needs; `nil` for no replay. Returns true for a new request.
     mutating func note(_ demand: ReplayDemand?, of page: PageID, at now: Instant) -> Bool {
         let former = replays[page]
-        replays[page] = demand.map { former ?? Replay(demand: $0, askedAt: now) }
+        replays[page] = demand.map { former ?? Replay(demand: $0, requestedAt: now) }
         guard let demand else { return false }
         replays[page]?.demand = demand
         if demand.lead >= Self.leastLead { replays[page]?.suppliedAt = now }
@@ -103,14 +103,14 @@ struct ReplayBudget {
             refuse(newest)
         }
         withdrawStarving(among: &granted, hasLiveFeeds: !table.feeds.isEmpty, at: now)
-        let waiting = replays.filter { $1.grantedAt == nil && !$1.isRefused }.map { ($1.askedAt, $0) }
-        for (askedAt, page) in waiting.sorted(by: <) {
+        let waiting = replays.filter { $1.grantedAt == nil && !$1.isRefused }.map { ($1.requestedAt, $0) }
+        for (requestedAt, page) in waiting.sorted(by: <) {
             if !isHeld, load + cost(page) <= spareRate ?? .max, mayAdd(to: granted, at: now) {
                 replays[page]?.grantedAt = now
                 replays[page]?.suppliedAt = now
                 load += cost(page)
                 granted.append(page)
-            } else if now - askedAt >= Self.waitingTime {
+            } else if now - requestedAt >= Self.waitingTime {
                 refuse(page)
             }
         }

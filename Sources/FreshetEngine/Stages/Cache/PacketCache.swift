@@ -131,7 +131,7 @@ final class PacketCache: LocalCache {
     }
 
     /// Asks for packets as a peer would. The answer covers all that was stored before.
-    func ask(_ request: FeedRequest) {
+    func fetch(_ request: FeedRequest) {
         serial += 1
         mailbox.input.withLock { [serial] in $0.request = (serial, request) }
         mailbox.wakeup.signal()

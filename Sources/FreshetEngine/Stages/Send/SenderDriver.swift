@@ -40,7 +40,7 @@ final class SenderDriver {
         configuration.fec = fec
         let monitor = InterfaceMonitor(hasRoutes: true)
         var poller: Poller?
-        if configuration.answersRequests {
+        if configuration.retransmits {
             for (index, (request, channel)) in output.destinations.enumerated()
             where configuration.destinations[index].hasMembers {
                 // Without the membership the group gets no retransmissions, but still the stream.

@@ -15,7 +15,7 @@ struct OutsideSearch {
     private var mirrors: [PeerAddress] = []
     private(set) var nonce: UInt64 = 0
     private var seen: [OutsideMessage.Seen?] = []
-    private var asking = 0
+    private var nextIndex = 0
     private var tries = 0
     /// What the coordinator was told last.
     private var told: OutsideMessage?
@@ -35,20 +35,20 @@ struct OutsideSearch {
     private mutating func startRound(_ now: Instant) {
         seen = Array(repeating: nil, count: mirrors.count)
         tries = 0
-        asking = 0
+        nextIndex = 0
         deadline = mirrors.isEmpty ? nil : now
     }
 
     /// The next mirror to ask at `now`; `nil` when none is due.
     mutating func next(now: Instant) -> PeerAddress? {
         guard let due = deadline, due <= now else { return nil }
-        if asking == 0, tries > OutsideSearch.tryLimit { startRound(now) }
+        if nextIndex == 0, tries > OutsideSearch.tryLimit { startRound(now) }
         guard tries < OutsideSearch.tryLimit else { return nil }
-        while asking < mirrors.count {
-            asking += 1
-            if seen[asking - 1] == nil { return mirrors[asking - 1] }
+        while nextIndex < mirrors.count {
+            nextIndex += 1
+            if seen[nextIndex - 1] == nil { return mirrors[nextIndex - 1] }
         }
-        asking = 0
+        nextIndex = 0
         deadline = now + OutsideSearch.retryInterval.doubled(times: tries)
         tries += 1
         return nil
@@ -69,7 +69,7 @@ struct OutsideSearch {
         let isWhole = !seen.contains { $0 == nil }
         guard isWhole || tries == OutsideSearch.tryLimit && due <= now else { return nil }
         tries = OutsideSearch.tryLimit + 1
-        asking = 0
+        nextIndex = 0
         let isInside = isWhole && seen.allSatisfy { $0?.address == own }
         deadline = isInside ? nil : now + OutsideSearch.renewInterval
         var message = OutsideMessage()

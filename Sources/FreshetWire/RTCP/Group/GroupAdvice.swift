@@ -14,7 +14,7 @@ public struct GroupAdvice: Equatable, Sendable {
         /// unicast.
         public static let isSourceSpecific = Flags(rawValue: 1 << 0)
         /// The caller that is named asks the group: it answers for its segment, or has asked the group before.
-        public static let hasGroupCaller = Flags(rawValue: 1 << 1)
+        public static let hasGroupRequester = Flags(rawValue: 1 << 1)
     }
 
     /// The source, retransmission bit clear.
@@ -30,12 +30,12 @@ public struct GroupAdvice: Equatable, Sendable {
     /// The source's clock in microseconds, for members' reports to give back; wraps.
     public var stamp: UInt32
     /// The member that is to ask at once when it misses a packet, by its SSRC; 0 when none is named.
-    public var caller: UInt32
+    public var designatedRequester: UInt32
 
     /// Advice of these values.
     public init(
         ssrc: UInt32, flags: Flags = [], groupRoundTrip: UInt32, groupSize: UInt32, reportInterval: UInt32,
-        stamp: UInt32, caller: UInt32
+        stamp: UInt32, designatedRequester: UInt32
     ) {
         self.ssrc = ssrc
         self.flags = flags
@@ -43,7 +43,7 @@ public struct GroupAdvice: Equatable, Sendable {
         self.groupSize = groupSize
         self.reportInterval = reportInterval
         self.stamp = stamp
-        self.caller = caller
+        self.designatedRequester = designatedRequester
     }
 
     /// The APP subtype of group advice.
@@ -56,12 +56,12 @@ public struct GroupAdvice: Equatable, Sendable {
         guard packet.isGroupMessage(GroupAdvice.subtype, byteCount: GroupAdvice.byteCount) else { return nil }
         let bytes = packet.bytes
         ssrc = RTPHeader.originalSSRC(bytes.uint32(at: 4))
-        flags = Flags(rawValue: bytes.uint8(at: 13)).intersection([.isSourceSpecific, .hasGroupCaller])
+        flags = Flags(rawValue: bytes.uint8(at: 13)).intersection([.isSourceSpecific, .hasGroupRequester])
         groupRoundTrip = bytes.uint32(at: 16)
         groupSize = bytes.uint32(at: 20)
         reportInterval = bytes.uint32(at: 24)
         stamp = bytes.uint32(at: 28)
-        caller = bytes.uint32(at: 32)
+        designatedRequester = bytes.uint32(at: 32)
     }
 }
 
@@ -98,6 +98,6 @@ extension CompoundWriter {
         writer.write(advice.groupSize)
         writer.write(advice.reportInterval)
         writer.write(advice.stamp)
-        writer.write(advice.caller)
+        writer.write(advice.designatedRequester)
     }
 }

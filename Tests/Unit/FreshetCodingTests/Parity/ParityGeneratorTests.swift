@@ -44,8 +44,8 @@ extension ParityGenerator {
             for (place, byte) in media.bytes(sequence)[12...].enumerated() { sum[place] ^= byte }
             timestamp ^= UInt32(sequence * 117)
         }
-        let isSum = Array(rows[0][28...]) == sum
-        #expect(isSum && header.timestampRecovery == timestamp)
+        let isRepairSymbol = Array(rows[0][28...]) == sum
+        #expect(isRepairSymbol && header.timestampRecovery == timestamp)
         // Five equal lengths and types leave one.
         #expect(header.lengthRecovery == 1316 && header.typeRecovery == 33)
     }

@@ -69,7 +69,7 @@ private final class FetchBench {
                 case .locate: if !isCutOff { list() }
                 case .hangUp: if open?.peer != nil { open = nil }
                 case .notice(let text): notices.append(text)
-                case .ask(let holder, let request): open = (holder.map { Int($0.address.port) }, request)
+                case .fetch(let holder, let request): open = (holder.map { Int($0.address.port) }, request)
                 }
             }
         }

@@ -18,7 +18,8 @@ import Testing
         var advertiser = GroupAdvertiser(session.configuration)
         let requesters = [6, 8].map { (ssrc: UInt32) in
             advertiser.note(report(from: ssrc, .isOffer), now: .zero)
-            return GroupMessages { advertiser.write(into: &$0, in: session, now: .zero) }?.advice?.caller
+            return GroupMessages { advertiser.write(into: &$0, in: session, now: .zero) }?.advice?
+                .designatedRequester
         }
         #expect(requesters == [6, nil])
     }

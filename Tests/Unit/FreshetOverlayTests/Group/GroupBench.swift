@@ -98,7 +98,7 @@ final class GroupBench {
             configuration.role = .source
         } else {
             configuration.serves = false
-            configuration.holeCapacity = 16
+            configuration.gapCapacity = 16
         }
         change(&configuration)
         let node = GroupRepair(configuration, random: random.split(by: UInt64(members.count)))

@@ -8,7 +8,7 @@ import Testing
     @Test("Each interval's digests cover all gaps, and the timer stops with the last gap")
     func intervals() {
         let session = GroupSession.sample { $0.upstream = Peer(9) }
-        var gaps = GroupHoles(capacity: 4)
+        var gaps = GroupGaps(capacity: 4)
         for sequence in [5, 2000] as [Int64] { _ = gaps.append(.sample(.segment, sequence: sequence)) }
         var writer = GroupDigestWriter()
         writer.start(at: .zero)

@@ -22,10 +22,10 @@ extension GroupSession {
     }
 }
 
-extension GroupHole {
+extension GroupGap {
     /// A gap that was detected at time zero, in its back-off.
     static func sample(_ scope: RepairScope, sequence: Int64 = 5) -> Self {
-        GroupHole(sequence: sequence, noticed: .zero, due: .zero + .milliseconds(1), scope: scope)
+        GroupGap(sequence: sequence, noticed: .zero, due: .zero + .milliseconds(1), scope: scope)
     }
 }
 
@@ -33,7 +33,7 @@ extension GroupAdvice {
     static func sample(_ flags: Flags = [], roundTrip: UInt32 = 0, requester: UInt32 = 0) -> Self {
         GroupAdvice(
             ssrc: 2, flags: flags, groupRoundTrip: roundTrip, groupSize: 0, reportInterval: 1000, stamp: 77,
-            caller: requester)
+            designatedRequester: requester)
     }
 }
 

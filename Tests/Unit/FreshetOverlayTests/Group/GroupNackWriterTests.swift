@@ -10,7 +10,7 @@ import Testing
         arguments: [RepairScope.segment, .group])
     func packing(scope: RepairScope) {
         var session = GroupSession.sample(isRepairer: true)
-        var gaps = GroupHoles(capacity: 4)
+        var gaps = GroupGaps(capacity: 4)
         _ = gaps.append(.sample(scope, sequence: 5))
         _ = gaps.append(.sample(scope == .group ? .segment : .group, sequence: 6))
         _ = gaps.append(.sample(scope, sequence: 7))

@@ -5,7 +5,7 @@ import Testing
 
 /// What a host of the group can do that says what only the source knows, or offers to call for all and does not.
 @Suite struct GroupRepairForgeryTests {
-    private typealias Callers = GroupRepairCallerTests
+    private typealias Requesters = GroupRepairRequesterTests
 
     /// A report of `ssrc`, and what `write` puts behind it.
     private static func datagram(
@@ -41,7 +41,7 @@ import Testing
 
     @Test("Advice, heartbeats and reports of others than the source change nothing")
     func onlyTheSourceIsBelieved() {
-        let bench = Callers.islands(4, seed: 31, estimate: 12)
+        let bench = Requesters.islands(4, seed: 31, estimate: 12)
         bench.run(to: .zero + .milliseconds(1500))
         for sequence in Int64(1000)..<1003 { bench.send(sequence) }
         bench.run(to: bench.now + .milliseconds(200))
@@ -49,8 +49,9 @@ import Testing
         let lie = Self.datagram(from: GroupBench.mediaSSRC) {
             $0.write(
                 GroupAdvice(
-                    ssrc: GroupBench.mediaSSRC, flags: [.isSourceSpecific, .hasGroupCaller],
-                    groupRoundTrip: .max, groupSize: .max, reportInterval: .max, stamp: 1, caller: 99))
+                    ssrc: GroupBench.mediaSSRC, flags: [.isSourceSpecific, .hasGroupRequester],
+                    groupRoundTrip: .max, groupSize: .max, reportInterval: .max, stamp: 1,
+                    designatedRequester: 99))
             $0.write(
                 Heartbeat(ssrc: GroupBench.mediaSSRC, highestSequence: 1002 + 20_000, packetCount: 20_000))
         }
@@ -61,7 +62,7 @@ import Testing
             #expect(member.node.counts.missing == 0)
         }
         // Those who believed it would ask nobody but the liar.
-        #expect(Callers.lose(1004, of: bench).leave <= 600)
+        #expect(Requesters.lose(1004, of: bench).leave <= 600)
         #expect(Self.outcome(bench) == (12, 12))
     }
 
@@ -92,14 +93,14 @@ import Testing
 
     @Test("Offers that are lies, of thousands, cost the next loss a wait and no packet", arguments: 1...6)
     func falseOffersCostOneWait(seed: UInt64) {
-        let bench = Callers.islands(20, seed: seed, estimate: 60)
+        let bench = Requesters.islands(20, seed: seed, estimate: 60)
         for ssrc in 1...5000 as ClosedRange<UInt32> {
             bench.give(Self.report(from: ssrc, flags: .isOffer), to: 0, from: 10_000 + ssrc, isLocal: false)
         }
         // One is named, all are told once, and the rest cost a look.
         #expect(bench.controlCount <= 1 + bench.members.count)
         bench.run(to: .zero + .milliseconds(1500))
-        let first = Callers.lose(1000, of: bench)
+        let first = Requesters.lose(1000, of: bench)
         // The window of waits, and the way.
         #expect(first.leave <= 3500)
         #expect(first.requests <= 10)
@@ -107,13 +108,13 @@ import Testing
             bench.give(Self.report(from: ssrc, flags: .isOffer), to: 0, from: 10_000 + ssrc, isLocal: false)
         }
         // Who asked then is believed, and stays it whatever is offered.
-        #expect(Callers.lose(1003, of: bench).leave <= 600)
+        #expect(Requesters.lose(1003, of: bench).leave <= 600)
         #expect(Self.outcome(bench) == (120, 120))
     }
 
     @Test("Requests under the names of others make no crowd of callers")
     func borrowedNamesMakeNoCrowd() {
-        let bench = Callers.islands(20, seed: 33, estimate: 60)
+        let bench = Requesters.islands(20, seed: 33, estimate: 60)
         bench.run(to: .zero + .milliseconds(1500))
         for number in 0..<30 as Range<Int64> {
             bench.send(1000 + number)
@@ -125,10 +126,10 @@ import Testing
             bench.run(to: bench.now + .milliseconds(700))
         }
         // One name an advice, once a second: whoever was named asks, once.
-        let first = Callers.lose(1040, of: bench)
+        let first = Requesters.lose(1040, of: bench)
         #expect(first.leave <= 600)
         #expect(first.requests <= 31)
-        #expect(Callers.lose(1043, of: bench).requests <= 5)
+        #expect(Requesters.lose(1043, of: bench).requests <= 5)
     }
 
     /// Says for ten seconds that there are thousands, nearly as far away as is believed.
@@ -146,24 +147,24 @@ import Testing
 
     @Test("Reports of thousands that are not there change nothing for a group that has its caller")
     func inventedReportsCostNoPacket() {
-        let bench = Callers.islands(20, seed: 34, estimate: 60)
+        let bench = Requesters.islands(20, seed: 34, estimate: 60)
         bench.run(to: .zero + .milliseconds(1500))
         Self.report(inventing: 500, to: bench)
         #expect(bench.members[0].node.groupSize > 100_000)
         for round in 0..<3 as Range<Int64> {
-            #expect(Callers.lose(1000 + round * 3, of: bench).leave <= 600)
+            #expect(Requesters.lose(1000 + round * 3, of: bench).leave <= 600)
         }
         #expect(Self.outcome(bench) == (180, 180))
     }
 
     @Test("With a false offer beside them they keep the group from asking a few times, and not for good")
     func silenceIsNotForGood() {
-        let bench = Callers.islands(20, seed: 34, estimate: 60)
+        let bench = Requesters.islands(20, seed: 34, estimate: 60)
         bench.give(Self.report(from: 5, flags: .isOffer), to: 0, from: 10_000, isLocal: false)
         bench.run(to: .zero + .milliseconds(1500))
         Self.report(inventing: 500, to: bench)
         for round in 0..<10 as Range<Int64> {
-            let loss = Callers.lose(1000 + round * 3, of: bench)
+            let loss = Requesters.lose(1000 + round * 3, of: bench)
             if round >= 6 { #expect(loss.leave <= 600) }
         }
         let (missing, healed) = Self.outcome(bench)

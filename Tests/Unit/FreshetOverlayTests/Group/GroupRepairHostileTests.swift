@@ -89,11 +89,11 @@ import Testing
         var sequence: Int64 = 1000
         for round in 0..<3000 {
             bench.send(sequence)
-            for asker in 0..<5 {
+            for requester in 0..<5 {
                 let first = UInt16(truncatingIfNeeded: sequence - 40)
                 bench.give(
-                    Self.request(first...first &+ 40, from: UInt32(asker)), to: 0,
-                    from: UInt32(1000 + round * 5 + asker), isLocal: false)
+                    Self.request(first...first &+ 40, from: UInt32(requester)), to: 0,
+                    from: UInt32(1000 + round * 5 + requester), isLocal: false)
             }
             bench.run(to: bench.now + .milliseconds(2))
             sequence += 1

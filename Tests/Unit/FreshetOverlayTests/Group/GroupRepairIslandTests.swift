@@ -35,7 +35,7 @@ import Testing
                 $0.serves = true
                 $0.historyCapacity = 256
                 $0.latency = .milliseconds(300)
-                $0.holeCapacity = 64
+                $0.gapCapacity = 64
             }
         }
         bench.start()

@@ -96,7 +96,7 @@ import Testing
             $0.role = .designatedReceiver
             $0.serves = true
             $0.historyCapacity = 256
-            $0.holeCapacity = 64
+            $0.gapCapacity = 64
         }
         for _ in 0..<30 {
             bench.add(island: 1, delay: .milliseconds(1)) {
@@ -120,10 +120,10 @@ import Testing
         #expect(bench.records[1005]?.healed == 30)
         #expect(bench.records[1005]?.sourceRepairs == 0)
         #expect(bench.records[1001]?.sourceRepairs == 1)
-        let asked = bench.members.dropFirst(2).allSatisfy {
+        let requested = bench.members.dropFirst(2).allSatisfy {
             $0.node.counts.groupRequests + $0.node.counts.segmentRequests == 0
         }
-        #expect(asked)
+        #expect(requested)
     }
 
     /// True when `node` has something to say at `now`.

@@ -7,10 +7,10 @@ import Testing
     @Test("Requests for a loss that all share are few, those that stay on a segment counted too")
     func segmentsAreNotAskedForWhatAllHaveLost() {
         for seed in 1...3 as ClosedRange<UInt64> {
-            let bench = GroupRepairCallerTests.islands(12, of: 40, seed: seed, estimate: 480)
+            let bench = GroupRepairRequesterTests.islands(12, of: 40, seed: seed, estimate: 480)
             bench.run(to: .zero + .milliseconds(3500))
             for round in 0..<16 as Range<Int64> {
-                _ = GroupRepairCallerTests.lose(1000 + round * 3, of: bench)
+                _ = GroupRepairRequesterTests.lose(1000 + round * 3, of: bench)
             }
             let requests = bench.records.values.map { $0.groupRequests + $0.segmentRequests }
             #expect(requests.count == 16)
@@ -41,10 +41,10 @@ import Testing
     /// A group of which all missed packet 1000, and its member that was elected by its segment, leaves what all miss to
     /// the caller of another and knows of one neighbour.
     private static func yieldingMember() throws -> (bench: GroupBench, member: Int) {
-        let bench = GroupRepairCallerTests.islands(12, of: 10, seed: 5, estimate: 120)
+        let bench = GroupRepairRequesterTests.islands(12, of: 10, seed: 5, estimate: 120)
         bench.run(to: .zero + .milliseconds(3500))
         // What all miss shows who calls for the group: that is another segment's member.
-        _ = GroupRepairCallerTests.lose(1000, of: bench)
+        _ = GroupRepairRequesterTests.lose(1000, of: bench)
         let elected = bench.members.indices.filter { bench.members[$0].node.isRepairer }
         let alone = try #require(
             elected.first { bench.members[$0].node.counts.groupRequests == 0 && bench.members[$0].island > 0 }
@@ -66,7 +66,7 @@ import Testing
 
     /// When the elected member of a segment that has lost a packet asks the group for it, having asked its segment in
     /// vain; with `isEchoed` a neighbour's request for the same comes right after its own.
-    private static func asksGroup(isEchoed: Bool) throws -> Instant {
+    private static func nacksGroup(isEchoed: Bool) throws -> Instant {
         let (bench, alone) = try yieldingMember()
         let member = bench.members[alone]
         bench.isLost = { $0 == 1006 && bench.members[$1].island == member.island }
@@ -88,18 +88,18 @@ import Testing
 
     @Test("An elected member that has asked its segment waits no longer because a neighbour asks the same")
     func aNeighboursEchoCostsNoTime() throws {
-        #expect(try Self.asksGroup(isEchoed: true) == Self.asksGroup(isEchoed: false))
+        #expect(try Self.nacksGroup(isEchoed: true) == Self.nacksGroup(isEchoed: false))
     }
 
     @Test("A group whose caller is gone is healed in time by those who yielded")
     func theCallersSilenceIsNoticed() {
         for seed in 1...3 as ClosedRange<UInt64> {
-            let bench = GroupRepairCallerTests.islands(12, of: 10, seed: seed, estimate: 120)
+            let bench = GroupRepairRequesterTests.islands(12, of: 10, seed: seed, estimate: 120)
             bench.run(to: .zero + .milliseconds(3500))
-            _ = GroupRepairCallerTests.lose(1000, of: bench)
+            _ = GroupRepairRequesterTests.lose(1000, of: bench)
             // Whoever asked for all has the next packet, and so does not ask for it.
-            let callers = bench.members.indices.filter { bench.members[$0].node.counts.groupRequests > 0 }
-            bench.isLost = { number, member in number == 1003 && !callers.contains(member) }
+            let requesters = bench.members.indices.filter { bench.members[$0].node.counts.groupRequests > 0 }
+            bench.isLost = { number, member in number == 1003 && !requesters.contains(member) }
             bench.sendAround(1003)
             bench.run(to: bench.now + .milliseconds(1200))
             let record = bench.records[1003] ?? LossRecord()

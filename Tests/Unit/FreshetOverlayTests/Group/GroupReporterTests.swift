@@ -38,7 +38,7 @@ import Testing
     func volunteering(hasRequester: Bool) {
         var session = GroupSession.sample(isRepairer: true)
         var reporter = GroupReporter()
-        reporter.note(.sample(hasRequester ? .hasGroupCaller : []), random: &session.random, now: .zero)
+        reporter.note(.sample(hasRequester ? .hasGroupRequester : []), random: &session.random, now: .zero)
         let flags = [0, 400, 400, 800].compactMap { (time: Int64) in
             GroupMessages { reporter.write(into: &$0, in: &session, now: .zero + .milliseconds(time)) }?
                 .report?.flags

@@ -10,7 +10,7 @@ import Testing
         var role = GroupRequesterRole()
         role.note(.sample(requester: 10), ownSSRC: 10)
         #expect(role.isDesignated(.group) && !role.isDesignated(.segment))
-        role.noteLateNack(for: .init(scope: .group, betterHeard: 1, wasAsked: true), in: .sample())
+        role.noteLateNack(for: .init(scope: .group, betterHeard: 1, wasNacked: true), in: .sample())
         role.note(.sample(requester: 10), ownSSRC: 10)
         #expect(!role.isDesignated(.group))
     }
@@ -20,7 +20,7 @@ import Testing
     func drawing(isTaken: Bool) {
         var session = GroupSession.sample(isRepairer: true) { $0.groupSizeEstimate = 100 }
         var role = GroupRequesterRole()
-        role.note(.sample(isTaken ? .hasGroupCaller : []), ownSSRC: 10)
+        role.note(.sample(isTaken ? .hasGroupRequester : []), ownSSRC: 10)
         #expect(role.skipsBackoff(.group, in: &session) != isTaken)
     }
 }

@@ -21,8 +21,8 @@ import Testing
     @Test("Only the response to a single NACK is timed", arguments: [1, 2] as [UInt8])
     func responseTime(nackCount: UInt8) {
         var session = GroupSession.sample()
-        var gap = GroupHole.sample(.group)
-        gap.asks = nackCount
+        var gap = GroupGap.sample(.group)
+        gap.nackCount = nackCount
         session.noteRecovery(of: gap, from: .group, now: .zero + .milliseconds(20))
         #expect(session.responseTimeout(.group) == .milliseconds(nackCount == 1 ? 60 : 125))
         #expect(session.counts.recoveredBySource == 1)

@@ -18,14 +18,14 @@ import Testing
     }
 
     private static func request() throws -> [UInt8] {
-        var asker = member(6)
+        var requester = member(6)
         var storage = [UInt8](repeating: 0, count: GroupRepair.datagramByteCount)
         for step in 1...500 as ClosedRange<Int64> {
             let now = Instant.zero + .milliseconds(step)
-            asker.advance(to: now)
+            requester.advance(to: now)
             var span = storage.mutableSpan
             var bytes = span.mutableBytes
-            if let sent = asker.nextTransmit(into: &bytes, now: now) {
+            if let sent = requester.nextTransmit(into: &bytes, now: now) {
                 return Array(storage[..<sent.byteCount])
             }
         }

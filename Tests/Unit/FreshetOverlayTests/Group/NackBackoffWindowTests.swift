@@ -25,7 +25,7 @@ import Testing
     @Test("A loss that nobody NACKed halves the window, and a NACK restores it")
     func halving() {
         var session = GroupSession.sample()
-        var (window, gap) = (NackBackoffWindow(), GroupHole.sample(.group))
+        var (window, gap) = (NackBackoffWindow(), GroupGap.sample(.group))
         window.noteLoss(of: gap, in: session)
         #expect(size(of: window) == 3)
         gap.heard = 1

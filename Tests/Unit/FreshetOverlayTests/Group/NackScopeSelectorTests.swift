@@ -7,7 +7,7 @@ import Testing
     @Test("A member tries its LAN if that has a repairer, for two rounds or while time remains")
     func member() {
         var session = GroupSession.sample()
-        var (role, gap) = (GroupRequesterRole(), GroupHole.sample(.segment))
+        var (role, gap) = (GroupRequesterRole(), GroupGap.sample(.segment))
         #expect(NackScopeSelector().firstScope(&role, in: &session, now: .zero).scope == .group)
         session.electNeighbour()
         #expect(NackScopeSelector().firstScope(&role, in: &session, now: .zero).scope == .segment)

@@ -102,7 +102,7 @@ import Testing
     func `a sender that answers requests says so often at the start, and where a stream begins anew`(
         isSecond: Bool
     ) throws {
-        var reports = SenderReports(name: CanonicalName("x"), ssrc: 8, answersRequests: true)
+        var reports = SenderReports(name: CanonicalName("x"), ssrc: 8, retransmits: true)
         if isSecond {
             try note(900, ssrc: 4, at: start - .seconds(9), &reports)
             for _ in 0..<20 { _ = try write(&reports, at: start - .seconds(1)) }
@@ -112,7 +112,7 @@ import Testing
         for index in 1...SenderReports.openingCount + 1 {
             #expect(reports.deadline == now)
             let told = try write(&reports, at: now)
-            #expect(told.heartbeat.flags == .answersRequests)
+            #expect(told.heartbeat.flags == .retransmits)
             now =
                 now
                 + (index < SenderReports.openingCount

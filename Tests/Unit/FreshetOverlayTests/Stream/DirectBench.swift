@@ -87,7 +87,7 @@ final class DirectBench {
     func report(_ sender: Sender, isGoodbye: Bool = false) {
         let report = ControlDatagram(
             ssrc: sender.ssrc, highest: Int64(sender.sequence - 1), count: UInt64(sender.sentCount),
-            answersRequests: true, isGoodbye: isGoodbye)
+            retransmits: true, isGoodbye: isGoodbye)
         host.receive(report.bytes, on: .control(sender.path), from: sender.address)
         if isGoodbye { sender.isOn = false }
     }

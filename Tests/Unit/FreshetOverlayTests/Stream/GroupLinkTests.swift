@@ -26,13 +26,13 @@ import Testing
         for sequence in [1, 3] as [Int64] {
             link.node.note(sequence, isRetransmission: false, byteCount: 1328, now: context.now)
         }
-        var asked: [PeerAddress] = []
+        var requested: [PeerAddress] = []
         for _ in 0..<100 {
             context.now = context.now + .milliseconds(10)
-            link.run(context: &context) { _, _, address in asked.append(address) }
+            link.run(context: &context) { _, _, address in requested.append(address) }
         }
-        #expect(!asked.isEmpty)
-        #expect(asked.allSatisfy { $0 == source })
+        #expect(!requested.isEmpty)
+        #expect(requested.allSatisfy { $0 == source })
     }
 
     @Test func `neighbours share the host's network prefix`() throws {

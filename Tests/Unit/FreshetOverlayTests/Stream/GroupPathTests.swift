@@ -16,7 +16,7 @@ import Testing
             StreamNode.Configuration(), random: &random)
         member.restart(ssrc: 2)
         for sequence in 0..<1500 { try note(sequence, by: &member) }
-        let report = ControlDatagram(ssrc: 2, highest: 1499, count: 1500, answersRequests: true).bytes
+        let report = ControlDatagram(ssrc: 2, highest: 1499, count: 1500, retransmits: true).bytes
         member.read(report.span.bytes, from: NodeBench.source, isSource: true, now: .zero)
         let isActive = member.isActive
         let missed = (0..<1500 as Range<UInt16>).filter { member.fillsGap($0, now: .zero) }

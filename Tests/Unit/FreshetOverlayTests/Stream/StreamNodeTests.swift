@@ -8,7 +8,7 @@ import Testing
 
     private func heartbeat(_ highest: Int, ssrc: UInt32 = 2, isGoodbye: Bool = false) -> [UInt8] {
         ControlDatagram(
-            ssrc: ssrc, highest: Int64(highest), count: 1, answersRequests: true, isGoodbye: isGoodbye
+            ssrc: ssrc, highest: Int64(highest), count: 1, retransmits: true, isGoodbye: isGoodbye
         )
         .bytes
     }
@@ -142,7 +142,8 @@ import Testing
         member.receive(heartbeat(9), on: .control(0))
         let takesRuns = member.node.takesRuns
         try #require(takesRuns)
-        member.node.passRun(10...499, byteCount: 200, from: PacketShelf(capacity: 8), lastArrival: bench.now)
+        member.node.passRun(
+            10...499, byteCount: 200, from: SharedPacketCache(capacity: 8), lastArrival: bench.now)
         for number in [9, 10, 63, 64, 499, 500] { member.receive(rtp(number), on: .media(0)) }
         try bench.run(300)
         #expect(member.delivered.map(\.extendedSequence) == Array(0..<10) + [500])

@@ -32,7 +32,7 @@ import Testing
         for sequence in 0..<count { note(sequence, by: &repair) }
         let arrival = Self.now + .microseconds(count * 100)
         let report = ControlDatagram(
-            ssrc: Self.ssrc, highest: count - 1, count: UInt64(count), answersRequests: true)
+            ssrc: Self.ssrc, highest: count - 1, count: UInt64(count), retransmits: true)
         repair.read(report.bytes.span.bytes, ssrc: Self.ssrc, arrival: arrival, now: arrival)
         for sequence in count..<count + 10 { note(sequence, by: &repair) }
         let wasWhole = repair.isActive && repair.isWhole

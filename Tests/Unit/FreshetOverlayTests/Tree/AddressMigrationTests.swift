@@ -32,10 +32,10 @@ import Testing
             ParentOffer(member: MemberID(2), address: Self.address(2), ticket: ticket(parent: 2, child: 1))
         ]
         node.receive(.assign(assign), now: .zero)
-        guard case .subscribe(let asked)? = node.takeSaid().last?.message else {
+        guard case .subscribe(let requested)? = node.takeSaid().last?.message else {
             throw JSONError("no SUBSCRIBE")
         }
-        let (token, link) = (UInt32(truncatingIfNeeded: asked.cookie), node.link(to: Self.address(2)))
+        let (token, link) = (UInt32(truncatingIfNeeded: requested.cookie), node.link(to: Self.address(2)))
         _ = node.note(1_001, from: link, now: .zero)
         let path = StripePath(stripe: 0, epoch: 1, ancestors: AncestorPath())
         var addresses: [PeerAddress?] = []
@@ -53,10 +53,10 @@ import Testing
             epoch: Self.epoch, parent: MemberID(1), child: MemberID(2), stripes: StripeSet(0),
             backupStripes: [],
             era: 10, serial: 500, seenAt: Self.address(7), isPortKnown: true, key: Self.key)
-        let asked = Subscription(
+        let requested = Subscription(
             cookie: 7, nonce: 7, stripes: StripeSet(0), fromSequence: 1_001, fromKeyframe: false,
             ticket: newer)
-        hear(.subscribe(asked), from: 7, &node, at: at(100))
+        hear(.subscribe(requested), from: 7, &node, at: at(100))
         let children = node.forwardLinks(of: 0).map { node.address(of: Int($0)) }
         #expect(children == [Self.address(7)])
     }

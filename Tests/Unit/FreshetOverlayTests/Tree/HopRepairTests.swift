@@ -13,7 +13,7 @@ import Testing
         let parent: Int
         let child: Int
         /// What it has sent: at which millisecond, by which link, asking for what.
-        var sent: [(at: Int64, link: Int, asked: Set<UInt16>)] = []
+        var sent: [(at: Int64, link: Int, requested: Set<UInt16>)] = []
 
         init() throws {
             let world = TreeWorld(.init())
@@ -65,7 +65,8 @@ import Testing
                 return false
             }
             sent.append(
-                (millisecond, transmit.link, RepairBench.asked([Array(bytes.prefix(transmit.byteCount))])))
+                (millisecond, transmit.link, RepairBench.requested([Array(bytes.prefix(transmit.byteCount))]))
+            )
             return true
         }
 
@@ -87,7 +88,7 @@ import Testing
     func ladder() throws {
         let member = try Member()
         member.run(0..<1000, losing: [99])
-        let requests = member.sent.filter { $0.asked.contains(99) }
+        let requests = member.sent.filter { $0.requested.contains(99) }
         let early = requests.filter { $0.at < 500 }.map(\.link)
         let late = requests.filter { $0.at >= 500 }.map(\.link)
         #expect(early.count >= 2 && Set(early) == [member.parent])
@@ -99,8 +100,8 @@ import Testing
         let member = try Member()
         let fresh = Set(stride(from: 505 as Int64, to: 890, by: 3))
         member.run(0..<900, losing: fresh.union([99]))
-        let ofBackups = member.sent.filter { $0.link != member.parent }.flatMap(\.asked)
-        let ofParent = member.sent.filter { $0.link == member.parent }.flatMap(\.asked)
+        let ofBackups = member.sent.filter { $0.link != member.parent }.flatMap(\.requested)
+        let ofParent = member.sent.filter { $0.link == member.parent }.flatMap(\.requested)
         #expect(Set(ofBackups) == [99])
         #expect(fresh.isSubset(of: ofParent.map { Int64($0) }))
     }

@@ -53,11 +53,11 @@ extension LoneNodeSuite {
     }
 
     func subscribe(_ child: UInt32, to node: inout TreeNode, at now: Instant) {
-        let asked = Subscription(
+        let requested = Subscription(
             cookie: UInt64(child), nonce: UInt64(child), stripes: StripeSet(0), fromSequence: 1_001,
             fromKeyframe: false,
             ticket: ticket(parent: 1, child: child))
-        hear(.subscribe(asked), from: child, &node, at: now)
+        hear(.subscribe(requested), from: child, &node, at: now)
     }
 
     func pass(_ node: inout TreeNode, until end: Instant) {

@@ -72,9 +72,9 @@ import Testing
 
     @Test func bothMirrorsAreAskedAtOnceAndWhatTheySayIsTold() {
         var node = node()
-        let asked = node.takeSaid()
-        #expect(asked.map(\.to) == Self.mirrors)
-        #expect(asked.allSatisfy { $0.message == .locate(nonce: 99) })
+        let requested = node.takeSaid()
+        #expect(requested.map(\.to) == Self.mirrors)
+        #expect(requested.allSatisfy { $0.message == .locate(nonce: 99) })
         answer(&node, 0, port: 40_000)
         #expect(told(&node).isEmpty)
         answer(&node, 1, port: 40_000)
@@ -103,12 +103,12 @@ import Testing
         var node = node()
         _ = node.takeSaid()
         answer(&node, 0, port: 40_000)
-        var asked: [PeerAddress] = []
+        var requested: [PeerAddress] = []
         for step in 1...50 {
             pass(&node, until: .zero + .milliseconds(100) * Int64(step))
-            asked += node.takeSaid().map(\.to)
+            requested += node.takeSaid().map(\.to)
         }
-        #expect(asked == Array(repeating: Self.mirrors[1], count: 4))
+        #expect(requested == Array(repeating: Self.mirrors[1], count: 4))
         #expect(told(&node).map { $0.seen.count } == [1])
     }
 
@@ -192,12 +192,12 @@ import Testing
         var node = assigned()
         let parent = Self.parent
         let link = node.link(to: parent.outside) ?? -1
-        guard case .subscribe(let asked)? = node.takeSaid().first?.message else {
+        guard case .subscribe(let requested)? = node.takeSaid().first?.message else {
             Issue.record("it did not subscribe")
             return
         }
         _ = events(&node)
-        say(.cookie(nonce: asked.nonce, cookie: 77), to: &node, from: parent.inside)
+        say(.cookie(nonce: requested.nonce, cookie: 77), to: &node, from: parent.inside)
         #expect(events(&node) == [.linkMoved(link, parent.inside)])
         #expect(node.address(of: link) == parent.inside && node.link(to: parent.outside) == nil)
         #expect(node.takeSaid().map(\.to) == [parent.inside])
@@ -208,18 +208,18 @@ import Testing
         var node = assigned()
         let parent = Self.parent
         let link = node.link(to: parent.outside) ?? -1
-        guard case .subscribe(let asked)? = node.takeSaid().first?.message else {
+        guard case .subscribe(let requested)? = node.takeSaid().first?.message else {
             Issue.record("it did not subscribe")
             return
         }
         _ = events(&node)
-        let token = UInt32(truncatingIfNeeded: asked.cookie)
-        let refusal = Refusal(nonce: asked.nonce, stripes: StripeSet(0), reason: .ticket)
+        let token = UInt32(truncatingIfNeeded: requested.cookie)
+        let refusal = Refusal(nonce: requested.nonce, stripes: StripeSet(0), reason: .ticket)
         say(.refuse(token: token, refusal), to: &node, from: parent.inside)
-        say(.cookie(nonce: asked.nonce &+ 1, cookie: 77), to: &node, from: parent.inside)
+        say(.cookie(nonce: requested.nonce &+ 1, cookie: 77), to: &node, from: parent.inside)
         #expect(events(&node).isEmpty)
         #expect(node.address(of: link) == parent.outside)
-        say(.cookie(nonce: asked.nonce, cookie: 77), to: &node, from: parent.outside)
+        say(.cookie(nonce: requested.nonce, cookie: 77), to: &node, from: parent.outside)
         #expect(node.address(of: link) == parent.outside && node.link(to: parent.inside) == nil)
     }
 }

@@ -30,8 +30,8 @@ import Testing
             hear(.pong(token: token, stamp: 0, NetworkCoordinate()), from: 2, &node, at: now)
             if isHeld { hear(.path(token: token, path([8, 2], epoch: 1)), from: 2, &node, at: now) }
         }
-        let asks = sent(&node).contains { if case .activate = $0.message { $0.to == 2 } else { false } }
-        #expect(asks != isHeld)
+        let nackCount = sent(&node).contains { if case .activate = $0.message { $0.to == 2 } else { false } }
+        #expect(nackCount != isHeld)
         // The parent has no slot left, and multicast still delivers.
         for step in 7...14 {
             let now = at(400 * Int64(step))

@@ -94,13 +94,14 @@ extension PartSuite {
     func accept(_ parents: [UInt32], _ node: inout TreeNode, at now: Instant) -> [UInt32: UInt32] {
         var tokens: [UInt32: UInt32] = [:]
         for (to, message) in sent(&node) {
-            guard parents.contains(to), case .subscribe(let asked) = message else { continue }
-            tokens[to] = UInt32(truncatingIfNeeded: asked.cookie)
+            guard parents.contains(to), case .subscribe(let requested) = message else { continue }
+            tokens[to] = UInt32(truncatingIfNeeded: requested.cookie)
             let acceptance = Acceptance(
-                nonce: asked.nonce, stripes: asked.stripes, backupStripes: [], starvingStripes: [],
+                nonce: requested.nonce, stripes: requested.stripes, backupStripes: [], starvingStripes: [],
                 highestSequence: 1_000)
             hear(
-                .accept(token: UInt32(truncatingIfNeeded: asked.cookie), acceptance), from: to, &node, at: now
+                .accept(token: UInt32(truncatingIfNeeded: requested.cookie), acceptance), from: to, &node,
+                at: now
             )
         }
         return tokens

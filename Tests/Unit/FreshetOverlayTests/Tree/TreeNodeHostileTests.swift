@@ -144,12 +144,12 @@ import Testing
             backupStripes: [], era: 10, serial: 3, seenAt: TreeNodeHostileTests.home,
             key: TreeNodeHostileTests.key)
         // From a host that the coordinator did not see: no packet, and less than was sent to it.
-        let asked = LinkMessage.subscribe(
+        let requested = LinkMessage.subscribe(
             Subscription(
                 cookie: 99, nonce: 5, stripes: StripeSet(0), fromSequence: 0, fromKeyframe: true,
                 ticket: vouched)
         )
-        say(asked, to: &node, from: TreeNodeHostileTests.elsewhere)
+        say(requested, to: &node, from: TreeNodeHostileTests.elsewhere)
         let told = answers(&node)
         guard case .cookie(5, let cookie)? = told.messages.first else {
             Issue.record("answered with \(told.messages)")

@@ -8,15 +8,16 @@ import Testing
     @Test func `a parent says with its yes how far the stream has come`() throws {
         var node = child()
         let said = node.takeSaid().first { $0.to == Self.address(2) }
-        guard case .subscribe(let asked)? = said?.message else {
+        guard case .subscribe(let requested)? = said?.message else {
             Issue.record("it did not subscribe")
             return
         }
         let accepted = Acceptance(
-            nonce: asked.nonce, stripes: StripeSet(0), backupStripes: [], starvingStripes: [],
+            nonce: requested.nonce, stripes: StripeSet(0), backupStripes: [], starvingStripes: [],
             highestSequence: 41_010)
         hear(
-            .accept(token: UInt32(truncatingIfNeeded: asked.cookie), accepted), from: 2, &node, at: at(120))
+            .accept(token: UInt32(truncatingIfNeeded: requested.cookie), accepted), from: 2, &node,
+            at: at(120))
         #expect(node.parentSequence == 41_010)
     }
 

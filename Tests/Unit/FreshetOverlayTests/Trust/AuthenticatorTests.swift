@@ -29,7 +29,7 @@ import Testing
 
     private func report(_ highest: Int, isGoodbye: Bool = false) {
         let datagram = ControlDatagram(
-            ssrc: 2, highest: Int64(highest), count: UInt64(highest + 1), answersRequests: true,
+            ssrc: 2, highest: Int64(highest), count: UInt64(highest + 1), retransmits: true,
             isGoodbye: isGoodbye)
         member.receive(datagram.bytes, on: .control(0))
     }

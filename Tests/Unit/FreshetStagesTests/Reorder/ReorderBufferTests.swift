@@ -12,14 +12,14 @@ import Testing
     }
 
     @Test(arguments: [129, 1000, 8191, 8192, 20_000, 32_000, 10_000_000] as [Int64])
-    func anOutageIsCountedExactly(hole: Int64) throws {
+    func anOutageIsCountedExactly(gap: Int64) throws {
         let bench = try bench()
         for index in 0..<1000 as Range<Int64> { try bench.give(index, at: milliseconds(index)) }
         for index in 0..<1000 as Range<Int64> {
-            try bench.give(1000 + hole + index, at: milliseconds(3000 + index))
+            try bench.give(1000 + gap + index, at: milliseconds(3000 + index))
         }
         try bench.finish()
-        #expect(bench.context.counters[.lost] == Int(hole))
+        #expect(bench.context.counters[.lost] == Int(gap))
         #expect(bench.seen.count == 2000)
         #expect(bench.context.counters[.discontinuities] == 0)
         // The packets behind the hole waited no longer than the latency.

@@ -30,7 +30,7 @@ import Testing
         wire.bytes[3] = 8
         wire.bytes[13] = 0xFF
         wire.bytes += [1, 2, 3, 4]
-        #expect(wire.firstPacket { Heartbeat($0) }?.flags == [.isEnding, .answersRequests])
+        #expect(wire.firstPacket { Heartbeat($0) }?.flags == [.isEnding, .retransmits])
     }
 
     @Test func otherMessagesAreNotHeartbeats() {

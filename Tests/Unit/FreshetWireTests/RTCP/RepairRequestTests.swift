@@ -15,7 +15,7 @@ import Testing
                     senderSSRC: 7, mediaSSRC: 0x0A0B_0C0C, spacing: 50, roundTrip: 500, base: 0x1_0000_0002))
         #expect(wire.firstPacket { $0.repairEntryCount } == 1)
         let entry = RepairEntry(
-            offset: 3, lostMask: 5, round: 2, allowsParity: true, quarterCopies: 6, window: 100)
+            offset: 3, lostMask: 5, round: 2, allowsFEC: true, quarterCopies: 6, window: 100)
         #expect(wire.firstPacket { $0.repairEntry(at: 0) } == entry)
         #expect(wire.firstPacket { $0.repairEntry(at: 1) } == nil)
         let written = Wire.compound { $0.write(request, entries: [entry].span) }

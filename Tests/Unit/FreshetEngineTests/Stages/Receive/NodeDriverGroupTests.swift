@@ -78,7 +78,7 @@ import Testing
         let source = try Hand(Self.group, group.port)
         let neighbour = try Hand(Self.group, group.port + 1)
         for sequence in 0..<10 { source.send(rtp(sequence)) }
-        source.tell(ControlDatagram(ssrc: Self.ssrc, highest: 9, count: 10, answersRequests: true))
+        source.tell(ControlDatagram(ssrc: Self.ssrc, highest: 9, count: 10, retransmits: true))
         try bench.run(untilSeen: 10)
         func run(until condition: () -> Bool) throws {
             try bench.run {
@@ -113,7 +113,7 @@ import Testing
                     source.tell(
                         ControlDatagram(
                             ssrc: Self.ssrc, highest: .init(number - 1), count: .init(number),
-                            answersRequests: true))
+                            retransmits: true))
                 }
                 try bench.run(for: .milliseconds(10))
                 return bench.seen.count > before

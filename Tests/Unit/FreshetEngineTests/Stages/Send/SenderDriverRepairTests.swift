@@ -6,7 +6,7 @@ import Testing
 @testable import FreshetEngine
 
 /// Somebody at a port of this host who asks a source for packets.
-private final class Asker {
+private final class Requester {
     private let socket: UDPSocket
     @exclusivity(unchecked) private var reader = DatagramReader(capacity: 8)
     private let pool = PacketPool(slotCount: 64)
@@ -47,9 +47,9 @@ private final class Asker {
 
 @Suite struct SenderDriverRepairTests {
     /// The ports of a receiver, for media and for control.
-    private func receiver() throws -> (port: UInt16, media: Asker, control: Asker) {
+    private func receiver() throws -> (port: UInt16, media: Requester, control: Requester) {
         let port = freePort()
-        return (port, try Asker(port: port), try Asker(port: port + 1))
+        return (port, try Requester(port: port), try Requester(port: port + 1))
     }
 
     @Test func `many ports that ask for one destination cause what one does, and each has its echo`() throws {
@@ -63,14 +63,14 @@ private final class Asker {
         // Nobody may ask for the same again, as it is after a round trip.
         bench.hold()
         let source = try #require(control.sender)
-        let askers = try (0..<10).map { _ in try Asker(port: 0) }
-        for (index, asker) in askers.enumerated() { asker.ask(source, stamp: UInt8(index)) }
+        let requesters = try (0..<10).map { _ in try Requester(port: 0) }
+        for (index, requester) in requesters.enumerated() { requester.ask(source, stamp: UInt8(index)) }
         try bench.run {
             media.listen()
-            for asker in askers { asker.listen() }
-            return askers.allSatisfy { !$0.stamps.isEmpty }
+            for requester in requesters { requester.listen() }
+            return requesters.allSatisfy { !$0.stamps.isEmpty }
         }
-        #expect(askers.map(\.stamps) == (0..<10).map { [UInt64($0)] })
+        #expect(requesters.map(\.stamps) == (0..<10).map { [UInt64($0)] })
         #expect(bench.count(.repairsOut) == 60)
     }
 

@@ -6,9 +6,9 @@ import Testing
     private let layout = Wire(
         hex: "88CC0008 10203040 46525348 01 03 0000 000186A0 00002710 0007A120 00BC614F 0A0B0C0D")
     private let advice = GroupAdvice(
-        ssrc: 0x1020_3040, flags: [.isSourceSpecific, .hasGroupCaller], groupRoundTrip: 100_000,
+        ssrc: 0x1020_3040, flags: [.isSourceSpecific, .hasGroupRequester], groupRoundTrip: 100_000,
         groupSize: 10_000,
-        reportInterval: 500_000, stamp: 0x00BC_614F, caller: 0x0A0B_0C0D)
+        reportInterval: 500_000, stamp: 0x00BC_614F, designatedRequester: 0x0A0B_0C0D)
 
     @Test func adviceStandsAsItsPageSays() {
         #expect(Wire.compound { $0.write(advice) } == layout)

@@ -2,7 +2,7 @@
 ///
 /// On a network of short ways the repair is there before the requests of those who asked at the same moment
 /// were read. They say all the same that too many ask.
-struct SettledHoles {
+struct SettledGaps {
     /// A hole, and what was heard about it.
     struct Entry {
         var sequence = Int64.min
@@ -12,7 +12,7 @@ struct SettledHoles {
         /// Of those, requests of members that go first.
         var betterHeard: UInt8 = 0
         /// This member asked for it, in the group once only: those who ask after a repair was lost do not compete.
-        var wasAsked = false
+        var wasNacked = false
     }
 
     /// None is newer than this one: most requests are for packets that nothing is known of here.
@@ -20,15 +20,15 @@ struct SettledHoles {
     private var next = 0
     private var entries: InlineArray<16, Entry> = .init(repeating: Entry())
 
-    /// `hole` is closed; gives the one that is forgotten for it, about which no more will be heard.
-    mutating func settle(_ hole: GroupHole) -> Entry? {
+    /// `gap` is closed; gives the one that is forgotten for it, about which no more will be heard.
+    mutating func settle(_ gap: GroupGap) -> Entry? {
         let old = entries.span[next]
         entries[next] = Entry(
-            sequence: hole.sequence, scope: hole.scope,
-            requestCount: UInt8(clamping: Int(hole.asks) &+ Int(hole.heard)), betterHeard: hole.betterHeard,
-            wasAsked: hole.scope == .segment ? hole.asks > 0 : hole.asks == 1 && hole.rounds <= 1)
+            sequence: gap.sequence, scope: gap.scope,
+            requestCount: UInt8(clamping: Int(gap.nackCount) &+ Int(gap.heard)), betterHeard: gap.betterHeard,
+            wasNacked: gap.scope == .segment ? gap.nackCount > 0 : gap.nackCount == 1 && gap.rounds <= 1)
         next = (next &+ 1) % 16
-        newest = max(newest, hole.sequence)
+        newest = max(newest, gap.sequence)
         return old.sequence == .min ? nil : old
     }
 
@@ -52,5 +52,5 @@ struct SettledHoles {
     }
 
     /// Everything is forgotten.
-    mutating func removeAll() { self = SettledHoles() }
+    mutating func removeAll() { self = SettledGaps() }
 }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import FreshetOverlay
 
-@Suite("The parity stripe", .serialized) struct ParityStripeTests {
+@Suite("The parity stripe", .serialized) struct FECStripeTests {
     private let pool = PacketPool(slotCount: 256)
     private static let ssrc: UInt32 = 0x1234_5670
 
@@ -15,14 +15,14 @@ import Testing
             RTPHeader(
                 sequenceNumber: UInt16(truncatingIfNeeded: number),
                 timestamp: UInt32(truncatingIfNeeded: number),
-                ssrc: ParityStripeTests.ssrc
+                ssrc: FECStripeTests.ssrc
             ).write(into: &bytes)
             for place in 12..<12 + length {
                 bytes.write(UInt8(truncatingIfNeeded: Int(number) &* 31 &+ place), at: place)
             }
         }
         packet.info.extendedSequence = number
-        packet.info.ssrc = ParityStripeTests.ssrc
+        packet.info.ssrc = FECStripeTests.ssrc
         packet.info.headerByteCount = 12
         packet.info.flags = .hasSequence
         return packet
@@ -37,18 +37,18 @@ import Testing
         "whichever stripe is lost comes back whole, and nothing from before the first packet",
         arguments: 0..<4)
     func recovery(lost: Int) throws {
-        let source = ParityStripe(stripeCount: 4, isSource: true)
-        let viewer = ParityStripe(stripeCount: 4, isSource: false)
+        let source = FECStripe(stripeCount: 4, isSource: true)
+        let viewer = FECStripe(stripeCount: 4, isSource: false)
         var found: [Int64] = []
         for number: Int64 in 70_001..<70_081 {
             let packet = try media(number)
             source.note(packet)
             if Int(number % 4) != lost { viewer.note(packet) }
-            guard let sum = source.sum(behind: packet, pool: pool) else { continue }
+            guard let repairSymbol = source.repairSymbol(after: packet, pool: pool) else { continue }
             #expect(number % 4 == 3)
-            let first = viewer.first(in: sum, ssrc: ParityStripeTests.ssrc, near: number)
+            let first = viewer.first(in: repairSymbol, ssrc: FECStripeTests.ssrc, near: number)
             #expect(first == number - 3)
-            viewer.take(sum)
+            viewer.take(repairSymbol)
             while let back = viewer.next(pool: pool) {
                 let info = back.info
                 let texts = (text(back), text(try media(info.extendedSequence)))
@@ -64,20 +64,23 @@ import Testing
 
     @Test("sums of other streams, of other groups and of no form are none")
     func foreign() throws {
-        let source = ParityStripe(stripeCount: 4, isSource: true)
-        let viewer = ParityStripe(stripeCount: 2, isSource: false)
-        let same = ParityStripe(stripeCount: 4, isSource: false)
+        let source = FECStripe(stripeCount: 4, isSource: true)
+        let viewer = FECStripe(stripeCount: 2, isSource: false)
+        let same = FECStripe(stripeCount: 4, isSource: false)
         for number: Int64 in 4..<8 { source.note(try media(number)) }
-        guard let sum = source.sum(behind: try media(7), pool: pool) else { throw NotInTime() }
-        let ssrc = ParityStripeTests.ssrc
+        guard let repairSymbol = source.repairSymbol(after: try media(7), pool: pool) else {
+            throw NotInTime()
+        }
+        let ssrc = FECStripeTests.ssrc
         let firsts = [
-            same.first(in: sum, ssrc: ssrc, near: 7), same.first(in: sum, ssrc: 9, near: 7),
-            viewer.first(in: sum, ssrc: ssrc, near: 7), same.first(in: try media(1), ssrc: ssrc, near: 7),
+            same.first(in: repairSymbol, ssrc: ssrc, near: 7), same.first(in: repairSymbol, ssrc: 9, near: 7),
+            viewer.first(in: repairSymbol, ssrc: ssrc, near: 7),
+            same.first(in: try media(1), ssrc: ssrc, near: 7),
         ]
         #expect(firsts == [4, nil, nil, nil])
         // A stream that is said to be elsewhere, as far away as numbers go.
         for highest in [300, -300, .max, .min, .min + 4] as [Int64] {
-            let first = same.first(in: sum, ssrc: ssrc, near: highest)
+            let first = same.first(in: repairSymbol, ssrc: ssrc, near: highest)
             #expect(first == nil)
         }
         var random = PRNG(seed: 4)

@@ -7,7 +7,7 @@ internal import FreshetWire
 /// stripe whose parent has failed is bridged until another parent sends.
 ///
 /// A class, because it holds a move-only coder and is used once a packet.
-final class ParityStripe {
+final class FECStripe {
     /// Packets remembered to be made whole.
     static let window = 256
     private static let packetByteCount = 1_472
@@ -25,11 +25,11 @@ final class ParityStripe {
     /// The parity of `stripeCount` stripes, made here by the source and used by everybody else.
     init(stripeCount: Int, isSource: Bool) {
         self.stripeCount = Int64(stripeCount)
-        let byteCount = ParityStripe.packetByteCount + 2
+        let byteCount = FECStripe.packetByteCount + 2
         if isSource {
             encoder = RLCEncoder(maximumWindow: stripeCount, symbolByteCount: byteCount)
         } else {
-            decoder = RLCDecoder(window: ParityStripe.window, symbolByteCount: byteCount)
+            decoder = RLCDecoder(window: FECStripe.window, symbolByteCount: byteCount)
         }
     }
 
@@ -42,7 +42,7 @@ final class ParityStripe {
     }
 
     /// The sum that is due behind packet `last`; `nil` when none is. Its number is that of the first packet in it.
-    func sum(behind last: borrowing Packet, pool: PacketPool) -> Packet? {
+    func repairSymbol(after last: borrowing Packet, pool: PacketPool) -> Packet? {
         let info = last.info
         let first = info.extendedSequence &- stripeCount &+ 1
         guard first >= 0, first % stripeCount == 0, var packet = pool.allocate() else { return nil }
@@ -75,7 +75,7 @@ final class ParityStripe {
             let header = RLCRepairHeader(parsing: bytes.extracting(droppingFirst: RTPHeader.fixedByteCount)),
             header.ssrc == ssrc, header.first >= 0, header.first % stripeCount == 0,
             header.count == Int(stripeCount),
-            (header.first &- highest).magnitude <= UInt64(ParityStripe.window)
+            (header.first &- highest).magnitude <= UInt64(FECStripe.window)
         else { return nil }
         return header.first
     }

@@ -9,9 +9,9 @@
 /// first, alone and answered twice as often as before to become one again. On a segment the elected member asks for what
 /// all of them miss: whoever called for it too has to miss two packets of its own to call again, and nobody calls before
 /// some packets were its own, or where more than about one in seventeen is missed by the whole segment.
-public struct CallerRole: Sendable {
+public struct DesignatedRequester: Sendable {
     /// True while the member asks at once.
-    public private(set) var isCaller: Bool
+    public private(set) var isDesignated: Bool
     /// How many may ask at once for one packet.
     private let limit: UInt8
     /// Requests at once in a row that nobody answered.
@@ -39,37 +39,37 @@ public struct CallerRole: Sendable {
     public static let sharedStart: UInt8 = sharedLimit + 8
 
     /// True while the whole segment misses so many of the packets that this member misses that nobody calls.
-    public var areLossesShared: Bool { sharedShare >= CallerRole.sharedLimit }
+    public var areLossesShared: Bool { sharedShare >= DesignatedRequester.sharedLimit }
 
     /// The role in a scope where `limit` callers for one packet are not too many, and losses are shared as often as
     /// `sharedShare` says to begin with.
-    public init(limit: UInt8, isCaller: Bool = false, sharedShare: UInt8 = 0) {
+    public init(limit: UInt8, isDesignated: Bool = false, sharedShare: UInt8 = 0) {
         self.sharedShare = sharedShare
         self.limit = limit
-        self.isCaller = isCaller
+        self.isDesignated = isDesignated
     }
 
     /// The source named this member.
-    public mutating func appoint() { isCaller = true }
+    public mutating func appoint() { isDesignated = true }
 
     /// A hole was closed, or a round is over: what the requests for it say about the role. `isAnswered`: the
     /// repair came, from whom it was asked of.
-    public mutating func judge(_ hole: GroupHole, isAnswered: Bool) {
-        if isAnswered, hole.asks > 0, sharedShare > 0 { sharedShare &-= 1 }
-        if hole.wasAskedAtOnce {
-            judge(betterHeard: hole.betterHeard)
-            vainCount = isAnswered ? 0 : min(vainCount &+ 1, CallerRole.vainLimit)
-            if vainCount == CallerRole.vainLimit { resign() }
-            guard hole.betterHeard < limit, isAnswered else { return }
+    public mutating func judge(_ gap: GroupGap, isAnswered: Bool) {
+        if isAnswered, gap.nackCount > 0, sharedShare > 0 { sharedShare &-= 1 }
+        if gap.wasNackedAtOnce {
+            judge(betterHeard: gap.betterHeard)
+            vainCount = isAnswered ? 0 : min(vainCount &+ 1, DesignatedRequester.vainLimit)
+            if vainCount == DesignatedRequester.vainLimit { resign() }
+            guard gap.betterHeard < limit, isAnswered else { return }
             quietCount &+= 1
             if quietCount == 64 {
                 quietCount = 0
                 streakNeeded = max(1, streakNeeded / 2)
             }
-        } else if hole.wasAskedFirst, hole.betterHeard == 0, isAnswered {
+        } else if gap.wasNackedFirst, gap.betterHeard == 0, isAnswered {
             streak = min(streak &+ 1, 64)
             if streak >= streakNeeded, !areLossesShared {
-                isCaller = true
+                isDesignated = true
                 vainCount = 0
                 streak = 0
             }
@@ -80,7 +80,7 @@ public struct CallerRole: Sendable {
     /// once more with each of them that is heard when the packet has come already.
     public mutating func judge(betterHeard: UInt8) {
         if betterHeard >= limit { resign() }
-        if betterHeard == CallerRole.crowd {
+        if betterHeard == DesignatedRequester.crowd {
             streakNeeded = min(streakNeeded &* 2, 64)
             quietCount = 0
         }
@@ -89,14 +89,15 @@ public struct CallerRole: Sendable {
     /// The whole segment missed a packet, which its elected member asks for: whoever called for it had no need to. It takes
     /// two packets in a row that this member alone missed to become a caller then, and more where this happens often.
     public mutating func meetSharedLoss() {
-        sharedShare = min(sharedShare, .max - CallerRole.sharedWeight) &+ CallerRole.sharedWeight
+        sharedShare =
+            min(sharedShare, .max - DesignatedRequester.sharedWeight) &+ DesignatedRequester.sharedWeight
         streakNeeded = max(2, streakNeeded)
         quietCount = 0
         resign()
     }
 
     private mutating func resign() {
-        isCaller = false
+        isDesignated = false
         streak = 0
     }
 }

@@ -4,7 +4,7 @@ public import FreshetCore
 ///
 /// Its owner puts in what all of the holders were given; each holder remembers by ranges of numbers which of them it
 /// has (``HeldPackets/putRun(_:from:)``). A hundred members of a group in one process so keep one history.
-public final class PacketShelf {
+public final class SharedPacketCache {
     @usableFromInline var slots: FixedSlots<Packet>
     @usableFromInline let mask: Int64
 

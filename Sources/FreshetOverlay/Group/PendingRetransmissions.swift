@@ -6,7 +6,7 @@ public import FreshetCore
 ///
 /// Places are by sequence number; two packets that want the same place at once are `capacity` apart, and the
 /// newer one has to wait for the next request.
-public struct PendingAnswers: ~Copyable {
+public struct PendingRetransmissions: ~Copyable {
     struct Entry {
         var sequence = Int64.min
         var heard = Instant.zero
@@ -16,7 +16,7 @@ public struct PendingAnswers: ~Copyable {
         // While pending, the port that all requesters listen on; afterwards, the port of the last retransmission.
         var port = RetransmissionPort.control
         // The only one who asked, when a repair to it alone would do.
-        var onlyAsker: Peer?
+        var onlyRequester: Peer?
         var isPending = false
         // In the queue of answers to send now; a repair that is heard still cancels it.
         var isReady = false
@@ -41,12 +41,12 @@ public struct PendingAnswers: ~Copyable {
 
     /// Somebody asks for `sequence`: it will be answered at `due` unless somebody else does. False when that
     /// needs nothing new: it is pending already, was answered within `holdOff`, or the place is taken. With
-    /// `onlyAsker` the repair goes to that peer alone unless another asks too before it leaves.
+    /// `onlyRequester` the repair goes to that peer alone unless another asks too before it leaves.
     ///
     /// Every requester listens on the media port, and only some on the control port. So one request for the media port
     /// moves a pending answer there, and a retransmission on the control port does not answer such a request.
     public mutating func request(
-        _ sequence: Int64, scope: RepairScope, port: RetransmissionPort = .media, onlyAsker: Peer? = nil,
+        _ sequence: Int64, scope: RepairScope, port: RetransmissionPort = .media, onlyRequester: Peer? = nil,
         due: Instant, holdOff: Nanoseconds,
         now: Instant
     ) -> Bool {
@@ -56,7 +56,7 @@ public struct PendingAnswers: ~Copyable {
                 if entries[index].requestCount < .max { entries[index].requestCount &+= 1 }
                 if scope == .group { entries[index].scope = .group }
                 if port == .media { entries[index].port = .media }
-                if entries[index].onlyAsker != onlyAsker { entries[index].onlyAsker = nil }
+                if entries[index].onlyRequester != onlyRequester { entries[index].onlyRequester = nil }
                 return false
             }
             let wasHeard = port == .control || entries[index].port == .media
@@ -66,7 +66,7 @@ public struct PendingAnswers: ~Copyable {
         }
         entries[index] = Entry(
             sequence: sequence, heard: now, due: due, requestCount: 1, scope: scope, port: port,
-            onlyAsker: onlyAsker,
+            onlyRequester: onlyRequester,
             isPending: true)
         nextDue = earliest(nextDue, due)
         return true
@@ -139,7 +139,7 @@ public struct PendingAnswers: ~Copyable {
         while let sequence = ready.popFirst() {
             let entry = entries[place(sequence)]
             guard entry.sequence == sequence, entry.isPending, entry.isReady else { continue }
-            if let peer = entry.onlyAsker { return (sequence, .peer(peer), entry.port) }
+            if let peer = entry.onlyRequester { return (sequence, .peer(peer), entry.port) }
             return (sequence, entry.scope == .group ? .group : .segment, entry.port)
         }
         return nil

@@ -18,32 +18,32 @@ struct RoundHoldOff {
 /// What was answered to whom: so that a request heard twice is answered once.
 ///
 /// A fixed table, two places to a key; an older answer gives way, and the worst that follows is one repair too many.
-struct AnswerTable: Sendable {
-    private struct Answer {
+struct RetransmissionTable: Sendable {
+    private struct Entry {
         var sequence: Int64
         var peer: UInt32
         var round: Int32
         var at: Instant
     }
 
-    private var answers: [Answer]
+    private var entries: [Entry]
     private let mask: Int
 
     /// A table for `capacity` answers, rounded up to a power of two.
     init(capacity: Int) {
         let size = capacity.roundedUpToPowerOfTwo(atLeast: 64)
         mask = size - 1
-        let none = Answer(sequence: .min, peer: 0, round: 0, at: .zero)
-        answers = Array(repeating: none, count: size)
+        let none = Entry(sequence: .min, peer: 0, round: 0, at: .zero)
+        entries = Array(repeating: none, count: size)
     }
 
     /// Where the answer for this key stands, or may be put.
     private func place(_ sequence: Int64, _ peer: UInt32) -> (index: Int, isFound: Bool) {
         let first = Int(truncatingIfNeeded: sequence &+ Int64(peer) &* 0x9E37_79B1) & mask
         let second = first ^ 1
-        if answers[first].sequence == sequence, answers[first].peer == peer { return (first, true) }
-        if answers[second].sequence == sequence, answers[second].peer == peer { return (second, true) }
-        return (answers[first].at <= answers[second].at ? first : second, false)
+        if entries[first].sequence == sequence, entries[first].peer == peer { return (first, true) }
+        if entries[second].sequence == sequence, entries[second].peer == peer { return (second, true) }
+        return (entries[first].at <= entries[second].at ? first : second, false)
     }
 
     /// Notes an answer in `round`; false when that round, or a later one, was answered before, and while the peer can
@@ -53,31 +53,31 @@ struct AnswerTable: Sendable {
     ) -> Bool {
         let place = place(sequence, peer)
         if place.isFound {
-            let answer = answers[place.index]
-            if answer.round >= round || now < answer.at || holdOff.holds(since: now - answer.at) {
+            let entry = entries[place.index]
+            if entry.round >= round || now < entry.at || holdOff.holds(since: now - entry.at) {
                 return false
             }
         }
-        answers[place.index] = Answer(sequence: sequence, peer: peer, round: round, at: now)
+        entries[place.index] = Entry(sequence: sequence, peer: peer, round: round, at: now)
         return true
     }
 
     /// Notes an answer outside of rounds; false when one was given less than `holdOff` ago.
     mutating func take(_ sequence: Int64, peer: UInt32, holdOff: Nanoseconds, now: Instant) -> Bool {
         let place = place(sequence, peer)
-        if place.isFound, now - answers[place.index].at < holdOff { return false }
-        answers[place.index] = Answer(sequence: sequence, peer: peer, round: -1, at: now)
+        if place.isFound, now - entries[place.index].at < holdOff { return false }
+        entries[place.index] = Entry(sequence: sequence, peer: peer, round: -1, at: now)
         return true
     }
 
     /// The answer has not left, and will not before `time`. Until then, no request for the same packet is taken.
     mutating func postpone(_ sequence: Int64, peer: UInt32, until time: Instant) {
         let place = place(sequence, peer)
-        if place.isFound { answers[place.index].at = time }
+        if place.isFound { entries[place.index].at = time }
     }
 
     /// Forgets all.
     mutating func removeAll() {
-        for index in 0...mask { answers[index].sequence = .min }
+        for index in 0...mask { entries[index].sequence = .min }
     }
 }

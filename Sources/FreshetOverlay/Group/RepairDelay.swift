@@ -5,7 +5,7 @@ public import FreshetCore
 ///
 /// Smoothed mean and mean deviation as TCP keeps them (RFC 6298 §2). It serves two ends: when to ask again,
 /// and how long to leave an answer to somebody better placed before giving it oneself.
-public struct AnswerTime: Sendable {
+public struct RepairDelay: Sendable {
     /// The smoothed time; the first guess until something was measured.
     public private(set) var smoothed: Nanoseconds
     private var deviation: Nanoseconds

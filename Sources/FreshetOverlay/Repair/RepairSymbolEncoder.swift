@@ -7,7 +7,7 @@ internal import FreshetWire
 ///
 /// The window of a sum runs from the oldest to the newest missing packet; what the peer has of it falls out
 /// at its side. Packets are taken into the coder only when a window needs them.
-struct ParityMaker: ~Copyable {
+struct RepairSymbolEncoder: ~Copyable {
     private struct Wanted {
         var sequence: Int64
         var end: Instant
@@ -27,10 +27,10 @@ struct ParityMaker: ~Copyable {
     /// A maker for packets of up to `packetByteCount` bytes; its RTP packets have the given SSRC and numbers.
     init(packetByteCount: Int, ssrc: UInt32, firstNumber: UInt16) {
         encoder = RLCEncoder(
-            maximumWindow: ParityMaker.windowLimit, symbolByteCount: packetByteCount + 2)
+            maximumWindow: RepairSymbolEncoder.windowLimit, symbolByteCount: packetByteCount + 2)
         self.ssrc = ssrc
         number = firstNumber
-        wanted.reserveCapacity(ParityMaker.wantedLimit)
+        wanted.reserveCapacity(RepairSymbolEncoder.wantedLimit)
     }
 
     /// Forgets what is wanted: another stream.
@@ -38,8 +38,8 @@ struct ParityMaker: ~Copyable {
 
     /// `peer` misses `sequence` and can use parity until `end`.
     mutating func want(_ sequence: Int64, peer: UInt32, until end: Instant, now: Instant) {
-        if wanted.count >= ParityMaker.wantedLimit { wanted.removeAll { $0.end <= now } }
-        if wanted.count >= ParityMaker.wantedLimit { return }
+        if wanted.count >= RepairSymbolEncoder.wantedLimit { wanted.removeAll { $0.end <= now } }
+        if wanted.count >= RepairSymbolEncoder.wantedLimit { return }
         wanted.append(Wanted(sequence: sequence, end: end, peer: peer))
     }
 
@@ -53,7 +53,7 @@ struct ParityMaker: ~Copyable {
             last = max(last, entry.sequence)
         }
         if first > last { return nil }
-        return first...min(last, first &+ Int64(ParityMaker.windowLimit) &- 1)
+        return first...min(last, first &+ Int64(RepairSymbolEncoder.windowLimit) &- 1)
     }
 
     /// Writes an RTP packet with a sum over `window` into `packet`, which is empty; false when a packet of it

@@ -4,7 +4,7 @@ import FreshetWire
 import Testing
 
 /// One asks for all: it is found before the first loss, and stays although repairs are lost.
-@Suite struct GroupRepairCallerTests {
+@Suite struct GroupRepairRequesterTests {
     static let roundTrip = Nanoseconds.milliseconds(100)
 
     /// A source, and `islands` of `size` members each that may serve.

@@ -1,22 +1,22 @@
 import FreshetOverlay
 import Testing
 
-@Suite struct RepairAllowanceTests {
+@Suite struct RepairTokenBucketTests {
     @Test func repairIsAShareOfTheMedia() {
-        var allowance = RepairAllowance(perMille: 250, burst: 1000)
-        let answer1 = allowance.pay(1000)
+        var bucket = RepairTokenBucket(perMille: 250, burst: 1000)
+        let answer1 = bucket.pay(1000)
         #expect(answer1)
-        let answer2 = allowance.pay(1)
+        let answer2 = bucket.pay(1)
         #expect(!answer2)
-        for _ in 0..<8 { allowance.earn(1000) }
-        let answer3 = allowance.pay(1000)
+        for _ in 0..<8 { bucket.earn(1000) }
+        let answer3 = bucket.pay(1000)
         #expect(answer3)
-        let answer4 = allowance.pay(1)
+        let answer4 = bucket.pay(1)
         #expect(!answer4)
     }
 
     @Test func anAskerGetsItsShareAndOthersTheirs() {
-        var table = AskerTable(perMille: 125, burst: 10)
+        var table = RequesterTable(perMille: 125, burst: 10)
         var allowed = 0
         for _ in 0..<1000 {
             table.notePackets(1)
@@ -28,7 +28,7 @@ import Testing
     }
 
     @Test func newAskersDoNotWashAHeavyOneOut() {
-        var table = AskerTable(perMille: 125, burst: 10)
+        var table = RequesterTable(perMille: 125, burst: 10)
         for _ in 0..<10 { _ = table.allow(Peer(7)) }
         for number in 100..<200 { _ = table.allow(Peer(UInt32(number))) }
         let answer6 = table.allow(Peer(7))

@@ -2,15 +2,15 @@ import FreshetCore
 
 /// The last holes that were given up though they had been asked for: a repair that comes all the same tells how long
 /// waiting would have had to last.
-struct GivenUpHoles: Sendable {
+struct GivenUpGaps: Sendable {
     private var sequences = InlineArray<64, Int64>(repeating: .min)
     private var noticed = InlineArray<64, Instant>(repeating: .zero)
     private var next = 0
 
-    /// `hole` was given up.
-    mutating func note(_ hole: Hole) {
-        sequences[next & 63] = hole.sequence
-        noticed[next & 63] = hole.noticed
+    /// `gap` was given up.
+    mutating func note(_ gap: Gap) {
+        sequences[next & 63] = gap.sequence
+        noticed[next & 63] = gap.noticed
         next &+= 1
     }
 

@@ -1,7 +1,7 @@
 public import FreshetCore
 
 /// One missing packet, as its receiver thinks of it.
-public struct Hole: Sendable {
+public struct Gap: Sendable {
     /// The extended sequence number that is missing.
     public var sequence: Int64
     /// When it was noticed.
@@ -11,13 +11,13 @@ public struct Hole: Sendable {
     /// When the next round of asking begins.
     public var nextRound: Instant
     /// When the current round's request is sent next.
-    public var nextAsk: Instant
+    public var nextNackTime: Instant
     /// After this instant a request of this round is of no use.
-    public var askEnd: Instant
+    public var nackDeadline: Instant
     /// Between two requests of this round.
-    public var askGap: Nanoseconds
+    public var nackInterval: Nanoseconds
     /// Requests of the current round still to be sent.
-    public var asksLeft: Int16
+    public var nacksLeft: Int16
     /// Rounds begun so far.
     public var rounds: UInt8
     /// Copies asked for in earlier rounds and this one, in quarters.
@@ -27,7 +27,7 @@ public struct Hole: Sendable {
     /// True once it was filled: it stays in the table until those before it go, so that copies are told as such.
     public var isFilled: Bool
     /// Parity may stand in for copies.
-    public var allowsParity: Bool
+    public var allowsFEC: Bool
     /// Rounds begun since the source alone seemed not to help.
     var lateRounds: UInt8 = 0
 
@@ -40,15 +40,15 @@ public struct Hole: Sendable {
         self.noticed = noticed
         self.deadline = deadline
         self.nextRound = nextRound
-        nextAsk = .distantFuture
-        askEnd = .distantFuture
-        askGap = .zero
-        asksLeft = 0
+        nextNackTime = .distantFuture
+        nackDeadline = .distantFuture
+        nackInterval = .zero
+        nacksLeft = 0
         rounds = 0
         spentQuarters = 0
         quarterCopies = 4
         isFilled = false
-        allowsParity = false
+        allowsFEC = false
     }
 }
 
@@ -56,8 +56,8 @@ public struct Hole: Sendable {
 ///
 /// Holes are noticed in order, so new ones go to the back; finding one is a binary search, done only when
 /// something comes that is not the next packet.
-public struct HoleTable: Sendable {
-    private var storage: [Hole]
+public struct GapTable: Sendable {
+    private var storage: [Gap]
     private let mask: Int
     private var head = 0
     /// Holes in the table, filled ones among them.
@@ -69,7 +69,7 @@ public struct HoleTable: Sendable {
     public init(capacity: Int) {
         let size = capacity.roundedUpToPowerOfTwo(atLeast: 16)
         mask = size - 1
-        let empty = Hole(sequence: 0, noticed: .zero, deadline: .zero, nextRound: .zero)
+        let empty = Gap(sequence: 0, noticed: .zero, deadline: .zero, nextRound: .zero)
         storage = Array(repeating: empty, count: size)
     }
 
@@ -80,7 +80,7 @@ public struct HoleTable: Sendable {
     public var isFull: Bool { count > mask }
 
     /// Hole `index` from the oldest; traps outside the table.
-    public subscript(index: Int) -> Hole {
+    public subscript(index: Int) -> Gap {
         @inline(__always) get {
             precondition(index >= 0 && index < count)
             return storage[(head &+ index) & mask]
@@ -92,20 +92,20 @@ public struct HoleTable: Sendable {
     }
 
     /// Adds a hole behind all others; its number must be higher. Traps when full.
-    public mutating func append(_ hole: Hole) {
+    public mutating func append(_ gap: Gap) {
         precondition(!isFull)
-        precondition(count == 0 || storage[(head &+ count &- 1) & mask].sequence < hole.sequence)
-        storage[(head &+ count) & mask] = hole
+        precondition(count == 0 || storage[(head &+ count &- 1) & mask].sequence < gap.sequence)
+        storage[(head &+ count) & mask] = gap
         count += 1
         openCount += 1
     }
 
     /// Adds a hole in front of all others; its number must be lower. Traps when full.
-    public mutating func prepend(_ hole: Hole) {
+    public mutating func prepend(_ gap: Gap) {
         precondition(!isFull)
-        precondition(count == 0 || storage[head].sequence > hole.sequence)
+        precondition(count == 0 || storage[head].sequence > gap.sequence)
         head = (head &- 1) & mask
-        storage[head] = hole
+        storage[head] = gap
         count += 1
         openCount += 1
     }
@@ -135,12 +135,12 @@ public struct HoleTable: Sendable {
     public mutating func fill(_ index: Int) {
         if self[index].isFilled { return }
         self[index].isFilled = true
-        self[index].asksLeft = 0
+        self[index].nacksLeft = 0
         openCount -= 1
     }
 
     /// Takes the oldest hole out when it is filled or its deadline has passed; gives it.
-    public mutating func popSettled(now: Instant) -> Hole? {
+    public mutating func popSettled(now: Instant) -> Gap? {
         guard count > 0 else { return nil }
         let first = storage[head]
         guard first.isFilled || first.deadline <= now else { return nil }
@@ -153,7 +153,7 @@ public struct HoleTable: Sendable {
     }
 
     /// Where the oldest hole lies, to have it fetched.
-    var front: (place: ArrayPlace<Hole>, index: Int) { (ArrayPlace(storage), head) }
+    var front: (place: ArrayPlace<Gap>, index: Int) { (ArrayPlace(storage), head) }
 
     /// Forgets all.
     public mutating func removeAll() {

@@ -2,12 +2,12 @@ import FreshetCore
 import FreshetOverlay
 import Testing
 
-@Suite struct PendingAnswersTests {
+@Suite struct PendingRetransmissionsTests {
     private let now = Instant.zero + .seconds(10)
     private let holdOff = Nanoseconds.milliseconds(10)
 
     @Test func manyRequestsAreOneAnswer() {
-        var answers = PendingAnswers(capacity: 16)
+        var answers = PendingRetransmissions(capacity: 16)
         for round in 0..<5 {
             let isNew = answers.request(7, scope: .group, due: now, holdOff: holdOff, now: now)
             #expect(isNew == (round == 0))
@@ -26,7 +26,7 @@ import Testing
     }
 
     @Test func aRepairThatIsHeardIsNotGivenAgain() {
-        var answers = PendingAnswers(capacity: 16)
+        var answers = PendingRetransmissions(capacity: 16)
         _ = answers.request(7, scope: .segment, due: now + holdOff, holdOff: holdOff, now: now)
         let time = answers.noteRepair(7, now: now + .milliseconds(2))
         #expect(time == .milliseconds(2))
@@ -36,7 +36,7 @@ import Testing
     }
 
     @Test func theMediaPortIsUsedOnlyIfARequesterNeedsIt() {
-        var answers = PendingAnswers(capacity: 16)
+        var answers = PendingRetransmissions(capacity: 16)
         let requests: [(Int64, RetransmissionPort)] = [
             (7, .control), (7, .control), (8, .control), (8, .media), (9, .media), (9, .control),
         ]
@@ -50,7 +50,7 @@ import Testing
     }
 
     @Test func aRetransmissionOnTheControlPortDoesNotAnswerARequestForTheMediaPort() {
-        var answers = PendingAnswers(capacity: 16)
+        var answers = PendingRetransmissions(capacity: 16)
         _ = answers.noteRepair(7, port: .control, now: now)
         let isRepeated = answers.request(
             7, scope: .group, port: .control, due: now, holdOff: holdOff, now: now)
@@ -69,10 +69,10 @@ import Testing
     }
 
     @Test func oneAskerIsAnsweredAloneAndTwoTogether() {
-        var answers = PendingAnswers(capacity: 16)
-        _ = answers.request(7, scope: .segment, onlyAsker: Peer(1), due: now, holdOff: holdOff, now: now)
-        _ = answers.request(8, scope: .segment, onlyAsker: Peer(1), due: now, holdOff: holdOff, now: now)
-        _ = answers.request(8, scope: .segment, onlyAsker: Peer(2), due: now, holdOff: holdOff, now: now)
+        var answers = PendingRetransmissions(capacity: 16)
+        _ = answers.request(7, scope: .segment, onlyRequester: Peer(1), due: now, holdOff: holdOff, now: now)
+        _ = answers.request(8, scope: .segment, onlyRequester: Peer(1), due: now, holdOff: holdOff, now: now)
+        _ = answers.request(8, scope: .segment, onlyRequester: Peer(2), due: now, holdOff: holdOff, now: now)
         answers.advance(to: now)
         let first = answers.next()?.destination
         let second = answers.next()?.destination
@@ -81,7 +81,7 @@ import Testing
     }
 
     @Test func onlyASecondRequestShowsThatNobodyAnswered() {
-        var answers = PendingAnswers(capacity: 16)
+        var answers = PendingRetransmissions(capacity: 16)
         let first = answers.isUnanswered(7, patience: holdOff, now: now)
         let soon = answers.isUnanswered(7, patience: holdOff, now: now + .milliseconds(2))
         let later = answers.isUnanswered(7, patience: holdOff, now: now + .milliseconds(12))

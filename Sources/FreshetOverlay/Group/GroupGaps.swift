@@ -9,13 +9,13 @@ public enum RepairScope: UInt8, Sendable {
 }
 
 /// One missing packet, and how far its repair has come.
-public struct GroupHole: Sendable {
+public struct GroupGap: Sendable {
     /// Where a hole stands.
     public enum Phase: UInt8, Sendable {
         /// A wait before asking runs; `due` is its end.
         case waiting
         /// It is to be asked for with the next datagram.
-        case asking
+        case nackDue
         /// It was asked for, or somebody takes care of it: quiet until `due`.
         case quiet
         /// Filled, or given up; kept until the holes before it go.
@@ -35,7 +35,7 @@ public struct GroupHole: Sendable {
     /// Rounds of asking in the present scope: own requests and those of others that were waited for.
     public var rounds: UInt8 = 0
     /// Own requests.
-    public var asks: UInt8 = 0
+    public var nackCount: UInt8 = 0
     /// Requests of others that were heard.
     public var heard: UInt8 = 0
     /// Of those, requests of members that go first when two ask at once.
@@ -43,9 +43,9 @@ public struct GroupHole: Sendable {
     /// How often it was kept from being asked for by what was heard.
     public var suppressions: UInt8 = 0
     /// The first own request went out without a wait.
-    public var wasAskedAtOnce = false
+    public var wasNackedAtOnce = false
     /// The first own request went out before any other was heard.
-    public var wasAskedFirst = false
+    public var wasNackedFirst = false
     /// It is quiet because of an announcement, not of a request.
     public var wasPromised = false
     /// The segment is asked only when nobody has asked the group by then.
@@ -59,7 +59,7 @@ public struct GroupHole: Sendable {
     /// The place of one whose announcement of this packet's repair came to nothing; 255: nobody.
     public var liar: UInt8 = .max
     /// When the first request in the present scope went out or was heard.
-    public var askedAt: Instant
+    public var firstNackTime: Instant
 
     init(sequence: Int64, noticed: Instant, due: Instant, scope: RepairScope) {
         self.sequence = sequence
@@ -67,14 +67,14 @@ public struct GroupHole: Sendable {
         self.due = due
         self.scope = scope
         phase = .waiting
-        askedAt = noticed
+        firstNackTime = noticed
     }
 
     /// Moves from the LAN to the group, where the rounds start again.
     mutating func escalate() {
         scope = .group
-        (rounds, asks, heard, betterHeard, suppressions) = (0, 0, 0, 0, 0)
-        (yields, wasAskedAtOnce, wasAskedFirst) = (false, false, false)
+        (rounds, nackCount, heard, betterHeard, suppressions) = (0, 0, 0, 0, 0)
+        (yields, wasNackedAtOnce, wasNackedFirst) = (false, false, false)
     }
 
     /// Keeps the gap out of all NACKs and loss notices.
@@ -85,11 +85,11 @@ public struct GroupHole: Sendable {
 
     /// This member sends a NACK; `isImmediate` if it had no back-off.
     mutating func noteOwnNack(isImmediate: Bool, now: Instant) {
-        if asks == 0 {
-            (wasAskedFirst, wasAskedAtOnce) = (heard == 0, isImmediate)
-            if heard == 0 { askedAt = now }
+        if nackCount == 0 {
+            (wasNackedFirst, wasNackedAtOnce) = (heard == 0, isImmediate)
+            if heard == 0 { firstNackTime = now }
         }
-        if asks < .max { asks &+= 1 }
+        if nackCount < .max { nackCount &+= 1 }
         rounds = min(rounds &+ 1, 200)
         phase = .quiet
     }
@@ -98,8 +98,8 @@ public struct GroupHole: Sendable {
 /// The packets a member misses, in order, in storage taken once.
 ///
 /// When it is full the oldest hole is given up for the newest: it is the next to be too late.
-public struct GroupHoles: ~Copyable {
-    private var ring: FixedRing<GroupHole>
+public struct GroupGaps: ~Copyable {
+    private var ring: FixedRing<GroupGap>
     /// Not later than the earliest `due` of an open hole; `nil` when there is none.
     public private(set) var nextDue: Instant?
     /// Holes that are open.
@@ -112,30 +112,30 @@ public struct GroupHoles: ~Copyable {
     public var count: Int { ring.count }
 
     /// GroupHole `index` from the oldest on.
-    public subscript(index: Int) -> GroupHole {
+    public subscript(index: Int) -> GroupGap {
         get { ring[index] }
         set { ring[index] = newValue }
     }
 
     /// Adds a hole newer than all others; gives the one that had to go, if any.
-    public mutating func append(_ hole: GroupHole) -> GroupHole? {
-        var lost: GroupHole?
+    public mutating func append(_ gap: GroupGap) -> GroupGap? {
+        var lost: GroupGap?
         if ring.isFull, let oldest = ring.popFirst(), oldest.phase != .closed {
             openCount &-= 1
             lost = oldest
         }
-        ring.append(hole)
+        ring.append(gap)
         openCount &+= 1
-        wake(at: hole.due)
+        wake(at: gap.due)
         return lost
     }
 
     /// Adds a hole older than all others; false when the table is full.
-    mutating func prepend(_ hole: GroupHole) -> Bool {
+    mutating func prepend(_ gap: GroupGap) -> Bool {
         if ring.isFull { return false }
-        ring.prepend(hole)
+        ring.prepend(gap)
         openCount &+= 1
-        wake(at: hole.due)
+        wake(at: gap.due)
         return true
     }
 

@@ -2,9 +2,9 @@ import FreshetCore
 import FreshetOverlay
 import Testing
 
-@Suite struct AnswerTimeTests {
+@Suite struct RepairDelayTests {
     @Test func theGuessHoldsUntilSomethingWasMeasured() {
-        var time = AnswerTime(guess: .milliseconds(5))
+        var time = RepairDelay(guess: .milliseconds(5))
         #expect(time.smoothed == .milliseconds(5))
         time.note(.milliseconds(1))
         #expect(time.smoothed == .milliseconds(1))
@@ -13,7 +13,7 @@ import Testing
     }
 
     @Test func nonsenseIsNotBelieved() {
-        var time = AnswerTime(guess: .milliseconds(5), limit: .seconds(1))
+        var time = RepairDelay(guess: .milliseconds(5), limit: .seconds(1))
         time.note(.seconds(2))
         time.note(.milliseconds(-1))
         #expect(time.smoothed == .milliseconds(5))

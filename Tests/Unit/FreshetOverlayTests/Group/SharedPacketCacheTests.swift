@@ -3,7 +3,7 @@ import FreshetOverlay
 import FreshetWire
 import Testing
 
-@Suite struct PacketShelfTests {
+@Suite struct SharedPacketCacheTests {
     private let pool = PacketPool(slotCount: 600, slotByteCount: 64, headroomByteCount: 0)
 
     private func packet(_ sequence: Int64) -> Packet {
@@ -19,19 +19,19 @@ import Testing
 
     @Test("The shelf keeps the last packets")
     func last() {
-        let shelf = PacketShelf(capacity: 6)
-        #expect(shelf.capacity == 8)
-        for sequence in Int64(1)...12 { shelf.put(packet(sequence)) }
-        #expect(!shelf.contains(4) && shelf.contains(5) && shelf.contains(12))
-        #expect(shelf.withPacket(7) { $0.info.extendedSequence } == 7)
-        #expect(shelf.withPacket(4) { $0.info.extendedSequence } == nil)
+        let sharedCache = SharedPacketCache(capacity: 6)
+        #expect(sharedCache.capacity == 8)
+        for sequence in Int64(1)...12 { sharedCache.put(packet(sequence)) }
+        #expect(!sharedCache.contains(4) && sharedCache.contains(5) && sharedCache.contains(12))
+        #expect(sharedCache.withPacket(7) { $0.info.extendedSequence } == 7)
+        #expect(sharedCache.withPacket(4) { $0.info.extendedSequence } == nil)
         #expect(pool.usedCount == 8)
     }
 
     @Test("A history of runs on a shelf holds what one of single packets holds", arguments: 1...20)
     func runs(seed: UInt64) throws {
         var random = PRNG(seed: seed)
-        let shelf = PacketShelf(capacity: 128)
+        let sharedCache = SharedPacketCache(capacity: 128)
         var single = HeldPackets(capacity: 32, duration: .seconds(1_000_000))
         var inRuns = HeldPackets(capacity: 32, duration: .seconds(1_000_000))
         var next: Int64 = 65_000
@@ -39,12 +39,12 @@ import Testing
             let count = random.chance(1, in: 8) ? 40 : Int64(random.below(9)) + 1
             let isRun = random.chance(2, in: 3)
             for sequence in next..<next + count {
-                shelf.put(packet(sequence))
+                sharedCache.put(packet(sequence))
                 let copy = packet(sequence)
                 single.put(copy, now: .zero)
                 if !isRun { inRuns.put(copy, now: .zero) }
             }
-            if isRun { inRuns.putRun(next...next + count - 1, from: shelf) }
+            if isRun { inRuns.putRun(next...next + count - 1, from: sharedCache) }
             // What is lost leaves a hole, and may come later.
             next += count + (random.chance(1, in: 2) ? Int64(random.below(4)) : 0)
             if random.chance(1, in: 3) {

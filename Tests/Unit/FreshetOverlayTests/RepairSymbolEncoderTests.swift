@@ -4,7 +4,7 @@ import Testing
 
 @testable import FreshetOverlay
 
-@Suite struct ParityMakerTests {
+@Suite struct RepairSymbolEncoderTests {
     private let pool = PacketPool(slotCount: 2_048, slotByteCount: 400, headroomByteCount: 16)
 
     /// The packets `numbers`, as a sender keeps them.
@@ -29,7 +29,8 @@ import Testing
 
     /// How many packets the sum over `window` says that it is of; `nil` when there is none.
     private func write(
-        _ window: ClosedRange<Int64>, _ maker: inout ParityMaker, from history: borrowing RepairHistory
+        _ window: ClosedRange<Int64>, _ maker: inout RepairSymbolEncoder,
+        from history: borrowing RepairHistory
     ) throws -> Int? {
         guard var packet = pool.allocate() else { throw NoRoom() }
         guard maker.write(window, from: history, into: &packet) else { return nil }
@@ -41,7 +42,7 @@ import Testing
 
     @Test func `each peer's window is served, wherever those before it were`() throws {
         var history = try history(0...1_999)
-        var maker = ParityMaker(packetByteCount: 200, ssrc: 3, firstNumber: 0)
+        var maker = RepairSymbolEncoder(packetByteCount: 200, ssrc: 3, firstNumber: 0)
         for window: ClosedRange<Int64> in [140...140, 100...150, 1_800...1_999, 90...345, 1_900...1_901] {
             let count = try write(window, &maker, from: history)
             #expect(count == window.count)
@@ -51,7 +52,7 @@ import Testing
 
     @Test func `a window with a packet that is not kept gives nothing`() throws {
         var history = try history(100...199)
-        var maker = ParityMaker(packetByteCount: 200, ssrc: 3, firstNumber: 0)
+        var maker = RepairSymbolEncoder(packetByteCount: 200, ssrc: 3, firstNumber: 0)
         let beyond = try write(95...110, &maker, from: history)
         let within = try write(100...110, &maker, from: history)
         #expect(beyond == nil && within == 11)
