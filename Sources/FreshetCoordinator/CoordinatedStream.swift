@@ -63,7 +63,7 @@ package final class CoordinatedStream {
         directory.admit(
             connection, from: observed, site: SiteID(join, at: observed).map(coordinator.tree.sites.resolve))
         var welcome = WelcomeMessage()
-        (welcome.member, welcome.ticketKey, welcome.features) = (credential.member, credential.key, .cache)
+        (welcome.member, welcome.admissionKey, welcome.features) = (credential.member, credential.key, .cache)
         welcome.reportMilliseconds = UInt32(DirectoryMessage.keepaliveInterval.count / 1_000_000)
         return welcome
     }

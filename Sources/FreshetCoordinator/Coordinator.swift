@@ -20,7 +20,7 @@ public struct Coordinator: ~Copyable {
         /// Members that moved by themselves.
         public var movedCount = 0
         /// Parents suspended after complaints of two children.
-        public var convictionCount = 0
+        public var suspensionCount = 0
         /// Members removed because they failed.
         public var failedCount = 0
         /// Moves for optimisation.
@@ -92,7 +92,7 @@ public struct Coordinator: ~Copyable {
     /// Does what is due.
     public mutating func advance(to now: Instant) {
         setTime(now)
-        if tree.tickets.beginsEra(at: now) { Signalling.broadcastState(in: &tree) }
+        if tree.tokenIssuer.beginsKeyPeriod(at: now) { Signalling.broadcastState(in: &tree) }
         if let source = joining.takeover.takeDue(in: &tree) {
             joining.receive(source.request, surveys, &failover.departures, in: &tree)
             if let state = source.state,
@@ -113,7 +113,7 @@ public struct Coordinator: ~Copyable {
 
     /// When ``advance(to:)`` is to be called; `nil` when nothing is pending.
     public var nextDeadline: Instant? {
-        var deadline = earliest(tree.tickets.nextEra(after: tree.now), joining.takeover.deadline)
+        var deadline = earliest(tree.tokenIssuer.nextKeyPeriod(after: tree.now), joining.takeover.deadline)
         deadline = earliest(deadline, earliest(GroupStart.deadline(in: tree), failover.deadline(in: tree)))
         deadline = earliest(deadline, earliest(tree.rebuildDeadline, tree.orphans.deadline))
         deadline = earliest(deadline, tree.sites.reviewDeadline)
@@ -134,12 +134,12 @@ public struct Coordinator: ~Copyable {
     /// An identity for a connection that takes no slot in the tree: the one that `join` proves, or a new one.
     mutating func credential(for join: JoinMessage) -> MemberCredential {
         let id = isResuming(join) ? join.resuming : tree.members.unusedID(random: &tree.random)
-        return MemberCredential(member: id, key: tree.tickets.key(of: id))
+        return MemberCredential(member: id, key: tree.tokenIssuer.key(of: id))
     }
 
     private mutating func setTime(_ now: Instant) {
-        if tree.tickets.start == nil {
-            tree.tickets.start = now
+        if tree.tokenIssuer.start == nil {
+            tree.tokenIssuer.start = now
             optimiser.start(at: now)
         }
         tree.now = now
@@ -264,7 +264,7 @@ public struct Coordinator: ~Copyable {
     }
 
     /// True when `join` proves that it comes from a former member.
-    package func isResuming(_ join: JoinMessage) -> Bool { tree.tickets.isResuming(join) }
+    package func isResuming(_ join: JoinMessage) -> Bool { tree.tokenIssuer.isResuming(join) }
 
     /// True when `member` gets nothing of a stream that the source is sending.
     package func isStarved(_ member: MemberID) -> Bool {

@@ -81,7 +81,7 @@ package struct HolderDirectory {
             var answer = state(of: epoch)
             answer.holders = holders(of: answer.epoch, from: from, for: connection, at: client.observed)
             if isUplinkFull, !answer.hasEnded {
-                answer.holders?.removeAll { clients[$0.ticket.parent.number]?.site != client.site }
+                answer.holders?.removeAll { clients[$0.admissionToken.parent.number]?.site != client.site }
                 // An empty list would say that nobody serves. The client asks again.
                 if answer.holders?.isEmpty == true { return }
             }
@@ -130,11 +130,11 @@ package struct HolderDirectory {
                 holding.isLive || holding.last >= from
             else { continue }
             let report = client.report
-            let ticket = Ticket(
+            let admissionToken = AdmissionToken(
                 epoch: epoch, parent: MemberID(connection), child: MemberID(requester), stripes: [],
-                backupStripes: [], era: report.era, serial: 0, key: report.key)
+                backupStripes: [], keyPeriod: report.keyPeriod, serial: 0, key: report.key)
             let holder = Holder(
-                address: route.address, pin: report.pin, ticket: ticket, holding: holding,
+                address: route.address, pin: report.pin, admissionToken: admissionToken, holding: holding,
                 isSource: report.isSource)
             let isInSite = client.site != nil && client.site == clients[requester]?.site
             let order = SipKey(low: UInt64(requester), high: 0).derived(for: UInt64(connection)).low

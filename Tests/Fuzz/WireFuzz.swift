@@ -68,9 +68,9 @@ private func fuzzRTCP(_ bytes: RawSpan, allowsReducedSize: Bool) {
         if let ssrc = packet.ssrc, let name = packet.canonicalName(of: ssrc) {
             precondition(name.byteCount <= 255 && CanonicalName(copying: name).byteCount <= 64)
         }
-        for index in 0..<packet.goodbyeCount { precondition(packet.goodbyeSource(at: index) != nil) }
-        _ = packet.saysGoodbye(for: 0x1020_3040)
-        if let reason = packet.goodbyeReason { precondition(reason.byteCount > 0) }
+        for index in 0..<packet.byeCount { precondition(packet.byeSource(at: index) != nil) }
+        _ = packet.isBye(for: 0x1020_3040)
+        if let reason = packet.byeReason { precondition(reason.byteCount > 0) }
         precondition(packet.applicationData.byteCount <= packet.bytes.byteCount)
         if let heartbeat = Heartbeat(packet) { checkHeartbeat(heartbeat) }
         if let echo = RoundTripEcho(packet) { precondition(RoundTripEcho(packet) == echo) }

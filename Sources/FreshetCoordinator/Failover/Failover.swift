@@ -203,7 +203,7 @@ struct Failover {
             tree.members[parent].reputation.noteComplaint(
                 by: tree.members[child].id, tree.configuration, now: tree.now)
         {
-            if !wasSuspended { tree.tally.convictionCount += 1 }
+            if !wasSuspended { tree.tally.suspensionCount += 1 }
             tree.reindex(parent)
         }
         suspect(parent, for: child, in: &tree)

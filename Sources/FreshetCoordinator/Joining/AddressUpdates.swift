@@ -8,8 +8,8 @@ enum AddressUpdates {
         let old = tree.members[member].endpoint
         var reflected = [PeerAddress?](repeating: nil, count: tree.configuration.mirrorPorts.count)
         for entry in message.seen {
-            let index = Int(entry.mirror)
-            let reflector = PlaceMirror(index, key: tree.configuration.mirrorKey)
+            let index = Int(entry.reflector)
+            let reflector = AddressReflector(index, key: tree.configuration.mirrorKey)
             guard index < reflected.count, let nonce = old.reflectorNonce,
                 reflector.cookie(for: entry.address, nonce: nonce) == entry.cookie
             else {

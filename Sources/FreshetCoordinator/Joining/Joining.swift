@@ -25,7 +25,7 @@ struct Joining {
         }
         var request = request
         // Neighbours know a member's number, so a join without the proof is a new member's.
-        if request.message.resuming != .none, !tree.tickets.isResuming(request.message) {
+        if request.message.resuming != .none, !tree.tokenIssuer.isResuming(request.message) {
             request.message.resuming = .none
             request.message.places = []
         }

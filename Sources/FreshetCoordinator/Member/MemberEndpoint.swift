@@ -103,7 +103,7 @@ package struct MemberEndpoint: Sendable {
     }
 
     /// The address to which its tickets are bound; `nil` if the parent must validate it by a cookie.
-    func ticketAddress(now: Instant) -> PeerAddress? {
+    func admissionAddress(now: Instant) -> PeerAddress? {
         let isNew = reflectorNonce == nil || now - connectedAt < Self.anyPortInterval
         return isPortKnown || isHostConfirmed && isNew ? address : nil
     }

@@ -18,7 +18,8 @@ enum Signalling {
     static func refuse(_ connection: UInt32, because reason: String, in tree: inout TreeModel) {
         tree.tally.refusedCount += 1
         if tree.run.hasEnded {
-            tree.outbox.send(.streamState(tree.run.progress(era: tree.era, now: tree.now)), on: connection)
+            tree.outbox.send(
+                .streamState(tree.run.progress(keyPeriod: tree.keyPeriod, now: tree.now)), on: connection)
         }
         tree.outbox.close(connection, because: reason, isFinal: true)
     }
@@ -26,7 +27,7 @@ enum Signalling {
     /// Sends a ping, which replaces a pending one.
     static func ping(_ member: Int, in tree: inout TreeModel) {
         guard tree.members[member].connection != nil else { return tree.members[member].ping.forgetPending() }
-        let serial = tree.tickets.nextSerial()
+        let serial = tree.tokenIssuer.nextSerial()
         tree.members[member].ping.noteSent(serial: serial, now: tree.now)
         send(.probe(ProbeMessage(serial: serial)), to: member, in: &tree)
     }
@@ -37,10 +38,10 @@ enum Signalling {
         let (configuration, state) = (tree.configuration, state(for: member, in: tree))
         var message = WelcomeMessage()
         message.member = tree.members[member].id
-        message.ticketKey = tree.tickets.key(of: message.member)
+        message.admissionKey = tree.tokenIssuer.key(of: message.member)
         message.features.insert(.hybrid)
-        (message.epoch, message.era, message.highestSequence) = (
-            state.epoch, state.era, state.highestSequence
+        (message.epoch, message.keyPeriod, message.highestSequence) = (
+            state.epoch, state.keyPeriod, state.highestSequence
         )
         (message.multicast, message.origin, message.renditions) = (
             state.multicast, state.origin, state.renditions
@@ -49,8 +50,8 @@ enum Signalling {
         message.slotLimit = UInt32(tree.members[member].slots.limit)
         let affordable = Int64(tree.members.count) * 1_000 / Int64(configuration.reportsPerSecond)
         message.reportMilliseconds = UInt32(max(configuration.reportInterval.count / 1_000_000, affordable))
-        message.mirrorPorts = configuration.mirrorPorts
-        message.mirrorNonce = tree.members[member].endpoint.reflectorNonce ?? 0
+        message.reflectorPorts = configuration.mirrorPorts
+        message.reflectorNonce = tree.members[member].endpoint.reflectorNonce ?? 0
         send(.welcome(message), to: member, in: &tree)
     }
 
@@ -68,7 +69,8 @@ enum Signalling {
     }
 
     private static func state(for member: Int, in tree: borrowing TreeModel) -> StreamStateMessage {
-        var state = tree.run.state(isWaiting: tree.members[member].isWaiting, era: tree.era, now: tree.now)
+        var state = tree.run.state(
+            isWaiting: tree.members[member].isWaiting, keyPeriod: tree.keyPeriod, now: tree.now)
         if !state.renditions.isEmpty {
             tree.members[member].renditions.adjust(
                 &state.renditions, above: Rendition.split(tree: tree.configuration.stream).rendition)
@@ -159,14 +161,14 @@ enum Signalling {
         _ parent: Int, to member: Int, stripes: StripeSet, backupStripes: StripeSet, in tree: inout TreeModel
     ) -> ParentOffer {
         let id = tree.members[parent].id
-        let ticket = Ticket(
+        let admissionToken = AdmissionToken(
             epoch: tree.run.epoch, parent: id, child: tree.members[member].id, stripes: stripes,
-            backupStripes: backupStripes, era: tree.era, serial: tree.tickets.nextSerial(),
-            seenAt: tree.members[member].endpoint.ticketAddress(now: tree.now),
-            isPortKnown: tree.members[member].endpoint.isPortKnown, key: tree.tickets.key(of: id))
+            backupStripes: backupStripes, keyPeriod: tree.keyPeriod, serial: tree.tokenIssuer.nextSerial(),
+            seenAt: tree.members[member].endpoint.admissionAddress(now: tree.now),
+            isPortKnown: tree.members[member].endpoint.isPortKnown, key: tree.tokenIssuer.key(of: id))
         var offer = ParentOffer(
             member: id, address: tree.members[parent].endpoint.address,
-            inside: tree.members.alternateAddress(of: parent, for: member), ticket: ticket)
+            inside: tree.members.alternateAddress(of: parent, for: member), admissionToken: admissionToken)
         offer.isInSite = tree.members.shareSite(parent, member)
         // Without its NAT's port, the public address would not tell it from its neighbours.
         if offer.isInSite, tree.members[parent].endpoint.reach == .closed, let address = offer.inside.take() {

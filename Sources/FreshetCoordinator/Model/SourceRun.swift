@@ -39,18 +39,18 @@ struct SourceRun {
     mutating func note(sequence: Int64) { highestSequence = max(highestSequence, sequence) }
 
     /// How far the run has come.
-    func progress(era: UInt32, now: Instant) -> StreamStateMessage {
+    func progress(keyPeriod: UInt32, now: Instant) -> StreamStateMessage {
         var state = StreamStateMessage(
-            epoch: epoch, hasEnded: hasEnded, highestSequence: highestSequence, era: era)
+            epoch: epoch, hasEnded: hasEnded, highestSequence: highestSequence, keyPeriod: keyPeriod)
         state.origin = beginning?.origin(now: now)
         return state
     }
 
     /// The state for a member. One that waits for the next run learns nothing of a run that has ended.
-    func state(isWaiting: Bool, era: UInt32, now: Instant) -> StreamStateMessage {
-        var state = StreamStateMessage(epoch: 0, hasEnded: false, highestSequence: 0, era: era)
+    func state(isWaiting: Bool, keyPeriod: UInt32, now: Instant) -> StreamStateMessage {
+        var state = StreamStateMessage(epoch: 0, hasEnded: false, highestSequence: 0, keyPeriod: keyPeriod)
         if !(hasEnded && isWaiting) {
-            state = progress(era: era, now: now)
+            state = progress(keyPeriod: keyPeriod, now: now)
             state.multicast = multicast
         }
         state.renditions = renditions

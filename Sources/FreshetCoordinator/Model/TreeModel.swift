@@ -24,7 +24,7 @@ struct TreeModel: ~Copyable {
     var islands = IslandDirectory()
     var sites: SiteDirectory
     var run = SourceRun()
-    var tickets: TicketIssuer
+    var tokenIssuer: AdmissionTokenIssuer
     var outbox = ControlOutbox()
     var tally = Coordinator.Tally()
     /// After a restart, members are expected back until then.
@@ -44,12 +44,12 @@ struct TreeModel: ~Copyable {
         slotIndex = SlotIndex(stripeCount: configuration.totalStripes)
         slotTotals = SlotTotals(stripeCount: configuration.totalStripes)
         sites = SiteDirectory(stripeCount: configuration.totalStripes)
-        tickets = TicketIssuer(key: key, firstEra: configuration.firstEra)
+        tokenIssuer = AdmissionTokenIssuer(key: key, firstKeyPeriod: configuration.firstEra)
     }
 
     var source: Int? { members.source }
     var stripes: Range<Int> { 0..<forest.stripeCount }
-    var era: UInt32 { tickets.era(at: now) }
+    var keyPeriod: UInt32 { tokenIssuer.keyPeriod(at: now) }
     var isRebuilding: Bool { rebuildDeadline != nil }
     /// Members that receive well may be moved.
     var allowsOptimisation: Bool { !isRebuilding && configuration.moveBudgetPerSecond > 0 }

@@ -46,7 +46,7 @@ enum ColdBackupOffers {
         let search = ParentSearch(
             stripe: tree.members[member].slots.home ?? 0, slot: .unused, staysInSite: staysInSite)
         // With a separate generator, a seed gives the same tree with and without cold backups.
-        var random = tree.random.split(by: UInt64(tree.tickets.serial))
+        var random = tree.random.split(by: UInt64(tree.tokenIssuer.serial))
         var found: [Int] = []
         for _ in 0..<drawCount where found.count < count {
             let position = Int(random.below(UInt64(choiceCount)))

@@ -50,12 +50,12 @@ enum BrowserMessage {
     }
 
     /// What the programme is doing.
-    static func status(_ status: BrowserStatus, ticket: String? = nil) -> WebSocketMessage {
+    static func status(_ status: BrowserStatus, feedToken: String? = nil) -> WebSocketMessage {
         text("status") { writer in
             writer.member("title", status.title)
             writer.member("state", status.state.rawValue)
             writer.member("reason", status.reason)
-            if let ticket { writer.member("ticket", ticket) }
+            if let feedToken { writer.member("ticket", feedToken) }
             if status.isRefusal { writer.member("refused", true) }
             status.recording?.write(into: &writer)
             if status.offers.isEmpty { return }

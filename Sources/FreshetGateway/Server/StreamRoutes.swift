@@ -18,7 +18,7 @@ package final class StreamRoutes: Sendable {
     private let startTimeout: Nanoseconds
     private let remuxers = Mutex(Remuxers())
     private let hls: HLSOutput
-    private let tickets = FeedTickets()
+    private let feedTokens = FeedTokens()
     private let scaled = Mutex<[Rendition: StreamRoutes]>([:])
 
     /// Routes for the stream of `board`. A request waits `startTimeout` for its first packet.
@@ -151,14 +151,14 @@ package final class StreamRoutes: Sendable {
         if !request.isWebSocket, request.query["status"] != nil, let programme = programme() {
             let now = MonotonicClock.now
             let status = BrowserStatus(programme, board, at: now)
-            return .json(BrowserMessage.status(status, ticket: tickets.current(at: now)).bytes)
+            return .json(BrowserMessage.status(status, feedToken: feedTokens.current(at: now)).bytes)
         }
         guard request.isWebSocket else {
             return .sentence(426, "live is a WebSocket; open the page, or stream.ts in a player")
                 .with(header: "upgrade", "websocket")
         }
         if request.mayHaveLogin, request.isCrossOrigin, !isTrusted,
-            !tickets.accepts(request.query["ticket"], at: MonotonicClock.now)
+            !feedTokens.accepts(request.query["ticket"], at: MonotonicClock.now)
         {
             return .sentence(403, "a page of another origin needs the ticket from live?status=1")
         }

@@ -4,7 +4,7 @@ import Synchronization
 /// Admits the connections of an ``HTTPServer``, spreads them over its loops, and counts those that it turns away.
 final class ConnectionAdmission: Sendable {
     /// Counts a connection as open until neither the connection nor a request of it is left.
-    final class Ticket: Sendable {
+    final class Lease: Sendable {
         let loopIndex: Int
         /// That of its loop.
         let inbox: LoopInbox
@@ -80,14 +80,14 @@ final class ConnectionAdmission: Sendable {
     }
 
     /// Gives `socket` to the loop with the fewest connections that is not overloaded; `nil` when no loop has started.
-    func admit(_ socket: TCPConnection) -> Ticket? {
+    func admit(_ socket: TCPConnection) -> Lease? {
         state.withLock { state in
             let loads = state.loops.map { ($0.thread.isOverloaded ? 1 : 0, $0.connectionCount) }
             guard let index = loads.indices.min(by: { loads[$0] < loads[$1] }) else { return nil }
             state.loops[index].connectionCount += 1
             state.places.openCount += 1
             state.descriptors.noteAccepted(socket.number, connectionCount: state.places.openCount)
-            return Ticket(loopIndex: index, inbox: state.loops[index].thread.inbox, admission: self)
+            return Lease(loopIndex: index, inbox: state.loops[index].thread.inbox, admission: self)
         }
     }
 

@@ -81,8 +81,8 @@ package final class HTTPServer: Sendable {
             }
         }
         func admit(_ socket: TCPConnection, _: ConnectionLoop) {
-            guard let ticket = admission.admit(socket) else { return }
-            ticket.inbox.perform { loop in
+            guard let lease = admission.admit(socket) else { return }
+            lease.inbox.perform { loop in
                 let policy = admission.policy
                 let now = MonotonicClock.now
                 var settings = HTTPConnection.Settings()
@@ -91,7 +91,7 @@ package final class HTTPServer: Sendable {
                 let connection = loop.add(
                     Transport(socket, .server(policy.identity), buffers: loop.buffers, budget: budget),
                     HTTPConnection(settings, at: now),
-                    owner: ServedClient(ticket, admission: admission, router: router))
+                    owner: ServedClient(lease, admission: admission, router: router))
                 // Otherwise each silent connection in the backlog would hold the reserve for its full time.
                 connection.lastSend = now - socket.timeSinceSend
             }

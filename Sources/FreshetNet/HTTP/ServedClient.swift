@@ -13,15 +13,15 @@ final class ServedClient: ConnectionOwner {
     /// The kernel takes no more for a page while so many bytes are unsent, so its session learns early that it is slow.
     private static let webSocketUnsentLimit = 16 << 10
 
-    private let ticket: ConnectionAdmission.Ticket
+    private let lease: ConnectionAdmission.Lease
     private let admission: ConnectionAdmission
     private let router: HTTPRouter
     private var standing = Standing.reserve
     private var isEvicted = false
     private weak var job: RouteJob?
 
-    init(_ ticket: ConnectionAdmission.Ticket, admission: ConnectionAdmission, router: HTTPRouter) {
-        self.ticket = ticket
+    init(_ lease: ConnectionAdmission.Lease, admission: ConnectionAdmission, router: HTTPRouter) {
+        self.lease = lease
         self.admission = admission
         self.router = router
     }
@@ -41,10 +41,10 @@ final class ServedClient: ConnectionOwner {
             admission.noteRefusal(at: limit)
             return respond(with: Self.refusal(at: limit), on: connection)
         }
-        let job = RouteJob(request) { [ticket, id = connection.id] answer in
+        let job = RouteJob(request) { [lease, id = connection.id] answer in
             // Safe to send: the handler does not use a stream or a session that it has returned.
             nonisolated(unsafe) let answer = answer
-            ticket.inbox.perform { loop in
+            lease.inbox.perform { loop in
                 guard let connection = loop.connections[id] else { return }
                 (connection.owner as? ServedClient)?.respond(with: answer, on: connection)
                 loop.resume(connection)
@@ -112,7 +112,7 @@ final class ServedClient: ConnectionOwner {
     }
 
     private func leavePlace(of connection: SocketConnection, staysIdle: Bool = false) {
-        let key = ConnectionAdmission.Key(loopIndex: ticket.loopIndex, id: connection.id)
+        let key = ConnectionAdmission.Key(loopIndex: lease.loopIndex, id: connection.id)
         switch standing {
         case .reserve: return
         case .idle:

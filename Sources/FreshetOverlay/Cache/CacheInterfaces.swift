@@ -55,7 +55,7 @@ package struct CacheState: Sendable {
     /// How far the member's own reader is.
     package var reader: (epoch: UInt32, number: Int64)?
     /// The era of new tickets.
-    package var era: UInt32 = 0
+    package var keyPeriod: UInt32 = 0
 
     /// Nothing arrives.
     package init() {}

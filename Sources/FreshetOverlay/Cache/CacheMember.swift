@@ -24,7 +24,7 @@ package final class CacheMember {
     private static let pollInterval = Nanoseconds.milliseconds(100)
     private static let reportInterval = Nanoseconds.seconds(1)
     /// How long an era of tickets lasts, while the coordinator can be told.
-    private static let eraInterval = Nanoseconds.seconds(60)
+    private static let keyPeriodInterval = Nanoseconds.seconds(60)
     /// A holder stays so long after the end and after its last client, for peers that miss the last packets or reconnect.
     private static let endGrace = Nanoseconds.seconds(2)
 
@@ -38,7 +38,7 @@ package final class CacheMember {
     package var member = MemberID.none
     /// When ``run(context:)`` is due.
     package private(set) var deadline = Instant.zero
-    private var eraDeadline = Instant.zero
+    private var keyPeriodDeadline = Instant.zero
     private var reported: (message: HoldsMessage, at: Instant)?
     private var advertised: (address: PeerAddress, pin: String, key: SipKey)?
     private var connectionCount = 0
@@ -73,8 +73,8 @@ package final class CacheMember {
         let now = context.now
         guard now >= deadline else { return }
         deadline = now + CacheMember.pollInterval
-        if directory.isConnected, now >= eraDeadline {
-            (state.era, eraDeadline) = (state.era + 1, now + CacheMember.eraInterval)
+        if directory.isConnected, now >= keyPeriodDeadline {
+            (state.keyPeriod, keyPeriodDeadline) = (state.keyPeriod + 1, now + CacheMember.keyPeriodInterval)
         }
         cache?.update(state, context: &context)
         guard directory.isConnected else { return }
@@ -100,7 +100,7 @@ package final class CacheMember {
         advertised = advertised ?? cache?.advertise(seen: directory.seen, context: &context)
         if let advertised {
             (message.address, message.pin, message.key) = advertised
-            message.era = state.era
+            message.keyPeriod = state.keyPeriod
         }
         if configuration.isStoring { message.holdings = cache?.holdings ?? [] }
         message.served = Int64(context.counters[.served])

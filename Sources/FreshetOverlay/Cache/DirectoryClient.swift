@@ -80,7 +80,7 @@ package final class DirectoryClient {
         }
         keepaliveDeadline = welcome.revision > 0 ? now : nil
         if credential == nil, welcome.member != .none {
-            credential = MemberCredential(member: welcome.member, key: welcome.ticketKey)
+            credential = MemberCredential(member: welcome.member, key: welcome.admissionKey)
         }
     }
 

@@ -23,10 +23,10 @@ package final class FeedServer {
     private static let queueLimit = 128 * 1024
     /// What a search for a keyframe is charged, in bytes.
     private static let seekCost = 32 * 1024
-    private static let ticketTimeout = Nanoseconds.seconds(5)
+    private static let admissionTimeout = Nanoseconds.seconds(5)
     private static let idleTimeout = Nanoseconds.seconds(120)
     /// A ticket is good for so many eras after its own.
-    private static let eraLimit: UInt32 = 2
+    private static let keyPeriodLimit: UInt32 = 2
 
     /// Packets sent.
     package private(set) var servedCount = 0
@@ -58,13 +58,13 @@ package final class FeedServer {
         while let event = port.next() {
             switch event {
             case .opened(let number):
-                clients[number] = Client(deadline: now + FeedServer.ticketTimeout)
+                clients[number] = Client(deadline: now + FeedServer.admissionTimeout)
                 turns.append(number)
             case .closed(let number): forget(number)
             case .message(let number, let text):
                 // A tenth stays free, so that a follower that has fallen behind can catch up.
                 let followerLimit = max(1, rate / 10 * 9 / max(1, streamRate))
-                take(text, from: number, era: state.era, followerLimit: followerLimit, now: now)
+                take(text, from: number, keyPeriod: state.keyPeriod, followerLimit: followerLimit, now: now)
             }
         }
         for number in turns where clients[number]?.deadline ?? now <= now {
@@ -83,7 +83,9 @@ package final class FeedServer {
         if tokens <= 0, !turns.isEmpty { isBacklogged = true }
     }
 
-    private func take(_ text: [UInt8], from number: UInt32, era: UInt32, followerLimit: Int, now: Instant) {
+    private func take(
+        _ text: [UInt8], from number: UInt32, keyPeriod: UInt32, followerLimit: Int, now: Instant
+    ) {
         guard var client = clients[number] else { return }
         let request: FeedRequest
         let span = text.span
@@ -92,8 +94,9 @@ package final class FeedServer {
         }
         guard client.answer == nil else { return close(number, "a request is open already") }
         if client.epoch != request.epoch {
-            guard let ticket = request.ticket, ticket.isGenuine(key: key), ticket.epoch == request.epoch,
-                era &- ticket.era <= FeedServer.eraLimit
+            guard let admissionToken = request.admissionToken, admissionToken.isGenuine(key: key),
+                admissionToken.epoch == request.epoch,
+                keyPeriod &- admissionToken.keyPeriod <= FeedServer.keyPeriodLimit
             else { return close(number, "the ticket is not valid") }
         }
         let follows = request.waitMilliseconds > 0

@@ -411,7 +411,7 @@ package struct StreamFetcher {
 
     private mutating func send(_ request: FeedRequest, to holder: Holder?, due: Int64, now: Instant) {
         var request = request
-        request.ticket = holder?.ticket
+        request.admissionToken = holder?.admissionToken
         // The extra second is for a new connection's handshakes.
         let timeout = StreamFetcher.stallTimeout + .milliseconds(request.waitMilliseconds + 1000)
         open = OpenRequest(

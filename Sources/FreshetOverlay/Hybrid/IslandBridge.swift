@@ -136,7 +136,7 @@ final class IslandBridge {
                 writer.write(
                     Heartbeat(
                         ssrc: notice.ssrc, flags: .isEnding, highestSequence: last, packetCount: packetCount))
-                writer.writeGoodbye(ssrc: notice.ssrc)
+                writer.writeBye(ssrc: notice.ssrc)
             }
             return writer.byteCount
         }

@@ -198,7 +198,7 @@ package struct SenderNode: ~Copyable {
         if let fec, let loss = repair?.worstLoss(now: now) { fec.follow(loss: loss) }
         guard hasControl else { return reports.silence(until: now + SenderReports.interval) }
         if opening.isHolding { opening.noteReport() }
-        if isEnding && reports.hasGoodbyesLeft {
+        if isEnding && reports.hasByesLeft {
             repair?.withLastPacket { SenderNode.sendCopy($0, to: destinations, by: output) }
         }
         let wallTime = output.wallTime(at: now)
@@ -229,6 +229,6 @@ package struct SenderNode: ~Copyable {
             sendReport(by: output, context: &context)
         }
         advance(by: output, context: &context)
-        return !reports.hasGoodbyesLeft && (context.isStopping || !linger.isNeeded(now: context.now))
+        return !reports.hasByesLeft && (context.isStopping || !linger.isNeeded(now: context.now))
     }
 }

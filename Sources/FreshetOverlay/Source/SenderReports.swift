@@ -13,11 +13,11 @@ package struct SenderReports {
     /// How many of those: with one datagram in three lost, all are once in ten thousand starts.
     package static let openingCount = 8
     /// Between two goodbyes.
-    static let goodbyeInterval = Nanoseconds.milliseconds(15)
+    static let byeInterval = Nanoseconds.milliseconds(15)
     /// Between two goodbyes while the sender stays to answer for the end of the stream.
     static let lingeringInterval = Nanoseconds.milliseconds(100)
     /// How many goodbyes, since each may be lost.
-    static let goodbyeCount = 3
+    static let byeCount = 3
 
     private let name: CanonicalName
     private let retransmits: Bool
@@ -35,7 +35,7 @@ package struct SenderReports {
     private var openingsLeft: Int
     /// Time to the next report while the media waits for an answer.
     private var greetingInterval: Nanoseconds?
-    private var goodbyesLeft = SenderReports.goodbyeCount
+    private var byesLeft = SenderReports.byeCount
 
     /// Reports of the sender called `name`; `ssrc` stands for a stream that has none of its own (bare
     /// transport stream).
@@ -105,7 +105,7 @@ package struct SenderReports {
             if let greetingInterval { return greetingInterval }
             return openingsLeft > 0 ? min(regularInterval, SenderReports.openingInterval) : regularInterval
         }
-        return goodbyesLeft > 0 ? SenderReports.goodbyeInterval : SenderReports.lingeringInterval
+        return byesLeft > 0 ? SenderReports.byeInterval : SenderReports.lingeringInterval
     }
 
     /// Sends nothing; asks again at `deadline`.
@@ -115,14 +115,14 @@ package struct SenderReports {
     package var hasSaidAnything: Bool { hasSource }
 
     /// True while goodbyes are still to be sent. A sender that sent nothing says none.
-    package var hasGoodbyesLeft: Bool { hasSource && goodbyesLeft > 0 }
+    package var hasByesLeft: Bool { hasSource && byesLeft > 0 }
 
     /// Writes the report that is due into `bytes` and sets the next deadline; gives its length. `wallTime` is
     /// the wall clock at `now`.
     package mutating func write(
         into bytes: inout MutableRawSpan, now: Instant, wallTime: NTPTime, isEnding: Bool
     ) -> Int {
-        if isEnding { goodbyesLeft = max(0, goodbyesLeft - 1) }
+        if isEnding { byesLeft = max(0, byesLeft - 1) }
         openingsLeft = max(0, openingsLeft - 1)
         deadline = now + interval(isEnding)
         let elapsed = (now - lastDeparture).count
@@ -140,7 +140,7 @@ package struct SenderReports {
             Heartbeat(
                 ssrc: stream.ssrc, flags: flags, highestSequence: highestSequence,
                 packetCount: packetCount))
-        if isEnding { writer.writeGoodbye(ssrc: stream.ssrc) }
+        if isEnding { writer.writeBye(ssrc: stream.ssrc) }
         return writer.byteCount
     }
 }

@@ -34,7 +34,7 @@ package struct DirectPath: ~Copyable {
     /// When a media packet last came by this path.
     var lastArrival = Instant.zero
     /// When its source sent BYE.
-    var goodbyeAt: Instant?
+    var byeAt: Instant?
     /// When to join the group again, while the stream comes by other paths only.
     var rejoinDeadline: Instant?
 
@@ -49,7 +49,7 @@ package struct DirectPath: ~Copyable {
 
     /// True while packets come by this path whose source has not sent BYE since.
     func goesOn(_ now: Instant) -> Bool {
-        let isOver = goodbyeAt.map { lastArrival < $0 + StreamEnding.grace / 2 } ?? false
+        let isOver = byeAt.map { lastArrival < $0 + StreamEnding.grace / 2 } ?? false
         return !isOver && now - lastArrival < .seconds(1)
     }
 
@@ -57,7 +57,7 @@ package struct DirectPath: ~Copyable {
     mutating func forgetSource() {
         selector = SourceSelector()
         sourceControl = nil
-        goodbyeAt = nil
+        byeAt = nil
     }
 
     /// See ``StreamNode/passRun(_:byteCount:from:lastArrival:)``.

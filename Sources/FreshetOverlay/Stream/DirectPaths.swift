@@ -13,7 +13,7 @@ package struct DirectPaths: ~Copyable {
     /// How soon silence and the end are looked at again while datagrams wait to be read.
     private static let backlogDelay = Nanoseconds.milliseconds(5)
     /// How often it is checked whether the stream goes on after a BYE.
-    private static let goodbyeDelay = Nanoseconds.milliseconds(50)
+    private static let byeDelay = Nanoseconds.milliseconds(50)
 
     /// What a node that stays says at the end of a stream.
     static let awaitingNextStream = StageEvent.notice("the source has ended the stream; waiting for the next")
@@ -220,7 +220,7 @@ package struct DirectPaths: ~Copyable {
         ending.reset()
         unicast?.restart()
         for index in indices {
-            paths[index].goodbyeAt = nil
+            paths[index].byeAt = nil
             paths[index].group?.restart(ssrc: ssrc)
         }
     }
@@ -355,12 +355,12 @@ package struct DirectPaths: ~Copyable {
         // What was said before the epoch began tells only where to ask.
         guard arrival >= intake.epochStart - DirectPaths.stampTolerance else { return }
         let isRepaired = unicast?.isActive == true || paths[path].isRepairing
-        if paths.count > 1, paths[path].goodbyeAt == nil { ending.reopen() }
+        if paths.count > 1, paths[path].byeAt == nil { ending.reopen() }
         let former = ending.announcedSequence
-        let isGoodbye = ending.read(
+        let isBye = ending.read(
             bytes, ssrc: intake.isRTP ? intake.ssrc : nil, repairLatency: isRepaired ? latency : .zero,
             now: context.now)
-        if isGoodbye, paths[path].goodbyeAt == nil { paths[path].goodbyeAt = context.now }
+        if isBye, paths[path].byeAt == nil { paths[path].byeAt = context.now }
         if let sent = ending.announcedSequence {
             fec?.noteSent(sent)
             if sent != former, ending.announcedCount > 0, configuration.tree == nil {
@@ -395,13 +395,13 @@ package struct DirectPaths: ~Copyable {
             for index in indices { output.rejoin(path: index) }
         }
         if !intake.isRTP { ending.disbelieve(after: intake.lastArrival) }
-        guard goodbyeDeadline != nil else { return false }
+        guard byeDeadline != nil else { return false }
         for index in indices
         where paths[index].selector.mayGoOn(now, hasSSRC: intake.isRTP)
             || isMerged && paths[index].goesOn(now)
             || admission.hasStandby(now)
         {
-            postponed = now + DirectPaths.goodbyeDelay
+            postponed = now + DirectPaths.byeDelay
             return false
         }
         // A designated receiver that has everything stays for those who miss the last packets: they ask nobody else.
@@ -426,7 +426,7 @@ package struct DirectPaths: ~Copyable {
 
     /// Reports a path that is silent while the stream comes by another, and joins its group again.
     private mutating func watch(_ path: Int, _ intake: borrowing Intake, context: inout StageContext) {
-        guard paths[path].goodbyeAt == nil else { return }
+        guard paths[path].byeAt == nil else { return }
         let silence = intake.lastArrival - max(paths[path].lastArrival, intake.epochStart)
         let isSilent = silence >= DirectPaths.silenceNotice
         if isSilent != (paths[path].rejoinDeadline != nil) {
@@ -443,7 +443,7 @@ package struct DirectPaths: ~Copyable {
     }
 
     /// When the stream ends after a BYE. A tree tells the end itself.
-    private var goodbyeDeadline: Instant? { configuration.tree == nil ? ending.deadline : nil }
+    private var byeDeadline: Instant? { configuration.tree == nil ? ending.deadline : nil }
 
     /// When ``judge(_:isDrained:context:)`` is due.
     func judgingDeadline(_ intake: borrowing Intake) -> Instant? {
@@ -452,7 +452,7 @@ package struct DirectPaths: ~Copyable {
             let last = intake.lastArrival
             if !hasReportedSilence { deadline = earliest(deadline, last + DirectPaths.silenceNotice) }
             deadline = earliest(deadline, max(rejoinDeadline, last + DirectPaths.rejoinInterval))
-            deadline = earliest(deadline, goodbyeDeadline)
+            deadline = earliest(deadline, byeDeadline)
         }
         return deadline.map { max($0, postponed) }
     }

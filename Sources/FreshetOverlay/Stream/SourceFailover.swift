@@ -14,7 +14,7 @@ struct SourceFailover {
 
     /// Silence of the source after which a standby takes over, and the same after the source's BYE.
     static let takeoverTimeout = Nanoseconds.milliseconds(300)
-    private static let goodbyeTimeout = Nanoseconds.milliseconds(50)
+    private static let byeTimeout = Nanoseconds.milliseconds(50)
     /// How long the primary must be steady to take over again.
     static let returnInterval = Nanoseconds.seconds(2)
     /// A slow sender passes probation with so many packets over so long a time.
@@ -164,8 +164,8 @@ struct SourceFailover {
     private func hasFailed(_ paths: borrowing FixedRing<DirectPath>, now: Instant) -> Bool {
         for path in 0..<paths.count where paths[path].selector.sender != nil {
             // A BYE beside raw transport stream may be any program's.
-            let hasEnded = paths[path].goodbyeAt != nil && paths[path].selector.ssrc != SourceID.rawSSRC
-            let timeout = hasEnded ? SourceFailover.goodbyeTimeout : SourceFailover.takeoverTimeout
+            let hasEnded = paths[path].byeAt != nil && paths[path].selector.ssrc != SourceID.rawSSRC
+            let timeout = hasEnded ? SourceFailover.byeTimeout : SourceFailover.takeoverTimeout
             if now - paths[path].selector.lastArrival < timeout { return false }
         }
         return true

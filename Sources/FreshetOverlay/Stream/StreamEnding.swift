@@ -32,9 +32,9 @@ struct StreamEnding {
                 announcedCount = heartbeat.packetCount
                 speaker = heartbeat.ssrc
             }
-            if packet.goodbyeCount > 0, let ssrc {
-                isOver = isOver || packet.saysGoodbye(for: ssrc)
-            } else if packet.goodbyeCount > 0 {
+            if packet.byeCount > 0, let ssrc {
+                isOver = isOver || packet.isBye(for: ssrc)
+            } else if packet.byeCount > 0 {
                 isOver = true
             }
         }

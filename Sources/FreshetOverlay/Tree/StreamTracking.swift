@@ -91,7 +91,8 @@ enum StreamTracking {
     private static func reportState(in state: inout TreeNodeState) {
         let message = StreamStateMessage(
             epoch: state.position.epoch, hasEnded: state.end.hasEnded,
-            highestSequence: state.end.finalSequence ?? state.advertisedSequence, era: state.membership.era)
+            highestSequence: state.end.finalSequence ?? state.advertisedSequence,
+            keyPeriod: state.membership.keyPeriod)
         state.outbox.report(.streamState(message))
     }
 }

@@ -39,7 +39,7 @@ struct TreeEnding {
     {
         guard isComplete, let last else { return nil }
         var departure = last.at
-        if node.childCount > 0 || !node.hasSaidGoodbye {
+        if node.childCount > 0 || !node.hasSentByes {
             departure = max(repair.lastRequestTime, departure) + Self.lingerSilence + latency
         }
         // Viewers that wait for a very short stream learn of its source only after the source has connected.

@@ -22,8 +22,8 @@ public enum TreeEvent: Equatable, Sendable {
     case ended(Int64)
     /// A datagram to this address opens the NAT towards it.
     case punch(PeerAddress)
-    /// So many ``LinkMessage/train(nonce:index:)`` back to back, the first with index 0, to this address.
-    case train(PeerAddress, nonce: UInt64, count: Int)
+    /// So many ``LinkMessage/probePacket(nonce:index:)`` back to back, the first with index 0, to this address.
+    case probeBurst(PeerAddress, nonce: UInt64, count: Int)
     /// The node has handed over its children and is out.
     case left
     /// The coordinator will not have it, and why.

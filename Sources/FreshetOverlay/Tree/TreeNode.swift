@@ -122,7 +122,7 @@ public struct TreeNode: ~Copyable {
         case .hello(let nonce): downstream.admission.sendCookie(nonce: nonce, to: address, in: &state)
         case .subscribe(let request):
             if downstream.subscribe(request, from: address, in: &state) { nat.noteChild(at: address) }
-        case .located, .trained: nat.receive(message, from: address, in: &state)
+        case .located, .probeArrival: nat.receive(message, from: address, in: &state)
         case .cookie(let nonce, _) where location.survey.noteAnswer(nonce, from: address, now: now): break
         default:
             let link = link(to: address) ?? AddressMigration.followParent(message, to: address, in: &state)
@@ -195,7 +195,7 @@ public struct TreeNode: ~Copyable {
 
     private mutating func note(_ welcome: WelcomeMessage) {
         if StreamTracking.isNextStream(welcome.epoch, in: state) { return }
-        if welcome.ticketKey != state.membership.ticketKey { downstream.requireReadmission(in: &state) }
+        if welcome.admissionKey != state.membership.admissionKey { downstream.requireReadmission(in: &state) }
         state.membership.note(welcome)
         state.configuration.join.isSwitching = false
         StreamTracking.follow(isSource ? state.configuration.join.epoch : welcome.epoch, in: &state)
@@ -430,7 +430,7 @@ public struct TreeNode: ~Copyable {
     /// True once a parent or the coordinator has said that the stream has ended.
     public var isEnding: Bool { state.end.isEnding }
     /// True once all BYEs are sent.
-    public var hasSaidGoodbye: Bool { state.end.hasQueuedAllByes && !state.outbox.hasBye }
+    public var hasSentByes: Bool { state.end.hasQueuedAllByes && !state.outbox.hasBye }
     func hasReceived(_ sequence: Int64) -> Bool { state.received.window.contains(sequence) }
 
     // MARK: Neighbours
@@ -458,8 +458,8 @@ public struct TreeNode: ~Copyable {
         Upstream.repairLink(stripe: stripe, detour: detour, in: state)
     }
     /// The ticket for the parent of `stripe`.
-    public func ticketInUse(for stripe: Int) -> Ticket? {
-        stripes.indices.contains(stripe) ? links[checking: stripes[stripe].parent]?.up?.ticket : nil
+    public func admissionTokenInUse(for stripe: Int) -> AdmissionToken? {
+        stripes.indices.contains(stripe) ? links[checking: stripes[stripe].parent]?.up?.admissionToken : nil
     }
     func isParked(_ stripe: Int) -> Bool {
         state.stripes.indices.contains(stripe) && state.stripes[stripe].isParked

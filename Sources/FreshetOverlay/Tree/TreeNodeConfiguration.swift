@@ -15,7 +15,7 @@ public struct TreeNodeConfiguration: Sendable {
     /// …or after so many of its usual gaps, whichever is longer.
     public var silentGapCount: Int64 = 3
     /// A stripe that has nothing to forward tells its children that it is there, so often.
-    public var pulseInterval: Nanoseconds = .milliseconds(40)
+    public var keepaliveInterval: Nanoseconds = .milliseconds(40)
     /// While nothing comes, who is above is said so often with the pulses.
     public var pathInterval: Nanoseconds = .milliseconds(200)
     /// A called backup must send or refuse within this span before the next is called.

@@ -323,9 +323,9 @@ package struct TreePath: ~Copyable {
         case .punch(let peer):
             buffer.write { $0.write(0 as UInt8, at: 0) }
             send(1, to: peer)
-        case .train(let peer, let nonce, let count):
+        case .probeBurst(let peer, let nonce, let count):
             for index in 0..<count {
-                let (message, ssrc) = (LinkMessage.train(nonce: nonce, index: UInt8(index)), node.epoch)
+                let (message, ssrc) = (LinkMessage.probePacket(nonce: nonce, index: UInt8(index)), node.epoch)
                 send(buffer.write { message.write(into: &$0, ssrc: ssrc) }, to: peer)
             }
         case .left: hasLeft = true

@@ -37,7 +37,7 @@ package final class Authenticator {
     /// The kinds of notices.
     enum Topic: Hashable {
         case dropped(DetailCounter)
-        case goodbye, parent
+        case bye, parent
     }
 
     private static let linkCount = 8192

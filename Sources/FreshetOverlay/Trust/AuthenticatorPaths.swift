@@ -43,7 +43,7 @@ extension Authenticator {
     func advance(_ tree: inout TreePath?, isDrained: Bool, context: inout StageContext) -> Bool {
         if isDrained, let forged = ending.takeForged(now: context.now), tree?.node.isEnding != true {
             context.counters.add(.forged, forged.count)
-            report(.goodbye, context: &context) {
+            report(.bye, context: &context) {
                 "a BYE from \(forged.sender) is ignored: the source has not signed the end of the stream"
             }
             offender = forged.sender

@@ -36,8 +36,8 @@ struct EndProof {
         var offset = 0
         while let part = parts.next() {
             // Before the first packet, a report is kept to be read later.
-            if ssrc == nil, part.goodbyeCount > 0 { return offset }
-            if let ssrc, part.saysGoodbye(for: ssrc) {
+            if ssrc == nil, part.byeCount > 0 { return offset }
+            if let ssrc, part.isBye(for: ssrc) {
                 doubt(sender, now: now)
                 return offset
             }

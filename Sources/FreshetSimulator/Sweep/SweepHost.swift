@@ -119,7 +119,7 @@ struct SweepHost: Host, ~Copyable {
             place.sweep.checker.noteIsland(cargo.packet.bytes)
         }
         if cargo.channel == .tree, place.host == place.sweep.plan.coordinatorHost,
-            place.sweep.routers[Int(cargo.sender)].reflectsTrain(cargo.packet.bytes, arrival: line.now)
+            place.sweep.routers[Int(cargo.sender)].reflectsProbePacket(cargo.packet.bytes, arrival: line.now)
         {
             return line.outbox.wakeUps.append((cargo.sender, line.checkers.now + .milliseconds(10)))
         }

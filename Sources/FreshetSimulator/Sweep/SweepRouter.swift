@@ -72,7 +72,8 @@ final class SweepRouter {
     /// True if `datagram` asks a reflector for the host's address. That answers, unless a fault is in the way. A packet
     /// train is not answered here, since it must cross the network.
     func reflects(_ datagram: RawSpan, to address: PeerAddress) -> Bool {
-        guard let index = Self.reflectorPorts.firstIndex(of: address.port), !Self.isTrain(datagram) else {
+        guard let index = Self.reflectorPorts.firstIndex(of: address.port), !Self.isProbePacket(datagram)
+        else {
             return false
         }
         let faults = [host, plan.coordinatorHost].map { plan.fault(of: $0, at: clock.now) }
@@ -81,16 +82,16 @@ final class SweepRouter {
     }
 
     /// True if `datagram`, which has reached the coordinator's host from this one, is of a packet train.
-    func reflectsTrain(_ datagram: RawSpan, arrival: Instant) -> Bool {
-        guard Self.isTrain(datagram) else { return false }
+    func reflectsProbePacket(_ datagram: RawSpan, arrival: Instant) -> Bool {
+        guard Self.isProbePacket(datagram) else { return false }
         reflect(datagram, at: 0, arrival: arrival)
         return true
     }
 
-    private static func isTrain(_ datagram: RawSpan) -> Bool {
-        guard datagram.byteCount == LinkMessage.trainByteCount,
+    private static func isProbePacket(_ datagram: RawSpan) -> Bool {
+        guard datagram.byteCount == LinkMessage.probePacketByteCount,
             var packets = CompoundPacket(parsing: datagram, allowsReducedSize: true),
-            let packet = packets.next(), case .train? = LinkMessage(packet)
+            let packet = packets.next(), case .probePacket? = LinkMessage(packet)
         else { return false }
         return true
     }
@@ -102,7 +103,7 @@ final class SweepRouter {
         var answer = [UInt8](repeating: 0, count: datagram.byteCount)
         let count = answer.withUnsafeMutableBytes { buffer in
             var bytes = MutableRawSpan(_unsafeBytes: buffer)
-            return PlaceMirror(index, key: Self.reflectorKey)
+            return AddressReflector(index, key: Self.reflectorKey)
                 .answer(datagram, from: seen, arrival: arrival, into: &bytes)
         }
         var reflector = address(.tree, of: plan.coordinatorHost)

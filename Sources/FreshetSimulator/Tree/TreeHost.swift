@@ -35,7 +35,7 @@ struct TreeHost: ~Copyable {
     var connection: UInt32 = 0
     /// Who it is to the coordinator, and the key of tickets for it.
     var member = MemberID.none
-    var ticketKey = SipKey(low: 0, high: 0)
+    var admissionKey = SipKey(low: 0, high: 0)
     /// What was asked for last: bits from 64 below that number.
     var lastNackMask: UInt64 = 0
     var lastNackNumber: Int64 = 0

@@ -46,7 +46,7 @@ struct TreeSimulation: ~Copyable {
     var hostOfConnection: [Int32] = [-1]
     var hostOfMember: [UInt32: Int32] = [:]
     var coordinatorNanoseconds: Int64 = 0
-    var eraBase: UInt32 = 1
+    var keyPeriodBase: UInt32 = 1
     var measuredMessages = MessageSizes()
 
     var freeSpots: [Int32] = []
@@ -239,7 +239,7 @@ struct TreeSimulation: ~Copyable {
     private func adapt(_ configuration: inout TreeNodeConfiguration) {
         // Pulses are for stripes that pause; the stream here comes in bigger packets than a real one.
         let gap = scenario.interval * Int64(scenario.stripeCount)
-        if gap * 2 > configuration.pulseInterval { configuration.pulseInterval = gap * 2 }
+        if gap * 2 > configuration.keepaliveInterval { configuration.keepaliveInterval = gap * 2 }
         if scenario.scheme == .prm { configuration.silenceLimit = RandomForwarding.detection }
         if scenario.flaw == .split || scenario.flaw == .cycle {
             configuration.silenceLimit = .seconds(1_000_000)
@@ -384,7 +384,7 @@ struct TreeSimulation: ~Copyable {
         case .parentReplaced: break
         case .left:
             queue.insert(.gone, at: now + .milliseconds(1), target: index, cargo: lives[Int(index)])
-        case .refused, .ended, .punch, .linkMoved, .train: break
+        case .refused, .ended, .punch, .linkMoved, .probeBurst: break
         }
     }
 

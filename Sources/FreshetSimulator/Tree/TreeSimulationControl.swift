@@ -10,13 +10,13 @@ extension TreeSimulation {
         configuration.stream = "show"
         configuration.stripeCount = scenario.stripeCount
         configuration.defaultChildren = scenario.children
-        configuration.firstEra = eraBase
+        configuration.firstEra = keyPeriodBase
         if scenario.scheme == .prm { (configuration.backupCount, configuration.coldBackupCount) = (0, 0) }
         coordinator.put(
             Coordinator(
                 configuration: configuration, key: SipKey(low: 5, high: 6),
-                random: nodeChance.split(by: 0x1_0000_0000 + UInt64(eraBase))))
-        eraBase += 1
+                random: nodeChance.split(by: 0x1_0000_0000 + UInt64(keyPeriodBase))))
+        keyPeriodBase += 1
     }
 
     private mutating func stow(_ message: ControlMessage) -> Int32 {
@@ -96,7 +96,7 @@ extension TreeSimulation {
         digest.mix(UInt64(bitPattern: now.nanoseconds) ^ UInt64(connection) << 33)
         if case .welcome(let welcome) = message {
             hosts[Int(index)].member = welcome.member
-            hosts[Int(index)].ticketKey = welcome.ticketKey
+            hosts[Int(index)].admissionKey = welcome.admissionKey
             hostOfMember[welcome.member.number] = index
         }
         if case .leave = message {

@@ -199,15 +199,16 @@ extension TreeSimulation {
             }
             let below = hosts[Int(index)]
                 .member
-            let ticket = Ticket(
+            let admissionToken = AdmissionToken(
                 epoch: TreeSimulation.streamSSRC, parent: below, child: hosts[Int(top)].member,
-                stripes: StripeSet(0), backupStripes: [], era: 1, serial: 77_777,
-                key: hosts[Int(index)].ticketKey)
+                stripes: StripeSet(0), backupStripes: [], keyPeriod: 1, serial: 77_777,
+                key: hosts[Int(index)].admissionKey)
             var order = AssignMessage()
             order.stripes = StripeSet(0)
             order.offers = [
                 ParentOffer(
-                    member: below, address: address(index, life: lives[Int(index)]), ticket: ticket)
+                    member: below, address: address(index, life: lives[Int(index)]),
+                    admissionToken: admissionToken)
             ]
             hosts[Int(top)].node.receive(.regraft(order), now: now)
             // Nor does it mend what it did.

@@ -50,7 +50,7 @@ package struct HoldsMessage: Equatable, Sendable {
     /// The fingerprint of the feed's certificate, in base64url.
     package var pin = ""
     /// The key of the tickets for its feed, and the era that they are to carry.
-    package var key = SipKey(low: 0, high: 0), era: UInt32 = 0
+    package var key = SipKey(low: 0, high: 0), keyPeriod: UInt32 = 0
     /// It is the stream's source, and is asked last.
     package var isSource = false
     /// Its number in the tree, if it has one.
@@ -68,7 +68,7 @@ package struct HoldsMessage: Equatable, Sendable {
         if address != nil {
             pin = try fields.string("pin", byteCountLimit: 43)
             key = SipKey(low: try fields.word("keyLow"), high: try fields.word("keyHigh"))
-            era = try fields.epoch("era")
+            keyPeriod = try fields.epoch("era")
         }
         isSource = try fields.boolean("source", default: false)
         member = try fields.member("member", default: MemberID.none)
@@ -86,7 +86,7 @@ package struct HoldsMessage: Equatable, Sendable {
             writer.member("pin", pin)
             writer.member("keyLow", word: key.low)
             writer.member("keyHigh", word: key.high)
-            writer.member("era", era)
+            writer.member("era", keyPeriod)
         }
         writer.member("source", isSource)
         writer.member("member", member.number)
@@ -106,35 +106,38 @@ package struct Holder: Equatable, Sendable {
     /// The fingerprint of its certificate, in base64url.
     package var pin: String
     /// Admits the client.
-    package var ticket: Ticket
+    package var admissionToken: AdmissionToken
     /// What it holds of the epoch.
     package var holding: Holding
     /// It is the stream's source.
     package var isSource: Bool
 
     /// A holder with these values.
-    package init(address: PeerAddress, pin: String, ticket: Ticket, holding: Holding, isSource: Bool) {
+    package init(
+        address: PeerAddress, pin: String, admissionToken: AdmissionToken, holding: Holding, isSource: Bool
+    ) {
         self.address = address
         self.pin = pin
-        self.ticket = ticket
+        self.admissionToken = admissionToken
         self.holding = holding
         self.isSource = isSource
     }
 
     init(_ fields: JSONFields) throws(JSONError) {
-        guard let ticket = Ticket(hexadecimal: try fields.string("ticket")) else {
+        guard let admissionToken = AdmissionToken(hexadecimal: try fields.string("ticket")) else {
             throw JSONError("'ticket' of a holder cannot be read")
         }
         self.init(
             address: try fields.address(try fields.string("address", byteCountLimit: 64)),
-            pin: try fields.string("pin", byteCountLimit: 43), ticket: ticket, holding: try Holding(fields),
+            pin: try fields.string("pin", byteCountLimit: 43), admissionToken: admissionToken,
+            holding: try Holding(fields),
             isSource: try fields.boolean("source", default: false))
     }
 
     func write(into writer: inout JSONWriter) {
         writer.member("address", address.description)
         writer.member("pin", pin)
-        writer.member("ticket", ticket.hexadecimal)
+        writer.member("ticket", admissionToken.hexadecimal)
         writer.member("source", isSource)
         holding.write(into: &writer)
     }

@@ -8,7 +8,7 @@ package struct FeedRequest: Equatable, Sendable {
     /// The stream's SSRC.
     package var epoch: UInt32
     /// From the coordinator; `nil` only for a request to the member's own cache.
-    package var ticket: Ticket?
+    package var admissionToken: AdmissionToken?
     /// The packets wanted.
     package var ranges = RangeSet<Int64>()
     /// How long the holder waits for wanted packets that its live stream has not reached.
@@ -23,7 +23,7 @@ package struct FeedRequest: Equatable, Sendable {
     package init(parsing text: RawSpan) throws(JSONError) {
         let fields = try JSONFields(text, type: "fetch")
         epoch = try fields.epoch("epoch")
-        ticket = Ticket(hexadecimal: try fields.string("ticket", default: ""))
+        admissionToken = AdmissionToken(hexadecimal: try fields.string("ticket", default: ""))
         waitMilliseconds = try fields.integer("wait", in: 0...FeedRequest.waitLimit, default: 0)
         backMilliseconds = try fields.sequence("back")
         let bounds = try fields.integers("ranges", of: Int64.self, countLimit: 2 * FeedRequest.rangeLimit)
@@ -39,7 +39,7 @@ package struct FeedRequest: Equatable, Sendable {
     package var text: [UInt8] {
         JSONWriter.message("fetch") { writer in
             writer.member("epoch", epoch)
-            if let ticket { writer.member("ticket", ticket.hexadecimal) }
+            if let admissionToken { writer.member("ticket", admissionToken.hexadecimal) }
             if let backMilliseconds { writer.member("back", backMilliseconds) }
             if waitMilliseconds > 0 { writer.member("wait", waitMilliseconds) }
             writer.member("ranges", ranges.ranges.flatMap { [$0.lowerBound, $0.upperBound - 1] })

@@ -9,7 +9,7 @@ public struct RTCPPacket: ~Escapable {
         /// SDES (RFC 3550 §6.5).
         public static let sourceDescription: UInt8 = 202
         /// BYE (RFC 3550 §6.6).
-        public static let goodbye: UInt8 = 203
+        public static let bye: UInt8 = 203
         /// APP (RFC 3550 §6.7).
         public static let application: UInt8 = 204
         /// RTPFB, transport layer feedback (RFC 4585 §6.1).

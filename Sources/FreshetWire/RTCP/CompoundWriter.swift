@@ -103,16 +103,16 @@ public struct CompoundWriter: ~Copyable, ~Escapable {
 
     /// Writes a BYE for `ssrc` that gives no reason.
     @_lifetime(self: copy self)
-    public mutating func writeGoodbye(ssrc: UInt32) {
-        if begin(RTCPPacket.Kind.goodbye, count: 1, byteCount: 8) { writer.write(ssrc) }
+    public mutating func writeBye(ssrc: UInt32) {
+        if begin(RTCPPacket.Kind.bye, count: 1, byteCount: 8) { writer.write(ssrc) }
     }
 
     /// Writes a BYE for `ssrc`. The reason, UTF-8, is cut at 255 bytes; none is written when it is empty.
     @_lifetime(self: copy self)
-    public mutating func writeGoodbye(ssrc: UInt32, reason: RawSpan) {
+    public mutating func writeBye(ssrc: UInt32, reason: RawSpan) {
         let length = min(reason.byteCount, 255)
         let total = length == 0 ? 8 : 8 &+ (1 &+ length &+ 3) / 4 &* 4
-        guard begin(RTCPPacket.Kind.goodbye, count: 1, byteCount: total) else { return }
+        guard begin(RTCPPacket.Kind.bye, count: 1, byteCount: total) else { return }
         writer.write(ssrc)
         if length == 0 { return }
         writer.write(UInt8(truncatingIfNeeded: length))

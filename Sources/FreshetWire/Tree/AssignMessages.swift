@@ -7,16 +7,18 @@ public struct ParentOffer: Equatable, Sendable {
     /// Where it is within the network that both are in, behind one NAT: tried first.
     public var inside: PeerAddress?
     /// Which stripes to ask for, and for which it is a warm backup.
-    public var ticket: Ticket
+    public var admissionToken: AdmissionToken
     /// It is in the member's own site.
     package var isInSite = false
 
     /// The offer of `member` at `address`.
-    public init(member: MemberID, address: PeerAddress, inside: PeerAddress? = nil, ticket: Ticket) {
+    public init(
+        member: MemberID, address: PeerAddress, inside: PeerAddress? = nil, admissionToken: AdmissionToken
+    ) {
         self.member = member
         self.address = address
         self.inside = inside
-        self.ticket = ticket
+        self.admissionToken = admissionToken
     }
 }
 
@@ -152,13 +154,18 @@ extension JSONFields {
     fileprivate func offers(_ name: String, countLimit: Int) throws(JSONError) -> [ParentOffer] {
         var offers: [ParentOffer] = []
         for offer in try objects(name, countLimit: countLimit) {
-            guard let ticket = Ticket(hexadecimal: try offer.string("ticket", byteCountLimit: 72)) else {
-                throw JSONError("'ticket' is not \(2 * Ticket.byteCount) hexadecimal digits of version 1")
+            guard
+                let admissionToken = AdmissionToken(
+                    hexadecimal: try offer.string("ticket", byteCountLimit: 72))
+            else {
+                throw JSONError(
+                    "'ticket' is not \(2 * AdmissionToken.byteCount) hexadecimal digits of version 1")
             }
             let address = try offer.address(try offer.string("address", byteCountLimit: 64))
             let inside = try offer.addressIfThere("inside")
             var parent = ParentOffer(
-                member: try offer.member("member"), address: address, inside: inside, ticket: ticket)
+                member: try offer.member("member"), address: address, inside: inside,
+                admissionToken: admissionToken)
             parent.isInSite = try offer.boolean("inSite", default: false)
             offers.append(parent)
         }
@@ -174,7 +181,7 @@ extension JSONWriter {
                     writer.member("member", offer.member.number)
                     writer.member("address", offer.address.description)
                     if let inside = offer.inside { writer.member("inside", inside.description) }
-                    writer.member("ticket", offer.ticket.hexadecimal)
+                    writer.member("ticket", offer.admissionToken.hexadecimal)
                     if offer.isInSite { writer.member("inSite", true) }
                 }
             }

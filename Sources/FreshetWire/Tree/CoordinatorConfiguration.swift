@@ -60,7 +60,7 @@ public struct CoordinatorConfiguration: Sendable {
     public var waitLimit: Nanoseconds = .seconds(30)
     /// Who comes after the end waits for the next source, and is not told that the stream is over.
     public var awaitsNextStream = true
-    /// UDP ports of its host at which there are ``PlaceMirror``s, in their order; none: nobody is behind a NAT.
+    /// UDP ports of its host at which there are ``AddressReflector``s, in their order; none: nobody is behind a NAT.
     public var mirrorPorts: [UInt16] = []
     /// The mirrors' key.
     public var mirrorKey = SipKey(low: 0, high: 0)

@@ -167,15 +167,15 @@ public struct WelcomeMessage: Equatable, Sendable {
     /// How often it is to report, milliseconds.
     public var reportMilliseconds: UInt32 = 2_000
     /// The era by which it judges tickets.
-    public var era: UInt32 = 0
+    public var keyPeriod: UInt32 = 0
     /// How far the stream has come, as far as the coordinator knows; 0 when it does not.
     public var highestSequence: Int64 = 0
     /// The key of the tickets for it, 32 hexadecimal digits: two numbers of 64 bits.
-    public var ticketKey = SipKey(low: 0, high: 0)
+    public var admissionKey = SipKey(low: 0, high: 0)
     /// UDP ports of the coordinator's host that say where a datagram comes from; none: nobody there does.
-    public var mirrorPorts: [UInt16] = []
+    public var reflectorPorts: [UInt16] = []
     /// What they are asked with.
-    public var mirrorNonce: UInt64 = 0
+    public var reflectorNonce: UInt64 = 0
     /// The groups that carry the stream too.
     package var multicast = MulticastOffer()
     /// Where and when the stream began, if its source has said so.
@@ -202,15 +202,15 @@ public struct WelcomeMessage: Equatable, Sendable {
         hasParity = try fields.boolean("parity", default: false)
         slotLimit = try fields.integer("slots", in: 0...1_000_000)
         reportMilliseconds = try fields.integer("reportEvery", in: 100...600_000)
-        era = try fields.integer("era", in: 0...UInt32.max)
+        keyPeriod = try fields.integer("era", in: 0...UInt32.max)
         highestSequence = try fields.integer("highest", in: Int64.min...Int64.max, default: 0)
         let digits = try fields.string("key", byteCountLimit: 32)
         guard digits.utf8.count == 32, let high = UInt64(digits.prefix(16), radix: 16),
             let low = UInt64(digits.suffix(16), radix: 16)
         else { throw JSONError("'key' of 'welcome' is not 32 hexadecimal digits") }
-        ticketKey = SipKey(low: low, high: high)
-        mirrorPorts = try fields.integers("mirrors", of: UInt16.self, countLimit: 4)
-        if !mirrorPorts.isEmpty { mirrorNonce = try fields.word("nonce") }
+        admissionKey = SipKey(low: low, high: high)
+        reflectorPorts = try fields.integers("mirrors", of: UInt16.self, countLimit: 4)
+        if !reflectorPorts.isEmpty { reflectorNonce = try fields.word("nonce") }
         revision = try fields.integer("revision", in: 0...Int64.max, default: 0)
         coordinators = try fields.strings(
             "coordinators", countLimit: WelcomeMessage.coordinatorLimit, byteCountLimit: 261)
@@ -227,12 +227,12 @@ public struct WelcomeMessage: Equatable, Sendable {
         writer.member("parity", hasParity)
         writer.member("slots", slotLimit)
         writer.member("reportEvery", reportMilliseconds)
-        writer.member("era", era)
+        writer.member("era", keyPeriod)
         if highestSequence != 0 { writer.member("highest", highestSequence) }
-        writer.member("key", JSONWriter.digits(ticketKey.high) + JSONWriter.digits(ticketKey.low))
-        if !mirrorPorts.isEmpty {
-            writer.member("mirrors", mirrorPorts)
-            writer.member("nonce", word: mirrorNonce)
+        writer.member("key", JSONWriter.digits(admissionKey.high) + JSONWriter.digits(admissionKey.low))
+        if !reflectorPorts.isEmpty {
+            writer.member("mirrors", reflectorPorts)
+            writer.member("nonce", word: reflectorNonce)
         }
         if revision != 0 { writer.member("revision", revision) }
         if !coordinators.isEmpty { writer.member("coordinators", coordinators) }

@@ -20,7 +20,7 @@ public enum LinkMessage: Equatable, Sendable {
     /// Yes; where the answerer is in the network.
     case pong(token: UInt32, stamp: UInt64, NetworkCoordinate)
     /// A parent that has nothing to send says that it is there.
-    case pulse(token: UInt32, Pulse)
+    case keepalive(token: UInt32, Keepalive)
     /// A child calls its warm backup: send these stripes now.
     case activate(token: UInt32, Activation)
     /// A parent tells who is above it on one stripe.
@@ -37,9 +37,9 @@ public enum LinkMessage: Equatable, Sendable {
     /// A mirror's answer.
     case located(Sighting)
     /// One packet of a train by which a member measures its uplink: 1200 bytes, all but a few of them nothing.
-    case train(nonce: UInt64, index: UInt8)
+    case probePacket(nonce: UInt64, index: UInt8)
     /// A mirror's answer: when the packet came, in nanoseconds of its own clock. 32 bytes.
-    case trained(nonce: UInt64, index: UInt8, stamp: UInt64)
+    case probeArrival(nonce: UInt64, index: UInt8, stamp: UInt64)
 
     /// The APP subtypes, 16 to 31.
     public enum Subtype {
@@ -57,8 +57,8 @@ public enum LinkMessage: Equatable, Sendable {
         public static let ping = 21
         /// ``LinkMessage/pong(token:stamp:_:)``
         public static let pong = 22
-        /// ``LinkMessage/pulse(token:_:)``
-        public static let pulse = 23
+        /// ``LinkMessage/keepalive(token:_:)``
+        public static let keepalive = 23
         /// ``LinkMessage/activate(token:_:)``
         public static let activate = 24
         /// ``LinkMessage/path(token:_:)``
@@ -71,15 +71,15 @@ public enum LinkMessage: Equatable, Sendable {
         public static let locate = 28
         /// ``LinkMessage/located(_:)``
         public static let located = 29
-        /// ``LinkMessage/train(nonce:index:)``
-        public static let train = 30
-        /// ``LinkMessage/trained(nonce:index:stamp:)``
-        public static let trained = 31
+        /// ``LinkMessage/probePacket(nonce:index:)``
+        public static let probePacket = 30
+        /// ``LinkMessage/probeArrival(nonce:index:stamp:)``
+        public static let probeArrival = 31
     }
 
     /// The version of the messages described here.
     public static let protocolVersion: UInt8 = 1
-    /// Bytes of the longest message but a ``train(nonce:index:)``, in a datagram of its own.
+    /// Bytes of the longest message but a ``probePacket(nonce:index:)``, in a datagram of its own.
     public static let byteCountLimit = 96
     /// Bytes of a whole ``hello(nonce:)``.
     public static let helloByteCount = 44
@@ -87,8 +87,8 @@ public enum LinkMessage: Equatable, Sendable {
     public static let cookieByteCount = 32
     /// Bytes of a whole ``locate(nonce:)`` and of a whole ``located(_:)``.
     public static let locateByteCount = 52
-    /// Bytes of a whole ``train(nonce:index:)``.
-    public static let trainByteCount = 1_200
+    /// Bytes of a whole ``probePacket(nonce:index:)``.
+    public static let probePacketByteCount = 1_200
 }
 
 /// What a mirror of the coordinator saw of a member: where its datagrams come from.
@@ -121,19 +121,19 @@ public struct Subscription: Equatable, Sendable {
     /// Start at the last keyframe the parent has instead.
     public var fromKeyframe: Bool
     /// The coordinator's leave.
-    public var ticket: Ticket
+    public var admissionToken: AdmissionToken
 
     /// A subscription of these values.
     public init(
         cookie: UInt64, nonce: UInt64, stripes: StripeSet, fromSequence: Int64, fromKeyframe: Bool,
-        ticket: Ticket
+        admissionToken: AdmissionToken
     ) {
         self.cookie = cookie
         self.nonce = nonce
         self.stripes = stripes
         self.fromSequence = fromSequence
         self.fromKeyframe = fromKeyframe
-        self.ticket = ticket
+        self.admissionToken = admissionToken
     }
 }
 
@@ -172,7 +172,7 @@ public struct Refusal: Equatable, Sendable {
         /// The child is an ancestor of the parent on one of the stripes.
         case loop = 2
         /// The ticket is forged, old, used by another address or for something else.
-        case ticket = 3
+        case admissionToken = 3
         /// The cookie is not the address's own, or too old: say hello again.
         case cookie = 4
         /// The parent does not have the stripe.
@@ -197,7 +197,7 @@ public struct Refusal: Equatable, Sendable {
 }
 
 /// A parent's sign of life.
-public struct Pulse: Equatable, Sendable {
+public struct Keepalive: Equatable, Sendable {
     /// The stripes that the parent sends on this link.
     public var stripes: StripeSet
     /// Those of them for which it is looking for a parent itself: stay, the branch is moved by its top.

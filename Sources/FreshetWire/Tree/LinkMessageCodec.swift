@@ -9,20 +9,20 @@ extension LinkMessage {
         case .refuse: Subtype.refuse
         case .ping: Subtype.ping
         case .pong: Subtype.pong
-        case .pulse: Subtype.pulse
+        case .keepalive: Subtype.keepalive
         case .activate: Subtype.activate
         case .path: Subtype.path
         case .handover: Subtype.handover
         case .leave, .park: Subtype.leave
         case .locate: Subtype.locate
         case .located: Subtype.located
-        case .train: Subtype.train
-        case .trained: Subtype.trained
+        case .probePacket: Subtype.probePacket
+        case .probeArrival: Subtype.probeArrival
         }
     }
 
     /// Writes the message as a datagram of its own (RFC 5506: no report in front); its length in bytes, 0 when it does not
-    /// fit. ``byteCountLimit`` bytes are always enough, but for a train ``trainByteCount``.
+    /// fit. ``byteCountLimit`` bytes are always enough, but for a train ``probePacketByteCount``.
     public func write(into bytes: inout MutableRawSpan, ssrc: UInt32) -> Int {
         var compound = CompoundWriter(&bytes)
         let total = 12 &+ bodyByteCount
@@ -36,8 +36,8 @@ extension LinkMessage {
     private var bodyByteCount: Int {
         switch self {
         case .hello, .pong: 32
-        case .cookie, .pulse: 20
-        case .subscribe: 28 + Ticket.byteCount
+        case .cookie, .keepalive: 20
+        case .subscribe: 28 + AdmissionToken.byteCount
         case .accept: 28
         case .refuse, .ping: 16
         case .activate: 24
@@ -45,8 +45,8 @@ extension LinkMessage {
         case .handover: 12
         case .leave, .park: 8
         case .locate, .located: LinkMessage.locateByteCount - 12
-        case .train: LinkMessage.trainByteCount - 12
-        case .trained: 20
+        case .probePacket: LinkMessage.probePacketByteCount - 12
+        case .probeArrival: 20
         }
     }
 
@@ -73,7 +73,7 @@ extension LinkMessage {
             body.write(subscription.nonce)
             body.write(subscription.cookie)
             body.write(UInt64(bitPattern: subscription.fromSequence))
-            subscription.ticket.write(into: &body)
+            subscription.admissionToken.write(into: &body)
         case .accept(let token, let acceptance):
             writeHead(&body, 0, acceptance.stripes)
             body.write(token)
@@ -96,11 +96,11 @@ extension LinkMessage {
             body.write(sighting.address.low)
             body.write(UInt32(sighting.address.port))
             body.write(sighting.cookie)
-        case .train(let nonce, let index):
+        case .probePacket(let nonce, let index):
             writeHead(&body, index)
             body.write(nonce)
-            for _ in 0..<(LinkMessage.trainByteCount - 24) / 4 { body.write(0 as UInt32) }
-        case .trained(let nonce, let index, let stamp):
+            for _ in 0..<(LinkMessage.probePacketByteCount - 24) / 4 { body.write(0 as UInt32) }
+        case .probeArrival(let nonce, let index, let stamp):
             writeHead(&body, index)
             body.write(nonce)
             body.write(stamp)
@@ -123,11 +123,11 @@ extension LinkMessage {
             for value in [place.x, place.y, place.height, place.errorPerMille] {
                 body.write(UInt32(bitPattern: value))
             }
-        case .pulse(let token, let pulse):
-            writeHead(&body, pulse.starvingLevel, pulse.stripes)
+        case .keepalive(let token, let keepalive):
+            writeHead(&body, keepalive.starvingLevel, keepalive.stripes)
             body.write(token)
-            body.write(UInt32(pulse.starvingStripes.rawValue))
-            body.write(UInt64(bitPattern: pulse.highestSequence))
+            body.write(UInt32(keepalive.starvingStripes.rawValue))
+            body.write(UInt64(bitPattern: keepalive.highestSequence))
         case .activate(let token, let activation):
             writeHead(&body, 0, activation.stripes)
             body.write(token)
@@ -170,12 +170,12 @@ extension LinkMessage {
             self = .cookie(nonce: nonce, cookie: cookie)
         case Subtype.subscribe:
             guard let nonce = body.uint64(), let cookie = body.uint64(), let from = body.uint64(),
-                let ticket = Ticket(&body)
+                let admissionToken = AdmissionToken(&body)
             else { return nil }
             self = .subscribe(
                 Subscription(
                     cookie: cookie, nonce: nonce, stripes: stripes, fromSequence: Int64(bitPattern: from),
-                    fromKeyframe: detail & 1 == 1, ticket: ticket))
+                    fromKeyframe: detail & 1 == 1, admissionToken: admissionToken))
         case Subtype.locate:
             guard body.remainingByteCount >= LinkMessage.locateByteCount - 16, let nonce = body.uint64()
             else {
@@ -185,14 +185,15 @@ extension LinkMessage {
         case Subtype.located:
             guard let sighting = Sighting(&body) else { return nil }
             self = .located(sighting)
-        case Subtype.train:
-            guard body.remainingByteCount >= LinkMessage.trainByteCount - 16, let nonce = body.uint64() else {
+        case Subtype.probePacket:
+            guard body.remainingByteCount >= LinkMessage.probePacketByteCount - 16, let nonce = body.uint64()
+            else {
                 return nil
             }
-            self = .train(nonce: nonce, index: detail)
-        case Subtype.trained:
+            self = .probePacket(nonce: nonce, index: detail)
+        case Subtype.probeArrival:
             guard let nonce = body.uint64(), let stamp = body.uint64() else { return nil }
-            self = .trained(nonce: nonce, index: detail, stamp: stamp)
+            self = .probeArrival(nonce: nonce, index: detail, stamp: stamp)
         default:
             guard let token = body.uint32() else { return nil }
             self.init(packet.applicationSubtype, token, detail, stripes, &body)
@@ -223,11 +224,11 @@ extension LinkMessage {
         case Subtype.pong:
             guard let stamp = body.uint64(), let place = NetworkCoordinate(&body) else { return nil }
             self = .pong(token: token, stamp: stamp, place)
-        case Subtype.pulse:
+        case Subtype.keepalive:
             guard let starving = body.uint32(), let highest = body.uint64() else { return nil }
-            self = .pulse(
+            self = .keepalive(
                 token: token,
-                Pulse(
+                Keepalive(
                     stripes: stripes,
                     starvingStripes: StripeSet(rawValue: UInt16(truncatingIfNeeded: starving)),
                     starvingLevel: detail,
@@ -253,9 +254,10 @@ extension LinkMessage {
     /// The token that the message carries; `nil` before there is one.
     public var token: UInt32? {
         switch self {
-        case .hello, .cookie, .subscribe, .locate, .located, .train, .trained: nil
+        case .hello, .cookie, .subscribe, .locate, .located, .probePacket, .probeArrival: nil
         case .accept(let token, _), .refuse(let token, _), .ping(let token, _), .pong(let token, _, _),
-            .pulse(let token, _), .activate(let token, _), .path(let token, _), .handover(let token, _, _),
+            .keepalive(let token, _), .activate(let token, _), .path(let token, _),
+            .handover(let token, _, _),
             .leave(let token, _, _), .park(let token, _):
             token
         }

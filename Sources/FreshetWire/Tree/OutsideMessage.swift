@@ -3,15 +3,15 @@ public struct OutsideMessage: Equatable, Sendable {
     /// What one mirror saw.
     public struct Seen: Equatable, Sendable {
         /// Which of `welcome`'s mirrors it was.
-        public var mirror: UInt8
+        public var reflector: UInt8
         /// The address.
         public var address: PeerAddress
         /// The mirror's tag.
         public var cookie: UInt64
 
-        /// `mirror` saw `address`.
-        public init(mirror: UInt8, address: PeerAddress, cookie: UInt64) {
-            self.mirror = mirror
+        /// `reflector` saw `address`.
+        public init(reflector: UInt8, address: PeerAddress, cookie: UInt64) {
+            self.reflector = reflector
             self.address = address
             self.cookie = cookie
         }
@@ -26,8 +26,8 @@ public struct OutsideMessage: Equatable, Sendable {
     init(_ fields: JSONFields) throws(JSONError) {
         for object in try fields.objects("seen", countLimit: 4) {
             let address = try object.address(try object.string("address", byteCountLimit: 64))
-            let mirror: UInt8 = try object.integer("mirror", in: 0...3)
-            seen.append(Seen(mirror: mirror, address: address, cookie: try object.word("cookie")))
+            let reflector: UInt8 = try object.integer("mirror", in: 0...3)
+            seen.append(Seen(reflector: reflector, address: address, cookie: try object.word("cookie")))
         }
     }
 
@@ -35,7 +35,7 @@ public struct OutsideMessage: Equatable, Sendable {
         writer.array("seen") { writer in
             for one in seen {
                 writer.object { writer in
-                    writer.member("mirror", one.mirror)
+                    writer.member("mirror", one.reflector)
                     writer.member("address", one.address.description)
                     writer.member("cookie", word: one.cookie)
                 }

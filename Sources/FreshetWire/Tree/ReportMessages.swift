@@ -170,7 +170,7 @@ public struct StreamStateMessage: Equatable, Sendable {
     /// How far it has come.
     public var highestSequence: Int64
     /// The coordinator's era, by which tickets are judged.
-    public var era: UInt32
+    public var keyPeriod: UInt32
     /// The groups that carry the stream too.
     package var multicast = MulticastOffer()
     /// Where and when it began, if its source has said so.
@@ -181,18 +181,18 @@ public struct StreamStateMessage: Equatable, Sendable {
     package var starved: [StarvedMembers]?
 
     /// A state of these values.
-    public init(epoch: UInt32, hasEnded: Bool, highestSequence: Int64, era: UInt32) {
+    public init(epoch: UInt32, hasEnded: Bool, highestSequence: Int64, keyPeriod: UInt32) {
         self.epoch = epoch
         self.hasEnded = hasEnded
         self.highestSequence = highestSequence
-        self.era = era
+        self.keyPeriod = keyPeriod
     }
 
     init(_ fields: JSONFields) throws(JSONError) {
         epoch = try fields.integer("epoch", in: 0...UInt32.max)
         hasEnded = try fields.boolean("ended", default: false)
         highestSequence = try fields.integer("highest", in: Int64.min...Int64.max, default: 0)
-        era = try fields.integer("era", in: 0...UInt32.max, default: 0)
+        keyPeriod = try fields.integer("era", in: 0...UInt32.max, default: 0)
         multicast = try MulticastOffer(fields)
         origin = try StreamOrigin(fields)
         renditions = try RenditionOffer.list(fields)
@@ -203,7 +203,7 @@ public struct StreamStateMessage: Equatable, Sendable {
         writer.member("epoch", epoch)
         writer.member("ended", hasEnded)
         writer.member("highest", highestSequence)
-        writer.member("era", era)
+        writer.member("era", keyPeriod)
         multicast.write(into: &writer)
         origin?.write(into: &writer)
         RenditionOffer.write(renditions, into: &writer)

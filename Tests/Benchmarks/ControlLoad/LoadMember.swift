@@ -75,7 +75,7 @@ struct LoadMember {
             reportAt = now + Nanoseconds(interval.count * Int64(index % 997) / 997)
             return index == 0 && finish(now)
         case .assign(let assign), .regraft(let assign):
-            for offer in assign.offers where !offer.ticket.stripes.isEmpty { parent = offer.member }
+            for offer in assign.offers where !offer.admissionToken.stripes.isEmpty { parent = offer.member }
             hasParents = true
             return finish(now)
         default: break

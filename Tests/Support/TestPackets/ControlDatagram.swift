@@ -9,9 +9,9 @@ package struct ControlDatagram {
     /// goodbye when asked.
     package init(
         ssrc: UInt32, highest: Int64? = nil, count: UInt64 = 0, retransmits: Bool = false,
-        isGoodbye: Bool = false
+        isBye: Bool = false
     ) {
-        var flags: Heartbeat.Flags = isGoodbye ? .isEnding : []
+        var flags: Heartbeat.Flags = isBye ? .isEnding : []
         if retransmits { flags.insert(.retransmits) }
         bytes = [UInt8](repeating: 0, count: CompoundWriter.sufficientByteCount)
         var length = 0
@@ -27,7 +27,7 @@ package struct ControlDatagram {
                 writer.write(
                     Heartbeat(ssrc: ssrc, flags: flags, highestSequence: highest, packetCount: count))
             }
-            if isGoodbye { writer.writeGoodbye(ssrc: ssrc) }
+            if isBye { writer.writeBye(ssrc: ssrc) }
             length = writer.byteCount
         }
         bytes.removeLast(bytes.count - length)
@@ -39,7 +39,7 @@ package struct Told {
     package var report: SenderReport
     package var heartbeat: Heartbeat
     package var name: String
-    package var isGoodbye = false
+    package var isBye = false
 
     /// `nil` unless it is a whole report with name and heartbeat.
     package init?(_ bytes: [UInt8]) {
@@ -48,7 +48,7 @@ package struct Told {
         var report: SenderReport?
         var heartbeat: Heartbeat?
         var name: String?
-        var isGoodbye = false
+        var isBye = false
         while let packet = compound.next() {
             report = report ?? SenderReport(packet)
             heartbeat = heartbeat ?? Heartbeat(packet)
@@ -57,14 +57,14 @@ package struct Told {
             {
                 name = CanonicalName(copying: found).description
             }
-            if packet.goodbyeCount > 0 {
-                isGoodbye = report.map { packet.saysGoodbye(for: $0.ssrc) } ?? false
+            if packet.byeCount > 0 {
+                isBye = report.map { packet.isBye(for: $0.ssrc) } ?? false
             }
         }
         guard let report, let heartbeat, let name else { return nil }
         self.report = report
         self.heartbeat = heartbeat
         self.name = name
-        self.isGoodbye = isGoodbye
+        self.isBye = isBye
     }
 }

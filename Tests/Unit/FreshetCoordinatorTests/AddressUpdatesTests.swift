@@ -20,7 +20,7 @@ import Testing
     private func nonce(_ connection: UInt32) -> UInt64 {
         var nonce: UInt64 = 0
         for output in bench.outputs where output.connection == connection {
-            if case .welcome(let welcome) = output.message { nonce = welcome.mirrorNonce }
+            if case .welcome(let welcome) = output.message { nonce = welcome.reflectorNonce }
         }
         return nonce
     }
@@ -34,9 +34,9 @@ import Testing
         for (index, port) in ports.enumerated() {
             var address = host ?? PeerAddress(v4: 0x0A00_0000 | connection, port: 0)
             address.port = port
-            let cookie = PlaceMirror(index, key: key).cookie(
+            let cookie = AddressReflector(index, key: key).cookie(
                 for: address, nonce: nonce ?? self.nonce(connection))
-            message.seen.append(.init(mirror: UInt8(index), address: address, cookie: cookie))
+            message.seen.append(.init(reflector: UInt8(index), address: address, cookie: cookie))
         }
         bench.say(.outside(message), connection)
     }
@@ -98,11 +98,11 @@ import Testing
         seen(viewer, at: [40_000, 40_000], key: SipKey(low: 3, high: 5))
         seen(viewer, at: [40_000, 40_000], nonce: 1)
         var elsewhere = OutsideMessage()
-        let genuine = PlaceMirror(0, key: AddressUpdatesTests.key).cookie(
+        let genuine = AddressReflector(0, key: AddressUpdatesTests.key).cookie(
             for: before, nonce: nonce(viewer))
-        for mirror: UInt8 in 0...3 {
+        for reflector: UInt8 in 0...3 {
             let address = try #require(PeerAddress("198.51.100.7:53"))
-            elsewhere.seen.append(.init(mirror: mirror, address: address, cookie: genuine))
+            elsewhere.seen.append(.init(reflector: reflector, address: address, cookie: genuine))
         }
         bench.say(.outside(elsewhere), viewer)
         #expect(bench.coordinator.tally.ignoredCount == ignored + 8)
@@ -170,11 +170,11 @@ import Testing
         let viewer = joinInside()
         let key = SipKey(low: 1, high: 2).derived(for: UInt64(bench.member(source).number))
         let host = PeerAddress(v4: 0x0A00_0000 | viewer, port: 9)
-        let first = try #require(offers(viewer).first).ticket
+        let first = try #require(offers(viewer).first).admissionToken
         #expect(first.vouches(for: host, key: key))
-        func ask() throws -> Ticket {
+        func ask() throws -> AdmissionToken {
             bench.say(.starving(StarvingMessage(stripes: StripeSet(0), parent: .none)), viewer)
-            return try #require(offers(viewer).first { $0.member == bench.member(source) }).ticket
+            return try #require(offers(viewer).first { $0.member == bench.member(source) }).admissionToken
         }
         bench.pass(.seconds(3))
         bench.say(.probeReply(ProbeMessage()), viewer)
@@ -188,9 +188,9 @@ import Testing
         seen(viewer, at: [40_000, 40_000])
         _ = bench.take(viewer)
         bench.say(.starving(StarvingMessage(stripes: StripeSet(0), parent: .none)), viewer)
-        let ticket = try #require(offers(viewer).first).ticket
-        #expect(ticket.vouches(for: PeerAddress(v4: 0x0A00_0000 | viewer, port: 40_000), key: key))
-        #expect(!ticket.vouches(for: PeerAddress(v4: 0x0A00_0000 | viewer, port: 40_001), key: key))
+        let admissionToken = try #require(offers(viewer).first).admissionToken
+        #expect(admissionToken.vouches(for: PeerAddress(v4: 0x0A00_0000 | viewer, port: 40_000), key: key))
+        #expect(!admissionToken.vouches(for: PeerAddress(v4: 0x0A00_0000 | viewer, port: 40_001), key: key))
     }
 
     @Test func nobodyIsPutBelowAMemberThatSpeaksAnotherIP() {

@@ -45,9 +45,9 @@ import Testing
         let bench = CoordinatorBench()
         let source = bench.join(.source)
         let viewer = bench.join()
-        #expect(offers(bench, to: viewer)?.first?.ticket.epoch == 0xABC0)
-        let state = StreamStateMessage(epoch: 0xDEF0, hasEnded: false, highestSequence: 1, era: 1)
+        #expect(offers(bench, to: viewer)?.first?.admissionToken.epoch == 0xABC0)
+        let state = StreamStateMessage(epoch: 0xDEF0, hasEnded: false, highestSequence: 1, keyPeriod: 1)
         bench.say(.streamState(state), source)
-        #expect(offers(bench, to: viewer)?.first?.ticket.epoch == 0xDEF0)
+        #expect(offers(bench, to: viewer)?.first?.admissionToken.epoch == 0xDEF0)
     }
 }

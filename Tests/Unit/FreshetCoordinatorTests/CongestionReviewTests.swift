@@ -50,10 +50,10 @@ struct CongestionReviewTests {
         #expect(bench.parent(top) == bench.member(source))
         #expect(slow.map { bench.parent($0) } == [bench.member(top), bench.member(top)])
         #expect(slow.map { slots(bench, $0) } == [0, 0])
-        let (convictions, isCongested) = (
-            bench.coordinator.tally.convictionCount, bench.coordinator.isCongested(bench.member(slow[0]))
+        let (suspensions, isCongested) = (
+            bench.coordinator.tally.suspensionCount, bench.coordinator.isCongested(bench.member(slow[0]))
         )
-        #expect(convictions == 0 && isCongested)
+        #expect(suspensions == 0 && isCongested)
         run(bench, seconds: 1)
         #expect(slow.map { slots(bench, $0) } == [4, 4])
     }

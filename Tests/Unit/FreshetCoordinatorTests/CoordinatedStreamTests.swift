@@ -48,7 +48,7 @@ private final class StreamBench {
         }
         drain()
         guard case .welcome(let welcome)? = sent[last]?.first else { return nil }
-        return MemberCredential(member: welcome.member, key: welcome.ticketKey)
+        return MemberCredential(member: welcome.member, key: welcome.admissionKey)
     }
 
     @discardableResult
@@ -69,7 +69,8 @@ private final class StreamBench {
 
     func end(_ epoch: UInt32, _ connection: UInt32) {
         say(
-            .streamState(StreamStateMessage(epoch: epoch, hasEnded: true, highestSequence: 71_000, era: 1)),
+            .streamState(
+                StreamStateMessage(epoch: epoch, hasEnded: true, highestSequence: 71_000, keyPeriod: 1)),
             connection)
         stream.disconnected(connection, now: now)
     }
@@ -162,7 +163,8 @@ struct CoordinatedStreamTests {
         let bench = StreamBench()
         bench.source(2)
         bench.say(
-            .streamState(StreamStateMessage(epoch: 2, hasEnded: false, highestSequence: 70_500, era: 1)), 1)
+            .streamState(
+                StreamStateMessage(epoch: 2, hasEnded: false, highestSequence: 70_500, keyPeriod: 1)), 1)
         bench.now = bench.now + .seconds(2)
         bench.join("fresh")
         let text = try #require(bench.sent[bench.last]?.first).text

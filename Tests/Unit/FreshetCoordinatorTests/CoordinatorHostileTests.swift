@@ -33,7 +33,8 @@ import Testing
         bench.say(.report(ReportMessage()), 99)
         bench.say(.welcome(WelcomeMessage()), viewer)
         bench.say(
-            .streamState(StreamStateMessage(epoch: 9, hasEnded: true, highestSequence: 1, era: 0)), viewer)
+            .streamState(StreamStateMessage(epoch: 9, hasEnded: true, highestSequence: 1, keyPeriod: 0)),
+            viewer)
         bench.say(
             .moved(
                 MovedMessage(stripes: StripeSet(0), from: .none, to: bench.member(viewer), reason: .silence)),
@@ -56,10 +57,10 @@ import Testing
                 if case .probe(let probe) = message { bench.say(.probeReply(probe), parent) }
             }
         }
-        #expect(bench.coordinator.tally.convictionCount == 0)
+        #expect(bench.coordinator.tally.suspensionCount == 0)
         #expect(bench.coordinator.record(of: bench.member(parent)) != nil)
         bench.say(.starving(StarvingMessage(stripes: StripeSet(0), parent: bench.member(parent))), other)
-        #expect(bench.coordinator.tally.convictionCount == 1)
+        #expect(bench.coordinator.tally.suspensionCount == 1)
     }
 
     @Test
@@ -71,7 +72,7 @@ import Testing
         for child in children {
             bench.say(.starving(StarvingMessage(stripes: StripeSet(0), parent: bench.member(parent))), child)
         }
-        #expect(bench.coordinator.tally.convictionCount == 1 && bench.parent(children[1]) == nil)
+        #expect(bench.coordinator.tally.suspensionCount == 1 && bench.parent(children[1]) == nil)
         for _ in 0..<120 {
             for connection in [parent] + children {
                 for case .probe(let probe) in bench.take(connection) {
@@ -135,7 +136,7 @@ import Testing
         // Nor does a second one push the first aside, or a viewer end the stream.
         _ = bench.join(.source) { $0.sourceToken = "mine" }
         let viewer = bench.join()
-        let end = StreamStateMessage(epoch: 0xABC0, hasEnded: true, highestSequence: 1, era: 0)
+        let end = StreamStateMessage(epoch: 0xABC0, hasEnded: true, highestSequence: 1, keyPeriod: 0)
         bench.say(.streamState(end), viewer)
         #expect(bench.coordinator.hasEnded == false)
         #expect(bench.coordinator.memberCount == 2)
@@ -152,7 +153,7 @@ import Testing
         for gone in [source, victim] { bench.coordinator.disconnected(gone, now: bench.now) }
         let thief = bench.join { $0.resuming = number }
         #expect(bench.member(thief) != number)
-        let end = StreamStateMessage(epoch: 0xABC0, hasEnded: true, highestSequence: 1, era: 0)
+        let end = StreamStateMessage(epoch: 0xABC0, hasEnded: true, highestSequence: 1, keyPeriod: 0)
         bench.say(.streamState(end), thief)
         #expect(bench.coordinator.hasEnded == false)
         let proof = JoinMessage.proof(

@@ -109,7 +109,7 @@ final class CoordinatorBench {
             return
         }
         #expect(assign.offers.map(\.member) == [bench.member(source)])
-        #expect(assign.offers[0].ticket.stripes.has(0))
+        #expect(assign.offers[0].admissionToken.stripes.has(0))
         // The parent is told to forward (figure 9C, step 920).
         let told = bench.take(source).contains {
             if case .forward(let forward) = $0 { return forward.child == bench.member(viewer) }
@@ -260,9 +260,9 @@ final class CoordinatorBench {
         var checked = 0
         for output in bench.outputs {
             guard case .assign(let assign) = output.message,
-                let parent = assign.offers.first(where: { $0.ticket.stripes.has(0) })
+                let parent = assign.offers.first(where: { $0.admissionToken.stripes.has(0) })
             else { continue }
-            for backup in assign.offers where backup.ticket.backupStripes.has(0) {
+            for backup in assign.offers where backup.admissionToken.backupStripes.has(0) {
                 #expect(backup.member != parent.member)
                 checked += 1
                 var above = bench.coordinator.parent(of: backup.member, stripe: 0)
@@ -379,7 +379,7 @@ final class CoordinatorBench {
             if case .assign(let assign) = message { return assign }
             return nil
         }
-        let backups = offers.flatMap(\.offers).filter { $0.ticket.backupStripes.has(0) }.map(\.member)
+        let backups = offers.flatMap(\.offers).filter { $0.admissionToken.backupStripes.has(0) }.map(\.member)
         #expect(backups.first == bench.member(standby))
         _ = child
     }
@@ -444,7 +444,8 @@ final class CoordinatorBench {
         let first = bench.join(.source)
         let former = bench.join()
         bench.say(
-            .streamState(StreamStateMessage(epoch: 0xABC0, hasEnded: true, highestSequence: 900, era: 1)),
+            .streamState(
+                StreamStateMessage(epoch: 0xABC0, hasEnded: true, highestSequence: 900, keyPeriod: 1)),
             first)
         #expect(bench.hasEnded)
         bench.coordinator.disconnected(first, now: bench.now)
@@ -460,7 +461,8 @@ final class CoordinatorBench {
         #expect(bench.memberCount == 2, "the former source is gone")
         _ = bench.take(viewer)
         bench.say(
-            .streamState(StreamStateMessage(epoch: 0xABC2, hasEnded: false, highestSequence: 7, era: 1)),
+            .streamState(
+                StreamStateMessage(epoch: 0xABC2, hasEnded: false, highestSequence: 7, keyPeriod: 1)),
             second)
         let isTold = bench.take(viewer).contains {
             if case .streamState(let state) = $0 {

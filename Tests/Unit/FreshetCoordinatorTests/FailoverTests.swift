@@ -88,7 +88,7 @@ import Testing
         for child in children { bench.say(silence(of: bench.member(relay)), child) }
         answerProbes(bench, relay)
         bench.pass(.seconds(1))
-        #expect(bench.coordinator.tally.convictionCount == 0)
+        #expect(bench.coordinator.tally.suspensionCount == 0)
         #expect(bench.coordinator.record(of: bench.member(relay)) != nil)
     }
 
@@ -166,7 +166,7 @@ import Testing
         var placed: [MemberID] = []
         for output in bench.outputs {
             guard case .regraft(let assign) = output.message else { continue }
-            let parent = assign.offers.first { $0.ticket.stripes.has(0) }?.member
+            let parent = assign.offers.first { $0.admissionToken.stripes.has(0) }?.member
             // New backups alone are no new place.
             if parent == parents[output.connection] { continue }
             parents[output.connection] = parent

@@ -40,7 +40,10 @@ struct HolderDirectoryTests {
         }
         let holders = try #require(bench.locate().holders)
         #expect(holders.map { $0.address.low & 0xFF } == [20, 19, 18, 17, 16, 15, 14, 13, 1])
-        #expect(holders.allSatisfy { $0.ticket.isGenuine(key: SipKey(low: $0.address.low & 0xFF, high: 0)) })
+        #expect(
+            holders.allSatisfy {
+                $0.admissionToken.isGenuine(key: SipKey(low: $0.address.low & 0xFF, high: 0))
+            })
         bench.directory.remove(20)
         #expect(bench.locate().holders?.first?.holding.first == 481)
     }

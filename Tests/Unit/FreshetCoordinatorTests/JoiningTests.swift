@@ -34,7 +34,7 @@ import Testing
         bench.pass(.seconds(20))
         #expect(bench.memberCount == 2 && bench.parent(viewer) == bench.member(second))
         bench.say(
-            .streamState(StreamStateMessage(epoch: 0xABC0, hasEnded: true, highestSequence: 1, era: 0)),
+            .streamState(StreamStateMessage(epoch: 0xABC0, hasEnded: true, highestSequence: 1, keyPeriod: 0)),
             second)
         #expect(bench.hasEnded)
     }
@@ -126,7 +126,7 @@ import Testing
         let bench = CoordinatorBench()
         let first = bench.join(.source)
         let former = bench.join()
-        let end = StreamStateMessage(epoch: 0xABC0, hasEnded: true, highestSequence: 900, era: 1)
+        let end = StreamStateMessage(epoch: 0xABC0, hasEnded: true, highestSequence: 900, keyPeriod: 1)
         bench.say(.streamState(end), first)
         bench.coordinator.disconnected(first, now: bench.now)
         let early = [bench.join(), bench.join(.relay), bench.join(.standby)]
@@ -160,7 +160,7 @@ import Testing
         let viewer = bench.join()
         bench.pass(.seconds(20))
         let second = bench.join(.source) { $0.epoch = 0xABC2 }
-        let state = StreamStateMessage(epoch: 0xABC2, hasEnded: false, highestSequence: 7, era: 1)
+        let state = StreamStateMessage(epoch: 0xABC2, hasEnded: false, highestSequence: 7, keyPeriod: 1)
         bench.say(.streamState(state), second)
         #expect(bench.take(second).isEmpty && bench.parent(viewer) == bench.member(first))
         bench.pass(.milliseconds(600))
@@ -192,7 +192,8 @@ import Testing
         let source = bench.join(.source)
         let viewer = bench.join()
         func say(_ epoch: UInt32, _ sequence: Int64) {
-            let state = StreamStateMessage(epoch: epoch, hasEnded: false, highestSequence: sequence, era: 1)
+            let state = StreamStateMessage(
+                epoch: epoch, hasEnded: false, highestSequence: sequence, keyPeriod: 1)
             bench.say(.streamState(state), source)
         }
         say(0xABC0, 900)

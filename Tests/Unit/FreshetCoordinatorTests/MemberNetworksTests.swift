@@ -73,7 +73,7 @@ import Testing
         guard case .welcome(let welcome)? = bench.take(source).first else { throw JSONError("no welcome") }
         _ = join(.source, at: "10.1.0.77", via: "10.1.0.1") {
             $0.resuming = welcome.member
-            $0.proof = JoinMessage.proof(of: welcome.member, under: welcome.ticketKey)
+            $0.proof = JoinMessage.proof(of: welcome.member, under: welcome.admissionKey)
         }
         #expect(offered(viewer) == ["10.1.0.77:5000"])
     }

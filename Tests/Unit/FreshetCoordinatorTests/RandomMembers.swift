@@ -125,7 +125,7 @@ final class RandomMembers {
         case 12:
             guard oneIn(8) else { return }
             let state = StreamStateMessage(
-                epoch: oneIn(2) ? 0 : 2 * bench.next, hasEnded: oneIn(2), highestSequence: 9, era: 0)
+                epoch: oneIn(2) ? 0 : 2 * bench.next, hasEnded: oneIn(2), highestSequence: 9, keyPeriod: 0)
             bench.say(.streamState(state), source)
             if bench.hasEnded { members[source] = nil }
         default: if oneIn(10) { restart() }
@@ -135,7 +135,7 @@ final class RandomMembers {
     private func comeBack(_ connection: UInt32, parents: [PlaceReport]) {
         guard var member = members.removeValue(forKey: connection) else { return }
         (member.join.resuming, member.join.places) = (member.welcome.member, parents)
-        member.join.proof = JoinMessage.proof(of: member.welcome.member, under: member.welcome.ticketKey)
+        member.join.proof = JoinMessage.proof(of: member.welcome.member, under: member.welcome.admissionKey)
         if oneIn(5) { member.observed.low ^= 64 }
         connect(member)
     }
@@ -157,12 +157,12 @@ final class RandomMembers {
         members[connection]?.welcome = welcome
         if member.join.role == .source { source = connection }
         var outside = OutsideMessage()
-        for index in welcome.mirrorPorts.indices {
+        for index in welcome.reflectorPorts.indices {
             var address = member.observed
             if connection % 9 == 0 { address.port += UInt16(index) }
-            let reflector = PlaceMirror(index, key: bench.coordinator.configuration.mirrorKey)
-            let cookie = reflector.cookie(for: address, nonce: welcome.mirrorNonce)
-            outside.seen.append(.init(mirror: UInt8(index), address: address, cookie: cookie))
+            let reflector = AddressReflector(index, key: bench.coordinator.configuration.mirrorKey)
+            let cookie = reflector.cookie(for: address, nonce: welcome.reflectorNonce)
+            outside.seen.append(.init(reflector: UInt8(index), address: address, cookie: cookie))
         }
         bench.say(.outside(outside), connection)
     }

@@ -11,7 +11,8 @@ struct SourceRunTests {
             (2, false, 50), (2, true, 90), (2, true, 90), (4, false, 0), (4, false, 7), (4, false, 8),
         ]
         let told = states.map {
-            run.note(StreamStateMessage(epoch: $0, hasEnded: $1, highestSequence: $2, era: 0), now: .zero)
+            run.note(
+                StreamStateMessage(epoch: $0, hasEnded: $1, highestSequence: $2, keyPeriod: 0), now: .zero)
         }
         #expect(told == [false, true, false, false, true, false])
         #expect(run.highestSequence == 8 && !run.hasEnded)

@@ -65,23 +65,25 @@ import Testing
             Issue.record("there is no status")
             return
         }
-        let ticket = try #require(String(decoding: bytes, as: UTF8.self).firstMatch(of: /"ticket":"(\w+)"/)).1
+        let feedToken = try #require(
+            String(decoding: bytes, as: UTF8.self).firstMatch(of: /"ticket":"(\w+)"/)
+        ).1
         (request.isWebSocket, request.isSecure, request.mayHaveLogin) = (true, true, hasLogin)
         (request.origin, request.host) = (origin, host)
-        for (given, expected) in [(nil, status), ("0", status), (String(ticket), 101)] {
+        for (given, expected) in [(nil, status), ("0", status), (String(feedToken), 101)] {
             request.query["ticket"] = given
             #expect(routes.live(request) { nil }.status == expected)
         }
     }
 
     @Test func `a ticket expires`() {
-        let tickets = FeedTickets()
-        let first = tickets.current(at: .zero)
+        let feedTokens = FeedTokens()
+        let first = feedTokens.current(at: .zero)
         #expect(
-            tickets.current(at: .zero + .seconds(301)) != first
-                && tickets.accepts(first, at: .zero + .seconds(599)))
+            feedTokens.current(at: .zero + .seconds(301)) != first
+                && feedTokens.accepts(first, at: .zero + .seconds(599)))
         #expect(
-            !tickets.accepts(first, at: .zero + .seconds(601)) && !FeedTickets().accepts(first, at: .zero))
+            !feedTokens.accepts(first, at: .zero + .seconds(601)) && !FeedTokens().accepts(first, at: .zero))
     }
 
     private struct NoMemory: RemuxerAdmission {

@@ -122,8 +122,8 @@ final class TreeWorld {
         configuration.stream = "show"
         configuration.stripeCount = settings.stripeCount
         if settings.conePerMille + settings.symmetricPerMille > 0 {
-            configuration.mirrorPorts = mirrorPorts
-            configuration.mirrorKey = mirrorKey
+            configuration.mirrorPorts = reflectorPorts
+            configuration.mirrorKey = reflectorKey
         }
         settings.configure(&configuration)
         return Coordinator(configuration: configuration, key: SipKey(low: 5, high: 6), random: random)

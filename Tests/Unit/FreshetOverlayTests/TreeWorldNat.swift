@@ -13,8 +13,8 @@ extension TreeWorld {
     }
 
     static let coordinatorAddress = PeerAddress("203.0.113.1:7400")!
-    static let mirrorPorts: [UInt16] = [7401, 7402]
-    static let mirrorKey = SipKey(low: 3, high: 4)
+    static let reflectorPorts: [UInt16] = [7401, 7402]
+    static let reflectorKey = SipKey(low: 3, high: 4)
     /// What every host behind a NAT says that it is at.
     static let insideAddress = PeerAddress("192.168.0.2:5004")!
 
@@ -54,17 +54,17 @@ extension TreeWorld {
     }
 
     /// A mirror's answer, two ways to the coordinator later.
-    private func answer(_ kind: Kind, at mirror: PeerAddress, to index: Int, seenAt outside: PeerAddress) {
+    private func answer(_ kind: Kind, at reflector: PeerAddress, to index: Int, seenAt outside: PeerAddress) {
         guard case .datagram(let requested) = kind,
-            let number = TreeWorld.mirrorPorts.firstIndex(of: mirror.port)
+            let number = TreeWorld.reflectorPorts.firstIndex(of: reflector.port)
         else { return }
         var bytes = [UInt8](repeating: 0, count: LinkMessage.byteCountLimit)
         var span = bytes.mutableSpan
         var raw = span.mutableBytes
-        let count = PlaceMirror(number, key: TreeWorld.mirrorKey)
+        let count = AddressReflector(number, key: TreeWorld.reflectorKey)
             .answer(requested.span.bytes, from: outside, into: &raw)
         if count == 0 { return }
         let told = Kind.datagram(Array(bytes.prefix(count)))
-        schedule(delay(index, 0) + delay(index, 0), index, 0, told, way: (mirror, outside))
+        schedule(delay(index, 0) + delay(index, 0), index, 0, told, way: (reflector, outside))
     }
 }

@@ -28,34 +28,35 @@ struct CoordinatorStart: Sendable {
         var poller = try Poller()
         try poller.add(server.descriptor, tag: 1)
         try poller.add(wakeup.number, tag: 2, onEdge: true)
-        let mirrors = mirrors(&poller)
-        let loop = CoordinatorLoop(self, mirrors)
+        let reflectors = reflectors(&poller)
+        let loop = CoordinatorLoop(self, reflectors)
         while !board.isStopping.load(ordering: .relaxed) {
             let deadline = loop.turn(MonotonicClock.now)
             let count = try poller.wait(until: deadline)
-            for index in 0..<count where poller[index].tag >= CoordinatorStart.mirrorTag {
-                mirrors[Int(poller[index].tag - CoordinatorStart.mirrorTag)].read()
+            for index in 0..<count where poller[index].tag >= CoordinatorStart.reflectorTag {
+                reflectors[Int(poller[index].tag - CoordinatorStart.reflectorTag)].read()
             }
         }
         loop.stop()
     }
 
     /// The first mirror's tag, below which others are.
-    private static let mirrorTag: UInt64 = 16
+    private static let reflectorTag: UInt64 = 16
 
-    private func mirrors(_ poller: inout Poller) -> [MirrorPort] {
-        guard let address = try? options.listenAddress(), let key = mirrorKey else { return [] }
-        let mirrors = MirrorPort.open(behind: address.with(port: UInt16(clamping: server.port)), key: key)
-        for (index, mirror) in mirrors.enumerated() {
+    private func reflectors(_ poller: inout Poller) -> [ReflectorPort] {
+        guard let address = try? options.listenAddress(), let key = reflectorKey else { return [] }
+        let reflectors = ReflectorPort.open(
+            behind: address.with(port: UInt16(clamping: server.port)), key: key)
+        for (index, reflector) in reflectors.enumerated() {
             let isWatched: Void? = try? poller.add(
-                mirror.number, tag: CoordinatorStart.mirrorTag + UInt64(index))
+                reflector.number, tag: CoordinatorStart.reflectorTag + UInt64(index))
             if isWatched == nil { return [] }
         }
-        return mirrors
+        return reflectors
     }
 
     /// The key of the mirrors' cookies: the same after a restart.
-    var mirrorKey: SipKey? {
+    var reflectorKey: SipKey? {
         (try? certificate.derivedKey(label: "mirrors")).map { SipKey(low: $0.low, high: $0.high) }
     }
 }
@@ -72,7 +73,7 @@ final class CoordinatorLoop {
     private let start: CoordinatorStart
     private let server: ControlServer
     private let access: AccessControl
-    private let mirrorPorts: [UInt16]
+    private let reflectorPorts: [UInt16]
     /// `nil` for a coordinator on its own.
     private let router: StreamRouter?
     private var random: PRNG
@@ -94,9 +95,9 @@ final class CoordinatorLoop {
     /// Events taken before the state machines have their turn.
     private static let eventsPerTurn = 1_024
 
-    init(_ start: CoordinatorStart, _ mirrors: [MirrorPort]) {
+    init(_ start: CoordinatorStart, _ reflectors: [ReflectorPort]) {
         self.start = start
-        mirrorPorts = mirrors.map(\.port)
+        reflectorPorts = reflectors.map(\.port)
         server = start.server
         access = AccessControl(start.options, start.certificate)
         router = start.cluster.map { StreamRouter($0, server: start.server) }
@@ -299,8 +300,8 @@ final class CoordinatorLoop {
         configuration.stream = tree
         configuration.token = ""
         configuration.sourceToken = sourceToken
-        if let key = start.mirrorKey {
-            configuration.mirrorPorts = mirrorPorts
+        if let key = start.reflectorKey {
+            configuration.mirrorPorts = reflectorPorts
             configuration.mirrorKey = key
         }
         // Minutes of the wall clock: after a restart the era is not less than before.

@@ -5,8 +5,8 @@ import FreshetWire
 struct ChildAdmission {
     private let cookies: CookieMaker
     /// The address that used each ticket. The key is its tag, since serials restart with the coordinator.
-    private var ticketOwners: [UInt64: PeerAddress] = [:]
-    private var ticketOrder: [UInt64] = []
+    private var tokenOwners: [UInt64: PeerAddress] = [:]
+    private var tokenOrder: [UInt64] = []
 
     init(random: inout PRNG) { cookies = CookieMaker(key: SipKey(low: random.next(), high: random.next())) }
 
@@ -20,30 +20,34 @@ struct ChildAdmission {
     func refusal(of request: Subscription, from address: PeerAddress, in state: borrowing TreeNodeState)
         -> Refusal.Reason?
     {
-        let (ticket, key, member) = (request.ticket, state.membership.ticketKey, state.membership.member)
+        let (admissionToken, key, member) = (
+            request.admissionToken, state.membership.admissionKey, state.membership.member
+        )
         // Either the coordinator's handshake or the cookie proves the address.
         guard
-            ticket.vouches(for: address, key: key)
+            admissionToken.vouches(for: address, key: key)
                 || cookies.accepts(request.cookie, from: address, nonce: request.nonce, now: state.now)
         else { return .cookie }
-        guard ticket.isGenuine(key: key), ticket.parent == member, ticket.epoch == state.position.epoch,
-            ticket.child != member, ticket.child != .none,
-            request.stripes.isSubset(of: ticket.allowedStripes),
-            (-2...2).contains(Int32(bitPattern: state.membership.era &- ticket.era))
-        else { return .ticket }
+        guard admissionToken.isGenuine(key: key), admissionToken.parent == member,
+            admissionToken.epoch == state.position.epoch,
+            admissionToken.child != member, admissionToken.child != .none,
+            request.stripes.isSubset(of: admissionToken.allowedStripes),
+            (-2...2).contains(Int32(bitPattern: state.membership.keyPeriod &- admissionToken.keyPeriod))
+        else { return .admissionToken }
         // A ticket that is in use at another address has been replayed.
-        guard let owner = ticketOwners[ticket.tag], owner != address, let link = state.links.link(to: owner),
+        guard let owner = tokenOwners[admissionToken.tag], owner != address,
+            let link = state.links.link(to: owner),
             let heardAt = state.links[link]?.down?.heardAt
         else { return nil }
-        return state.now - heardAt < state.configuration.pingInterval * 2 ? .ticket : nil
+        return state.now - heardAt < state.configuration.pingInterval * 2 ? .admissionToken : nil
     }
 
-    /// Remembers who used `ticket`, for at least the last `limit` tickets.
-    mutating func noteUse(of ticket: Ticket, by address: PeerAddress, limit: Int) {
-        if ticketOwners.updateValue(address, forKey: ticket.tag) != nil { return }
-        ticketOrder.append(ticket.tag)
-        guard ticketOrder.count > 2 * limit else { return }
-        for tag in ticketOrder.prefix(limit) { ticketOwners[tag] = nil }
-        ticketOrder.removeFirst(limit)
+    /// Remembers who used `admissionToken`, for at least the last `limit` tickets.
+    mutating func noteUse(of admissionToken: AdmissionToken, by address: PeerAddress, limit: Int) {
+        if tokenOwners.updateValue(address, forKey: admissionToken.tag) != nil { return }
+        tokenOrder.append(admissionToken.tag)
+        guard tokenOrder.count > 2 * limit else { return }
+        for tag in tokenOrder.prefix(limit) { tokenOwners[tag] = nil }
+        tokenOrder.removeFirst(limit)
     }
 }

@@ -6,7 +6,7 @@ enum ChildKeepalives {
     @inline(__always)
     static func deadline(of stripe: Int, in state: borrowing TreeNodeState) -> Instant? {
         if state.stripes[stripe].children.isEmpty { return nil }
-        return state.stripes[stripe].forwardedAt + state.configuration.pulseInterval
+        return state.stripes[stripe].forwardedAt + state.configuration.keepaliveInterval
     }
 
     /// Sends keepalives on all stripes, idle or not.
@@ -41,10 +41,10 @@ enum ChildKeepalives {
         for link in state.links.indices {
             guard let down = state.links[link]?.down, !down.fed.isDisjoint(with: due) else { continue }
             sendPaths(paths.intersection(down.stripes), on: link, in: &state)
-            let keepalive = Pulse(
+            let keepalive = Keepalive(
                 stripes: down.fed, starvingStripes: starving.intersection(down.fed),
                 starvingLevel: UInt8(clamping: level), highestSequence: state.advertisedSequence)
-            state.send(.pulse(token: down.token, keepalive), on: link)
+            state.send(.keepalive(token: down.token, keepalive), on: link)
         }
     }
 

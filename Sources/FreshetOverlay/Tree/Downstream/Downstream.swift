@@ -19,29 +19,32 @@ struct Downstream {
     {
         // A child may come before its parent knows of the stream. It will retry.
         guard state.position.epoch != 0, state.membership.isAdmitted else { return false }
-        let (ticket, token) = (request.ticket, UInt32(truncatingIfNeeded: request.cookie))
+        let (admissionToken, token) = (request.admissionToken, UInt32(truncatingIfNeeded: request.cookie))
         if let reason = refusal(of: request, from: address, in: &state) {
-            if reason == .cookie, ticket.vouch != 0, ticket.isGenuine(key: state.membership.ticketKey) {
+            if reason == .cookie, admissionToken.vouch != 0,
+                admissionToken.isGenuine(key: state.membership.admissionKey)
+            {
                 // The coordinator saw another host, as it does behind the same NAT. This counts as a HELLO.
                 admission.sendCookie(nonce: request.nonce, to: address, in: &state)
                 return false
             }
             state.tally.refusedCount += 1
-            if reason == .ticket { state.reject() }
+            if reason == .admissionToken { state.reject() }
             // The address may be spoofed, but a REFUSE is shorter than the request.
             let refusal = Refusal(nonce: request.nonce, stripes: request.stripes, reason: reason)
             state.send(.refuse(token: token, refusal), to: address)
             return false
         }
-        guard let link = state.openLink(to: address, member: ticket.child) else { return false }
+        guard let link = state.openLink(to: address, member: admissionToken.child) else { return false }
         if state.links[link]?.privateAddress == address {
             state.links.confirm(address, of: link, &state.outbox)
         }
-        admission.noteUse(of: ticket, by: address, limit: state.configuration.linkLimit)
+        admission.noteUse(of: admissionToken, by: address, limit: state.configuration.linkLimit)
         readmissionDeadlines[link] = nil
         let former = state.links[link]?.down
         state.links.entries[link]?.down = DownLink(
-            token: token, nonce: request.nonce, ticket: ticket, former: former, now: state.now)
+            token: token, nonce: request.nonce, admissionToken: admissionToken, former: former, now: state.now
+        )
         if former == nil { state.checkLinks(by: state.now + state.configuration.neighbourLimit) }
         let start = request.fromKeyframe ? nil : request.fromSequence
         accept(request.stripes, on: link, nonce: request.nonce, from: start, in: &state)
@@ -63,7 +66,7 @@ struct Downstream {
             state.links.entries[link]?.down?.parked.formUnion(down.fed.intersection(stripes))
             state.outbox.post(.childrenChanged)
         case .activate(_, let request):
-            if let reason = refusal(of: request.stripes, down.ticket, on: link, in: &state) {
+            if let reason = refusal(of: request.stripes, down.admissionToken, on: link, in: &state) {
                 state.tally.refusedCount += 1
                 let refusal = Refusal(nonce: request.nonce, stripes: request.stripes, reason: reason)
                 state.send(.refuse(token: down.token, refusal), on: link)
@@ -86,34 +89,34 @@ struct Downstream {
         if let reason = admission.refusal(of: request, from: address, in: state) { return reason }
         let link = state.links.link(to: address)
         if link == nil, !state.membership.isLeaving {
-            closeFormerLinks(of: request.ticket, in: &state)
+            closeFormerLinks(of: request.admissionToken, in: &state)
             if state.links.count >= state.configuration.linkLimit { return .full }
         }
-        return refusal(of: request.stripes, request.ticket, on: link, in: &state)
+        return refusal(of: request.stripes, request.admissionToken, on: link, in: &state)
     }
 
-    /// Why `stripes` cannot be sent to the holder of `ticket`; `nil` if they can.
+    /// Why `stripes` cannot be sent to the holder of `admissionToken`; `nil` if they can.
     private mutating func refusal(
-        of stripes: StripeSet, _ ticket: Ticket, on link: Int?, in state: inout TreeNodeState
+        of stripes: StripeSet, _ admissionToken: AdmissionToken, on link: Int?, in state: inout TreeNodeState
     ) -> Refusal.Reason? {
         if state.membership.isLeaving { return .leaving }
-        guard stripes.isSubset(of: ticket.allowedStripes) else { return .ticket }
+        guard stripes.isSubset(of: admissionToken.allowedStripes) else { return .admissionToken }
         guard stripes.isSubset(of: StripeSet(first: state.stripes.count)) else { return .stripe }
         for stripe in state.stripes.indices where stripes.has(stripe) {
-            if state.stripes[stripe].ancestry.contains(ticket.child) { return .loop }
+            if state.stripes[stripe].ancestry.contains(admissionToken.child) { return .loop }
             if state.stripes[stripe].parent == link || state.stripes[stripe].candidate == link {
                 return .loop
             }
         }
-        let isAssigned = stripes.isSubset(of: ticket.stripes)
+        let isAssigned = stripes.isSubset(of: admissionToken.stripes)
         return slots.makeAvailable(stripes, for: link, mayOverlap: isAssigned, in: &state) ? nil : .full
     }
 
     /// A child with a newer ticket and a new address has moved, so its old link needs no slot.
-    private mutating func closeFormerLinks(of ticket: Ticket, in state: inout TreeNodeState) {
-        for link in state.links.indices where state.links[link]?.member == ticket.child {
-            guard let serial = state.links[link]?.down?.ticket.serial else { continue }
-            if Int32(bitPattern: ticket.serial &- serial) > 0 { close(link, in: &state) }
+    private mutating func closeFormerLinks(of admissionToken: AdmissionToken, in state: inout TreeNodeState) {
+        for link in state.links.indices where state.links[link]?.member == admissionToken.child {
+            guard let serial = state.links[link]?.down?.admissionToken.serial else { continue }
+            if Int32(bitPattern: admissionToken.serial &- serial) > 0 { close(link, in: &state) }
         }
     }
 
@@ -131,7 +134,7 @@ struct Downstream {
         }
         let acceptance = Acceptance(
             nonce: nonce, stripes: down.fed.union(stripes),
-            backupStripes: down.ticket.backupStripes.subtracting(added),
+            backupStripes: down.admissionToken.backupStripes.subtracting(added),
             starvingStripes: starving, highestSequence: state.advertisedSequence)
         state.send(.accept(token: down.token, acceptance), on: link)
         ChildKeepalives.sendPaths(stripes, on: link, in: &state)

@@ -10,7 +10,7 @@ import FreshetWire
 struct DispersionProbe {
     /// Packets of a train.
     static let packetCount = 8
-    static let trainCount = 3
+    static let burstCount = 3
     static let interval = Nanoseconds.seconds(1)
     /// Those who ask for their first packets are not kept waiting.
     static let delay = Nanoseconds.milliseconds(500)
@@ -21,9 +21,9 @@ struct DispersionProbe {
     /// IPv4 and UDP headers.
     private static let headerByteCount = 28
 
-    private var mirror: PeerAddress?
+    private var reflector: PeerAddress?
     private var nonce: UInt64 = 0
-    private var trainsLeft = 0
+    private var burstsLeft = 0
     private var arrivals = [UInt64?](repeating: nil, count: DispersionProbe.packetCount)
     private var results: [UInt32] = []
     /// When the next train leaves; `nil` when none does.
@@ -31,39 +31,39 @@ struct DispersionProbe {
     /// Kilobits a second; 0 before it is known.
     private(set) var kilobits: UInt32 = 0
 
-    /// Measures the way to `mirror`, once.
-    mutating func begin(_ mirror: PeerAddress, now: Instant) {
-        if self.mirror != nil { return }
-        self.mirror = mirror
-        trainsLeft = DispersionProbe.trainCount
+    /// Measures the way to `reflector`, once.
+    mutating func begin(_ reflector: PeerAddress, now: Instant) {
+        if self.reflector != nil { return }
+        self.reflector = reflector
+        burstsLeft = DispersionProbe.burstCount
         deadline = now + DispersionProbe.delay
     }
 
     /// Puts off the first train, if it is due.
     mutating func postpone(now: Instant) {
-        guard let due = deadline, due <= now, trainsLeft == DispersionProbe.trainCount else { return }
+        guard let due = deadline, due <= now, burstsLeft == DispersionProbe.burstCount else { return }
         deadline = now + DispersionProbe.interval
     }
 
     /// The train that leaves at `now`, whose nonce nobody can guess; `nil` when none is due.
-    mutating func next(now: Instant, _ random: inout PRNG) -> (mirror: PeerAddress, nonce: UInt64)? {
-        guard let due = deadline, due <= now, let mirror else { return nil }
+    mutating func next(now: Instant, _ random: inout PRNG) -> (reflector: PeerAddress, nonce: UInt64)? {
+        guard let due = deadline, due <= now, let reflector else { return nil }
         evaluate()
-        guard trainsLeft > 0, !isTooSlowToRepeat else {
+        guard burstsLeft > 0, !isTooSlowToRepeat else {
             deadline = nil
             nonce = 0
             conclude()
             return nil
         }
-        trainsLeft -= 1
+        burstsLeft -= 1
         deadline = now + DispersionProbe.interval
         nonce = random.next() | 1
-        return (mirror, nonce)
+        return (reflector, nonce)
     }
 
     /// A packet of the train came at `stamp` of the mirror's clock; false when nobody asked.
     mutating func note(_ nonce: UInt64, _ index: UInt8, _ stamp: UInt64, from address: PeerAddress) -> Bool {
-        guard address == mirror, nonce == self.nonce, nonce != 0, Int(index) < arrivals.count else {
+        guard address == reflector, nonce == self.nonce, nonce != 0, Int(index) < arrivals.count else {
             return false
         }
         arrivals[Int(index)] = arrivals[Int(index)] ?? stamp
@@ -79,7 +79,8 @@ struct DispersionProbe {
             return
         }
         let bits =
-            UInt64(came.count - 1) * UInt64(LinkMessage.trainByteCount + DispersionProbe.headerByteCount) * 8
+            UInt64(came.count - 1)
+            * UInt64(LinkMessage.probePacketByteCount + DispersionProbe.headerByteCount) * 8
         let span = last - first
         // Bits a nanosecond, times a million.
         let rate =

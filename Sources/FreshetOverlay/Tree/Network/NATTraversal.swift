@@ -17,10 +17,10 @@ struct NATTraversal {
 
     /// Queries the reflectors. A relay that states neither its uplink nor a child limit also measures its uplink.
     mutating func start(_ welcome: WelcomeMessage, in state: inout TreeNodeState) {
-        guard var reflector = state.configuration.coordinator, let port = welcome.mirrorPorts.first else {
+        guard var reflector = state.configuration.coordinator, let port = welcome.reflectorPorts.first else {
             return
         }
-        reflectors.begin(reflector, welcome.mirrorPorts, nonce: welcome.mirrorNonce, now: state.now)
+        reflectors.begin(reflector, welcome.reflectorPorts, nonce: welcome.reflectorNonce, now: state.now)
         let join = state.configuration.join
         reflector.port = port
         if join.forwards, join.uplinkKilobits == 0, join.childLimit == 0, !reflector.isLoopback {
@@ -38,8 +38,9 @@ struct NATTraversal {
         while let address = punches.next(now: now) { state.outbox.post(.punch(address)) }
         // The entry measures a shared uplink for its site. The trains of a crowd would fill it.
         if state.membership.sharesUplink, !state.isEntry { uplink.postpone(now: now) }
-        if let train = uplink.next(now: now, &state.random) {
-            state.outbox.post(.train(train.mirror, nonce: train.nonce, count: DispersionProbe.packetCount))
+        if let burst = uplink.next(now: now, &state.random) {
+            state.outbox.post(
+                .probeBurst(burst.reflector, nonce: burst.nonce, count: DispersionProbe.packetCount))
         }
     }
 
@@ -47,7 +48,8 @@ struct NATTraversal {
     mutating func receive(_ message: LinkMessage, from address: PeerAddress, in state: inout TreeNodeState) {
         switch message {
         case .located(let sighting) where reflectors.note(sighting, from: address): reportAddress(in: &state)
-        case .trained(let nonce, let index, let stamp) where uplink.note(nonce, index, stamp, from: address):
+        case .probeArrival(let nonce, let index, let stamp)
+        where uplink.note(nonce, index, stamp, from: address):
             break
         default: state.reject()
         }

@@ -12,7 +12,7 @@ struct OutsideSearch {
     /// …and so many times in a round.
     static let tryLimit = 5
 
-    private var mirrors: [PeerAddress] = []
+    private var reflectors: [PeerAddress] = []
     private(set) var nonce: UInt64 = 0
     private var seen: [OutsideMessage.Seen?] = []
     private var nextIndex = 0
@@ -25,18 +25,18 @@ struct OutsideSearch {
     /// Asks the mirrors at `ports` of `coordinator`'s host from now on; those it asks already it goes on asking.
     mutating func begin(_ coordinator: PeerAddress, _ ports: [UInt16], nonce: UInt64, now: Instant) {
         let given = ports.map { PeerAddress(high: coordinator.high, low: coordinator.low, port: $0) }
-        if nonce == self.nonce, mirrors == given { return }
+        if nonce == self.nonce, reflectors == given { return }
         self.nonce = nonce
-        mirrors = given
+        reflectors = given
         told = nil
         startRound(now)
     }
 
     private mutating func startRound(_ now: Instant) {
-        seen = Array(repeating: nil, count: mirrors.count)
+        seen = Array(repeating: nil, count: reflectors.count)
         tries = 0
         nextIndex = 0
-        deadline = mirrors.isEmpty ? nil : now
+        deadline = reflectors.isEmpty ? nil : now
     }
 
     /// The next mirror to ask at `now`; `nil` when none is due.
@@ -44,9 +44,9 @@ struct OutsideSearch {
         guard let due = deadline, due <= now else { return nil }
         if nextIndex == 0, tries > OutsideSearch.tryLimit { startRound(now) }
         guard tries < OutsideSearch.tryLimit else { return nil }
-        while nextIndex < mirrors.count {
+        while nextIndex < reflectors.count {
             nextIndex += 1
-            if seen[nextIndex - 1] == nil { return mirrors[nextIndex - 1] }
+            if seen[nextIndex - 1] == nil { return reflectors[nextIndex - 1] }
         }
         nextIndex = 0
         deadline = now + OutsideSearch.retryInterval.doubled(times: tries)
@@ -54,18 +54,18 @@ struct OutsideSearch {
         return nil
     }
 
-    /// Takes an answer that came from `mirror`; false when nobody asked for it.
-    mutating func note(_ sighting: Sighting, from mirror: PeerAddress) -> Bool {
-        guard sighting.nonce == nonce, let index = mirrors.firstIndex(of: mirror) else { return false }
+    /// Takes an answer that came from `reflector`; false when nobody asked for it.
+    mutating func note(_ sighting: Sighting, from reflector: PeerAddress) -> Bool {
+        guard sighting.nonce == nonce, let index = reflectors.firstIndex(of: reflector) else { return false }
         seen[index] = OutsideMessage.Seen(
-            mirror: UInt8(index), address: sighting.address, cookie: sighting.cookie)
+            reflector: UInt8(index), address: sighting.address, cookie: sighting.cookie)
         return true
     }
 
     /// What the coordinator is to be told, once the round is over and there is something new; `own` is the address that
     /// the member gives itself.
     mutating func news(own: PeerAddress?, now: Instant) -> OutsideMessage? {
-        guard let due = deadline, !mirrors.isEmpty, tries <= OutsideSearch.tryLimit else { return nil }
+        guard let due = deadline, !reflectors.isEmpty, tries <= OutsideSearch.tryLimit else { return nil }
         let isWhole = !seen.contains { $0 == nil }
         guard isWhole || tries == OutsideSearch.tryLimit && due <= now else { return nil }
         tries = OutsideSearch.tryLimit + 1

@@ -51,7 +51,7 @@ struct EndOfStream {
             Heartbeat(
                 ssrc: ssrc, flags: .isEnding, highestSequence: finalSequence ?? 0,
                 packetCount: UInt64(packetCount)))
-        writer.writeGoodbye(ssrc: ssrc)
+        writer.writeBye(ssrc: ssrc)
         return writer.byteCount
     }
 }

@@ -45,7 +45,7 @@ struct DownLink {
     let token: UInt32
     /// The nonce of its requests, without which it ignores a refusal.
     let nonce: UInt64
-    let ticket: Ticket
+    let admissionToken: AdmissionToken
     /// The stripes that the child has a slot for.
     var stripes: StripeSet = []
     /// Those of them that it gets by multicast, and is not sent.
@@ -62,8 +62,8 @@ struct DownLink {
     var budget = ChildBudget()
 
     /// A child that subscribes again keeps the slots of its `former` subscription.
-    init(token: UInt32, nonce: UInt64, ticket: Ticket, former: DownLink?, now: Instant) {
-        (self.token, self.nonce, self.ticket, heardAt) = (token, nonce, ticket, now)
+    init(token: UInt32, nonce: UInt64, admissionToken: AdmissionToken, former: DownLink?, now: Instant) {
+        (self.token, self.nonce, self.admissionToken, heardAt) = (token, nonce, admissionToken, now)
         guard let former else { return }
         (stripes, parked, leaving) = (former.stripes, former.parked, former.leaving)
         (borrowed, stopDeadline) = (former.borrowed, former.stopDeadline)
@@ -75,7 +75,7 @@ struct DownLink {
     var fed: StripeSet { stripes.subtracting(parked) }
 }
 
-extension Ticket {
+extension AdmissionToken {
     /// The stripes that the child may request.
     var allowedStripes: StripeSet { stripes.union(backupStripes) }
 }

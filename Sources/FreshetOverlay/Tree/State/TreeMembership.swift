@@ -6,8 +6,8 @@ struct TreeMembership {
     /// `.none` before the welcome.
     private(set) var member = MemberID.none
     /// The current key period of tickets.
-    private(set) var era: UInt32 = 0
-    private(set) var ticketKey = SipKey(low: 0, high: 0)
+    private(set) var keyPeriod: UInt32 = 0
+    private(set) var admissionKey = SipKey(low: 0, high: 0)
     /// While the member leaves: when it stops forwarding at the latest.
     private(set) var leaveDeadline: Instant?
     private(set) var hasLeft = false
@@ -21,7 +21,9 @@ struct TreeMembership {
     var isAdmitted: Bool { member != .none }
     /// Stays true after the member has left.
     var isLeaving: Bool { leaveDeadline != nil || hasLeft }
-    var credential: MemberCredential? { isAdmitted ? MemberCredential(member: member, key: ticketKey) : nil }
+    var credential: MemberCredential? {
+        isAdmitted ? MemberCredential(member: member, key: admissionKey) : nil
+    }
 
     /// Completes the configured `join`. A member that comes back adds its proof and its `positions`.
     func join(_ configured: JoinMessage, epoch: UInt32, positions: [PlaceReport]) -> JoinMessage {
@@ -36,10 +38,12 @@ struct TreeMembership {
     }
 
     mutating func note(_ welcome: WelcomeMessage) {
-        (member, era, ticketKey) = (welcome.member, welcome.era, welcome.ticketKey)
+        (member, keyPeriod, admissionKey) = (welcome.member, welcome.keyPeriod, welcome.admissionKey)
     }
 
-    mutating func note(_ message: StreamStateMessage) { if message.era != 0 { era = message.era } }
+    mutating func note(_ message: StreamStateMessage) {
+        if message.keyPeriod != 0 { keyPeriod = message.keyPeriod }
+    }
 
     mutating func beginLeaving(until deadline: Instant) { leaveDeadline = deadline }
 

@@ -33,7 +33,7 @@ struct PaddingTest {
 
     init(kilobits: UInt32, reflector: PeerAddress, nonce: UInt64, now: Instant) {
         self.reflector = reflector
-        packetsPerSecond = max(1, Int64(kilobits) * 125 / Int64(LinkMessage.trainByteCount))
+        packetsPerSecond = max(1, Int64(kilobits) * 125 / Int64(LinkMessage.probePacketByteCount))
         firstNonce = nonce
         createdAt = now
         deadline = now

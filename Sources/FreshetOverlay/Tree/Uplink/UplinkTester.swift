@@ -31,7 +31,7 @@ final class UplinkTester {
     /// Takes a message of the coordinator.
     func note(_ message: ControlMessage, _ node: borrowing TreeNode, now: Instant) {
         switch message {
-        case .welcome(let welcome): reflectorPort = welcome.mirrorPorts.first
+        case .welcome(let welcome): reflectorPort = welcome.reflectorPorts.first
         case .forward(let child): note(child, node, now: now)
         case .regraft(let assignment) where assignment.paddingKilobits > 0:
             guard var reflector = node.configuration.coordinator, let reflectorPort else { return }
@@ -68,7 +68,7 @@ final class UplinkTester {
         else { return false }
         switch LinkMessage(first) {
         case .cookie(let nonce, _): return trials.noteAnswer(nonce, arrival: packet.info.arrival)
-        case .trained(let nonce, _, _) where sender == padding?.reflector:
+        case .probeArrival(let nonce, _, _) where sender == padding?.reflector:
             return padding?.noteAnswer(nonce, arrival: packet.info.arrival) == true
         default: return false
         }
@@ -92,7 +92,9 @@ final class UplinkTester {
             }
         }
         if let (nonce, count) = padding?.advance(to: now), let reflector = padding?.reflector {
-            for index in 0..<count { send(.train(nonce: nonce, index: UInt8(index)), to: reflector, node) }
+            for index in 0..<count {
+                send(.probePacket(nonce: nonce, index: UInt8(index)), to: reflector, node)
+            }
         }
         report.hasCarriedPadding = padding?.result
         if padding?.result != nil { padding = nil }

@@ -9,7 +9,7 @@ enum Assignments {
         guard !state.membership.isLeaving else { return }
         if state.position.epoch == 0 {
             guard let offer = message.offers.first else { return }
-            StreamTracking.follow(offer.ticket.epoch, in: &state)
+            StreamTracking.follow(offer.admissionToken.epoch, in: &state)
         }
         state.membership.sharesUplink = message.sharesUplink
         state.membership.avoidsGroup = message.avoidsGroup
@@ -18,8 +18,8 @@ enum Assignments {
         for offer in message.offers {
             guard let link = subscriptions.open(offer, in: &state) else { continue }
             for stripe in state.stripes.indices {
-                if offer.ticket.stripes.has(stripe) { parents[stripe] = link }
-                if offer.ticket.backupStripes.has(stripe) { backups[stripe].append(link) }
+                if offer.admissionToken.stripes.has(stripe) { parents[stripe] = link }
+                if offer.admissionToken.backupStripes.has(stripe) { backups[stripe].append(link) }
             }
         }
         let fromKeyframe = message.fromSequence == nil && state.received.window.highest == nil

@@ -22,7 +22,7 @@ struct ColdBackups {
     func next(for stripe: Int, in state: inout TreeNodeState) -> ParentOffer? {
         while isNeeded(for: stripe, in: state) {
             let offer = offers[state.stripes[stripe].backups.nextCold()]
-            guard offer.ticket.epoch == state.position.epoch else { continue }
+            guard offer.admissionToken.epoch == state.position.epoch else { continue }
             guard let link = state.links.link(to: offer) else { return offer }
             if state.links[link]?.member == offer.member, state.stripes[stripe].parent != link,
                 !state.stripes[stripe].backups.warm.contains(link),

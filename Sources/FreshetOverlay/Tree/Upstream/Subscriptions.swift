@@ -12,14 +12,18 @@ struct Subscriptions {
 
     /// Opens the link to an offered parent, or renews its ticket.
     func open(_ offer: ParentOffer, in state: inout TreeNodeState) -> Int? {
-        guard offer.member != state.membership.member, offer.ticket.parent == offer.member else { return nil }
+        guard offer.member != state.membership.member, offer.admissionToken.parent == offer.member else {
+            return nil
+        }
         guard
             let link = state.links.link(to: offer) ?? state.openLink(to: offer.address, member: offer.member)
         else { return nil }
         state.setMember(offer.member, of: link)
         if let address = offer.inside { state.links.addPrivateAddress(address, to: link) }
-        var up = state.links[link]?.up ?? UpLink(ticket: offer.ticket, random: &state.random, now: state.now)
-        up.renew(offer.ticket)
+        var up =
+            state.links[link]?.up
+            ?? UpLink(admissionToken: offer.admissionToken, random: &state.random, now: state.now)
+        up.renew(offer.admissionToken)
         up.isInSite = offer.isInSite
         state.links.entries[link]?.up = up
         return link

@@ -14,7 +14,7 @@ struct UpLink {
     private(set) var phase = Phase.hello
     let nonce: UInt64
     private var cookie: UInt64 = 0
-    private(set) var ticket: Ticket
+    private(set) var admissionToken: AdmissionToken
     /// The stripes that the parent should send, and those that it has agreed to.
     private(set) var wanted: StripeSet = []
     private(set) var accepted: StripeSet = []
@@ -30,17 +30,17 @@ struct UpLink {
     var isInSite = false
     private var unansweredPing: Instant?
 
-    init(ticket: Ticket, random: inout PRNG, now: Instant) {
-        (self.ticket, nonce, heardAt, pingedAt) = (ticket, random.next(), now, now)
-        if ticket.vouch != 0 { (phase, cookie) = (.subscribing, random.next()) }
+    init(admissionToken: AdmissionToken, random: inout PRNG, now: Instant) {
+        (self.admissionToken, nonce, heardAt, pingedAt) = (admissionToken, random.next(), now, now)
+        if admissionToken.vouch != 0 { (phase, cookie) = (.subscribing, random.next()) }
     }
 
     var token: UInt32 { UInt32(truncatingIfNeeded: cookie) }
 
-    /// Subscribes again if `ticket` is new. If the cookie has expired, the parent refuses and the handshake restarts.
-    mutating func renew(_ ticket: Ticket) {
-        if ticket == self.ticket { return }
-        (self.ticket, tryCount, hasNewRequest) = (ticket, 0, true)
+    /// Subscribes again if `admissionToken` is new. If the cookie has expired, the parent refuses and the handshake restarts.
+    mutating func renew(_ admissionToken: AdmissionToken) {
+        if admissionToken == self.admissionToken { return }
+        (self.admissionToken, tryCount, hasNewRequest) = (admissionToken, 0, true)
         if phase == .open { phase = .subscribing }
     }
 
@@ -86,8 +86,8 @@ struct UpLink {
         case .subscribing:
             return .subscribe(
                 Subscription(
-                    cookie: cookie, nonce: nonce, stripes: wanted.intersection(ticket.allowedStripes),
-                    fromSequence: fromSequence, fromKeyframe: fromKeyframe, ticket: ticket))
+                    cookie: cookie, nonce: nonce, stripes: wanted.intersection(admissionToken.allowedStripes),
+                    fromSequence: fromSequence, fromKeyframe: fromKeyframe, admissionToken: admissionToken))
         case .open:
             return .activate(
                 token: token, Activation(nonce: nonce, stripes: missing, fromSequence: fromSequence))
@@ -108,7 +108,7 @@ struct UpLink {
     /// False if no COOKIE is expected.
     mutating func noteCookie(_ cookie: UInt64, nonce: UInt64, now: Instant) -> Bool {
         guard nonce == self.nonce,
-            phase == .hello || phase == .subscribing && ticket.vouch != 0 && cookie != self.cookie
+            phase == .hello || phase == .subscribing && admissionToken.vouch != 0 && cookie != self.cookie
         else { return false }
         (self.cookie, phase, tryCount, heardAt) = (cookie, .subscribing, 0, now)
         return true

@@ -31,7 +31,7 @@ struct Upstream {
         case .accept(_, var acceptance):
             if ssrc != state.position.epoch { acceptance.highestSequence = 0 }
             note(acceptance, on: link, in: &state)
-        case .pulse(_, var keepalive):
+        case .keepalive(_, var keepalive):
             if ssrc != state.position.epoch { keepalive.highestSequence = 0 }
             note(keepalive, on: link, in: &state)
         case .refuse(_, let refusal): note(refusal, on: link, in: &state)
@@ -149,7 +149,7 @@ struct Upstream {
         }
     }
 
-    private mutating func note(_ keepalive: Pulse, on link: Int, in state: inout TreeNodeState) {
+    private mutating func note(_ keepalive: Keepalive, on link: Int, in state: inout TreeNodeState) {
         state.links.entries[link]?.up?.heardAt = state.now
         StreamTracking.noteHighest(keepalive.highestSequence, isFromParent: true, in: &state)
         for stripe in state.stripes.indices {
@@ -175,7 +175,7 @@ struct Upstream {
     }
 
     /// True if the parent sends no media although the stream goes on, as its keepalive or the other stripes show.
-    private static func isWithheld(_ stripe: Int, _ keepalive: Pulse, in state: borrowing TreeNodeState)
+    private static func isWithheld(_ stripe: Int, _ keepalive: Keepalive, in state: borrowing TreeNodeState)
         -> Bool
     {
         guard let last = state.stripes[stripe].liveness.packetAt,

@@ -19,7 +19,7 @@ struct SiteCongestionTests {
             #expect(bench.copies == [100])
         }
         #expect(bench.coordinator.sites[0].isCongested)
-        #expect(bench.coordinator.tally.exchangeCount == 1 && bench.coordinator.tally.convictionCount == 0)
+        #expect(bench.coordinator.tally.exchangeCount == 1 && bench.coordinator.tally.suspensionCount == 0)
         #expect((1...8).allSatisfy { bench.coordinator.tree.members[$0].slots.limit == 3 })
         bench.report(1...8, times: 3)
         #expect(!bench.coordinator.sites[0].isCongested)

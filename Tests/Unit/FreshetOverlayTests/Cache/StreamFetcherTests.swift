@@ -78,14 +78,15 @@ private final class FetchBench {
     func list() {
         var message = HoldersMessage()
         (message.epoch, message.highest, message.hasEnded) = (2, highest, hasEnded)
-        let ticket = Ticket(
-            epoch: 2, parent: .none, child: .none, stripes: [], backupStripes: [], era: 0, serial: 0,
+        let admissionToken = AdmissionToken(
+            epoch: 2, parent: .none, child: .none, stripes: [], backupStripes: [], keyPeriod: 0, serial: 0,
             key: SipKey(low: 0, high: 0))
         message.holders = (listsHolders ? peers : []).enumerated().map { index, peer in
             var holding = Holding(epoch: 2, first: peer.held.ranges[0].lowerBound, last: highest)
             (holding.isLive, holding.milliseconds) = (!hasEnded, (highest - holding.first) * 10)
             return Holder(
-                address: PeerAddress(v4: 1, port: UInt16(index)), pin: "", ticket: ticket, holding: holding,
+                address: PeerAddress(v4: 1, port: UInt16(index)), pin: "", admissionToken: admissionToken,
+                holding: holding,
                 isSource: peer.isSource)
         }
         fetcher.take(message, now: now)

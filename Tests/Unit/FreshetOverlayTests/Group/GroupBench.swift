@@ -52,7 +52,7 @@ final class GroupBench {
     private var heap: [Event] = []
     private var order: UInt64 = 0
     private var datagrams: [[UInt8]] = []
-    private var tickets: [SharedPacket?] = []
+    private var handles: [SharedPacket?] = []
     private var freed = 0
     private(set) var now = Instant.zero
     let pool: PacketPool
@@ -81,7 +81,7 @@ final class GroupBench {
 
     deinit {
         members = []
-        tickets = []
+        handles = []
     }
 
     static let mediaSSRC: UInt32 = 0x1020_3040
@@ -167,20 +167,20 @@ final class GroupBench {
                 bytes.span.bytes, from: Peer(UInt32(event.sender)), isLocal: event.isLocal,
                 isFromSource: event.sender == 0, now: now)
         case .media:
-            guard let ticket = tickets[event.payload] else { return }
-            receive(ticket, member, isLocal: event.isLocal)
+            guard let admissionToken = handles[event.payload] else { return }
+            receive(admissionToken, member, isLocal: event.isLocal)
         }
         drain(index)
     }
 
-    private func receive(_ ticket: SharedPacket, _ member: Member, isLocal: Bool) {
+    private func receive(_ admissionToken: SharedPacket, _ member: Member, isLocal: Bool) {
         let before = member.node.counts
-        let sequence = ticket.packet.info.extendedSequence
+        let sequence = admissionToken.packet.info.extendedSequence
         if member.node.configuration.serves {
-            member.node.note(ticket.packet, isLocal: isLocal, now: now)
+            member.node.note(admissionToken.packet, isLocal: isLocal, now: now)
         } else {
             member.node.note(
-                sequence, isRetransmission: ticket.packet.info.flags.contains(.isRetransmission),
+                sequence, isRetransmission: admissionToken.packet.info.flags.contains(.isRetransmission),
                 byteCount: 1328, isLocal: isLocal, now: now)
         }
         let after = member.node.counts
@@ -223,8 +223,8 @@ final class GroupBench {
                 records[sequence, default: LossRecord()].memberRepairs += 1
             }
             let destination = repair.destination
-            tickets.append(SharedPacket(repair.packet.share()))
-            spread(.media, tickets.count - 1, from: index, to: destination, loss: repairLoss)
+            handles.append(SharedPacket(repair.packet.share()))
+            spread(.media, handles.count - 1, from: index, to: destination, loss: repairLoss)
         }
         if let deadline = member.node.nextDeadline, deadline < member.timer {
             member.timer = max(deadline, now)
@@ -293,16 +293,16 @@ final class GroupBench {
         packet.info.headerByteCount = 12
         packet.info.arrival = now
         members[0].node.note(packet, now: now)
-        tickets.append(SharedPacket(packet))
-        let ticket = tickets.count - 1
+        handles.append(SharedPacket(packet))
+        let admissionToken = handles.count - 1
         // What nobody can still want goes, so that the pool need not hold the whole stream.
-        while freed < ticket - 2048 {
-            tickets[freed] = nil
+        while freed < admissionToken - 2048 {
+            handles[freed] = nil
             freed += 1
         }
         for index in members.indices.dropFirst() where !isLost(sequence, index) {
             let way = members[0].delay + members[index].delay + backbone
-            push(.media, at: now + way, member: index, payload: ticket)
+            push(.media, at: now + way, member: index, payload: admissionToken)
         }
         drain(0)
     }

@@ -52,7 +52,7 @@ final class SenderBench: SenderOutput {
 
     private var milliseconds: Int64 { (now - SenderBench.start).count / 1_000_000 }
     var reports: [Sent] { sent.filter { Told($0.bytes) != nil } }
-    var byes: [Sent] { sent.filter { Told($0.bytes)?.isGoodbye == true } }
+    var byes: [Sent] { sent.filter { Told($0.bytes)?.isBye == true } }
     /// Retransmissions, copies and FEC.
     var extras: [Sent] { sent.filter { $0.socket == .media } }
     func count(_ counter: Counter) -> Int { context.counters[counter] }

@@ -38,7 +38,7 @@ import Testing
 
     @Test func `the first packet makes a report due at once, then one each half second`() throws {
         var reports = SenderReports(name: CanonicalName("x"), ssrc: 8)
-        #expect(reports.deadline == nil && !reports.hasGoodbyesLeft)
+        #expect(reports.deadline == nil && !reports.hasByesLeft)
         try note(100, at: start, &reports)
         #expect(reports.deadline == start)
         _ = try write(&reports, at: start)
@@ -58,7 +58,7 @@ import Testing
         // Ten milliseconds after the last packet, in ticks of 90 kHz.
         #expect(told.report.rtpTimestamp == 1_700 + 900)
         #expect(told.heartbeat.highestSequence == 70_002 && told.heartbeat.packetCount == 3)
-        #expect(told.heartbeat.flags == [] && !told.isGoodbye && told.name == "who")
+        #expect(told.heartbeat.flags == [] && !told.isBye && told.name == "who")
     }
 
     @Test func `bare packets are numbered from zero under a name of the sender's own`() throws {
@@ -126,10 +126,10 @@ import Testing
         var now = start
         for left in [true, true, false] {
             let told = try write(&reports, at: now, isEnding: true)
-            #expect(told.isGoodbye && told.heartbeat.flags == .isEnding)
-            #expect(reports.hasGoodbyesLeft == left)
+            #expect(told.isBye && told.heartbeat.flags == .isEnding)
+            #expect(reports.hasByesLeft == left)
             // Who stays to answer for the end says goodbye more slowly then.
-            now = now + (left ? SenderReports.goodbyeInterval : SenderReports.lingeringInterval)
+            now = now + (left ? SenderReports.byeInterval : SenderReports.lingeringInterval)
             #expect(reports.deadline == now)
         }
     }

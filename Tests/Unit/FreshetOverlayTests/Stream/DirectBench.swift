@@ -84,12 +84,12 @@ final class DirectBench {
         host.context.now = host.context.now + .milliseconds(10 * Int64(count))
     }
 
-    func report(_ sender: Sender, isGoodbye: Bool = false) {
+    func report(_ sender: Sender, isBye: Bool = false) {
         let report = ControlDatagram(
             ssrc: sender.ssrc, highest: Int64(sender.sequence - 1), count: UInt64(sender.sentCount),
-            retransmits: true, isGoodbye: isGoodbye)
+            retransmits: true, isBye: isBye)
         host.receive(report.bytes, on: .control(sender.path), from: sender.address)
-        if isGoodbye { sender.isOn = false }
+        if isBye { sender.isOn = false }
     }
 
     private static let template = rtp(0)

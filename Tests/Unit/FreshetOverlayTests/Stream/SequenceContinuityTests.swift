@@ -93,7 +93,7 @@ import Testing
         try bench.run(100)
         bench.report(source)
         bench.outage(of: source, 100_000)
-        bench.report(source, isGoodbye: true)
+        bench.report(source, isBye: true)
         try bench.run(50)
         #expect(bench.hasEnded && bench.count(.lost) == 100_000)
     }

@@ -114,7 +114,7 @@ import Testing
                 source.isOn = isOn
                 try noisy.run(30)
             }
-            if stays { noisy.bench.report(source, isGoodbye: true) }
+            if stays { noisy.bench.report(source, isBye: true) }
             source.isOn = false
             try noisy.run(250)
         }

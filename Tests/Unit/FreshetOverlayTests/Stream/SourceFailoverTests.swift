@@ -7,7 +7,7 @@ import Testing
     /// The standby is on a second path, or beside the primary for a node that stays.
     @Test(arguments: [1, 2], [false, true])
     func `the standby takes over within half a second, and the primary again once it is steady`(
-        pathCount: Int, saysGoodbye: Bool
+        pathCount: Int, sendsBye: Bool
     ) throws {
         let bench = DirectBench(pathCount: pathCount) { $0.stays = pathCount == 1 }
         let primary = bench.add(ssrc: 2)
@@ -17,8 +17,8 @@ import Testing
         #expect(bench.sources == [2])
         let notices = bench.events.filter { if case .notice = $0 { true } else { false } }
         #expect(notices == [.notice("a second source stands by: \(standby.address)")])
-        if saysGoodbye { bench.report(primary, isGoodbye: true) } else { primary.isOn = false }
-        try bench.run(saysGoodbye ? 10 : 35)
+        if sendsBye { bench.report(primary, isBye: true) } else { primary.isOn = false }
+        try bench.run(sendsBye ? 10 : 35)
         #expect(bench.sources == [2, 4] && !bench.hasEnded)
         // It restarts with another port and SSRC, fails once more, and then stays.
         let restarted = bench.add(ssrc: 6)
@@ -49,7 +49,7 @@ import Testing
         try bench.run(30)
         bench.add(ssrc: 4)
         try bench.run(50)
-        bench.report(first, isGoodbye: true)
+        bench.report(first, isBye: true)
         try bench.run(1)
         #expect(bench.hasEnded && bench.sources == [2])
     }
@@ -60,7 +60,7 @@ import Testing
             let source = bench.add(ssrc: ssrc)
             try bench.run(20)
             for _ in 0..<3 {
-                bench.report(source, isGoodbye: true)
+                bench.report(source, isBye: true)
                 try bench.run(20)
             }
             #expect(!bench.hasEnded)

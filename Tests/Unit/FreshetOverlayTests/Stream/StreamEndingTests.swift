@@ -22,7 +22,7 @@ import Testing
     }
 
     @Test func `after the goodbye the end is when all came, or after the grace`() {
-        let ending = ending(ControlDatagram(ssrc: 2, highest: 9, count: 10, isGoodbye: true))
+        let ending = ending(ControlDatagram(ssrc: 2, highest: 9, count: 10, isBye: true))
         #expect(ending.isOver(received: 10, highest: 9, now: now))
         #expect(!ending.isOver(received: 9, highest: 9, now: now))
         // A duplicate stands for no packet that is still under way.
@@ -39,33 +39,33 @@ import Testing
 
     @Test func `goodbyes repeated do not put the end off`() {
         var ending = StreamEnding()
-        let report = ControlDatagram(ssrc: 2, highest: 9, count: 10, isGoodbye: true)
+        let report = ControlDatagram(ssrc: 2, highest: 9, count: 10, isBye: true)
         ending.read(report.bytes.span.bytes, ssrc: 2, now: now)
         ending.read(report.bytes.span.bytes, ssrc: 2, now: now + .milliseconds(100))
         #expect(ending.deadline == now + StreamEnding.grace)
     }
 
     @Test func `what is said of another source does not count, unless there is no name for ours`() {
-        let report = ControlDatagram(ssrc: 4, highest: 9, count: 10, isGoodbye: true)
+        let report = ControlDatagram(ssrc: 4, highest: 9, count: 10, isBye: true)
         #expect(ending(report).deadline == nil && ending(report).announcedSequence == nil)
         #expect(ending(report, ssrc: nil).deadline != nil)
     }
 
     @Test func `a goodbye without a heartbeat ends after the grace`() {
-        let ending = ending(ControlDatagram(ssrc: 2, isGoodbye: true))
+        let ending = ending(ControlDatagram(ssrc: 2, isBye: true))
         #expect(!ending.isOver(received: 1000, highest: 999, now: now))
         #expect(ending.isOver(received: 0, highest: nil, now: now + StreamEnding.grace))
         #expect(ending.lostTail(after: 3) == 0)
     }
 
     @Test func `a goodbye without a name is not believed while media goes on`() {
-        var ending = ending(ControlDatagram(ssrc: 4, isGoodbye: true), ssrc: nil)
+        var ending = ending(ControlDatagram(ssrc: 4, isBye: true), ssrc: nil)
         // Still under way.
         ending.disbelieve(after: now + .milliseconds(100))
         #expect(ending.isOver(received: 5, highest: nil, now: now + StreamEnding.grace))
         ending.disbelieve(after: now + .milliseconds(130))
         #expect(!ending.isOver(received: 5, highest: nil, now: now + .seconds(1)))
-        let report = ControlDatagram(ssrc: 4, isGoodbye: true)
+        let report = ControlDatagram(ssrc: 4, isBye: true)
         ending.read(report.bytes.span.bytes, ssrc: nil, now: now + .seconds(2))
         #expect(ending.isOver(received: 5, highest: nil, now: now + .milliseconds(2250)))
     }
@@ -93,7 +93,7 @@ import Testing
     }
 
     @Test func `a new source starts from nothing`() {
-        var ending = ending(ControlDatagram(ssrc: 2, highest: 9, count: 10, isGoodbye: true))
+        var ending = ending(ControlDatagram(ssrc: 2, highest: 9, count: 10, isBye: true))
         ending.reset()
         #expect(ending.deadline == nil && ending.announcedSequence == nil && ending.announcedCount == 0)
     }
@@ -101,10 +101,10 @@ import Testing
     @Test func `where packets name no source the first to speak for them is believed, and nobody else`() {
         var ending = StreamEnding()
         ending.read(ControlDatagram(ssrc: 2, highest: 9, count: 10).bytes.span.bytes, ssrc: nil, now: now)
-        let other = ControlDatagram(ssrc: 4, highest: 1, count: 2, isGoodbye: true)
+        let other = ControlDatagram(ssrc: 4, highest: 1, count: 2, isBye: true)
         ending.read(other.bytes.span.bytes, ssrc: nil, now: now)
         #expect(ending.deadline == nil && ending.announcedCount == 10)
-        let own = ControlDatagram(ssrc: 2, highest: 19, count: 20, isGoodbye: true)
+        let own = ControlDatagram(ssrc: 2, highest: 19, count: 20, isBye: true)
         ending.read(own.bytes.span.bytes, ssrc: nil, now: now)
         #expect(ending.deadline != nil && ending.announcedCount == 20)
         // Media goes on: it spoke for another stream, and this one's speaker may be heard.

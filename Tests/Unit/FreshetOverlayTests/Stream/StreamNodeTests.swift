@@ -6,9 +6,9 @@ import Testing
 @Suite struct StreamNodeTests {
     private let bench = NodeBench()
 
-    private func heartbeat(_ highest: Int, ssrc: UInt32 = 2, isGoodbye: Bool = false) -> [UInt8] {
+    private func heartbeat(_ highest: Int, ssrc: UInt32 = 2, isBye: Bool = false) -> [UInt8] {
         ControlDatagram(
-            ssrc: ssrc, highest: Int64(highest), count: 1, retransmits: true, isGoodbye: isGoodbye
+            ssrc: ssrc, highest: Int64(highest), count: 1, retransmits: true, isBye: isBye
         )
         .bytes
     }
@@ -78,7 +78,7 @@ import Testing
         }
         both.receive(rtp(first + 200, ssrc: 8), on: .media(0))
         // The tree tells the end; a BYE in the group does not.
-        both.receive(heartbeat(first + 199, isGoodbye: true), on: .control(0))
+        both.receive(heartbeat(first + 199, isBye: true), on: .control(0))
         try bench.run(600)
         #expect(both.delivered.map(\.extendedSequence) == (first..<first + 200).map { Int64($0) })
         #expect(both.delivered.allSatisfy { $0.sourceSequence == $0.extendedSequence && $0.epoch == 0 })
@@ -92,7 +92,7 @@ import Testing
         let viewer = bench.add(.viewer)
         try send(50..<150, from: source, to: [])
         source.node.tree?.end()
-        let end = StreamStateMessage(epoch: 2, hasEnded: true, highestSequence: 100_149, era: 0)
+        let end = StreamStateMessage(epoch: 2, hasEnded: true, highestSequence: 100_149, keyPeriod: 0)
         viewer.node.receive(.message(.streamState(end)), context: &viewer.context)
         // Only the coordinator is still heard.
         for _ in 0..<2 {

@@ -29,7 +29,9 @@ import Testing
         var assign = AssignMessage()
         assign.stripes = StripeSet(0)
         assign.offers = [
-            ParentOffer(member: MemberID(2), address: Self.address(2), ticket: ticket(parent: 2, child: 1))
+            ParentOffer(
+                member: MemberID(2), address: Self.address(2),
+                admissionToken: admissionToken(parent: 2, child: 1))
         ]
         node.receive(.assign(assign), now: .zero)
         guard case .subscribe(let requested)? = node.takeSaid().last?.message else {
@@ -49,13 +51,13 @@ import Testing
     @Test func `a child that has moved takes its own slot again with a newer ticket`() {
         var node = node(limit: 1)
         subscribe(2, to: &node, at: .zero)
-        let newer = Ticket(
+        let newer = AdmissionToken(
             epoch: Self.epoch, parent: MemberID(1), child: MemberID(2), stripes: StripeSet(0),
             backupStripes: [],
-            era: 10, serial: 500, seenAt: Self.address(7), isPortKnown: true, key: Self.key)
+            keyPeriod: 10, serial: 500, seenAt: Self.address(7), isPortKnown: true, key: Self.key)
         let requested = Subscription(
             cookie: 7, nonce: 7, stripes: StripeSet(0), fromSequence: 1_001, fromKeyframe: false,
-            ticket: newer)
+            admissionToken: newer)
         hear(.subscribe(requested), from: 7, &node, at: at(100))
         let children = node.forwardLinks(of: 0).map { node.address(of: Int($0)) }
         #expect(children == [Self.address(7)])

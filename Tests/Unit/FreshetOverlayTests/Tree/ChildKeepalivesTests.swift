@@ -12,7 +12,7 @@ import Testing
         for time: Int64 in [39, 40, 79, 80] {
             state.now = at(time)
             ChildKeepalives.sendDue(in: &state)
-            for case .pulse(_, let keepalive) in sent(&state) {
+            for case .keepalive(_, let keepalive) in sent(&state) {
                 warnings.append(keepalive.starvingStripes.has(0))
             }
         }
@@ -28,9 +28,9 @@ import Testing
         var told = 0
         for step in 1...15 {
             let now = at(15 + 40 * Int64(step))
-            let pulse = Pulse(
+            let keepalive = Keepalive(
                 stripes: StripeSet(0), starvingStripes: [], starvingLevel: 0, highestSequence: 1_001)
-            hear(.pulse(token: tokens[2] ?? 0, pulse), from: 2, &node, at: now)
+            hear(.keepalive(token: tokens[2] ?? 0, keepalive), from: 2, &node, at: now)
             pass(&node, until: now)
             for (to, message) in sent(&node) { if to == 5, case .path = message { told += 1 } }
         }

@@ -69,7 +69,7 @@ import Testing
         func offer(_ parent: UInt32) -> ParentOffer {
             ParentOffer(
                 member: MemberID(parent), address: Self.address(parent),
-                ticket: ticket(parent: parent, child: 1, isBackup: parent != 2))
+                admissionToken: admissionToken(parent: parent, child: 1, isBackup: parent != 2))
         }
         var node = node(limit: 0)
         var assign = AssignMessage()

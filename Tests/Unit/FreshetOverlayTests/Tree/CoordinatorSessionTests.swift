@@ -7,7 +7,7 @@ import Testing
 struct CoordinatorSessionTests {
     private let connected = CoordinatorEvent.connected(routers: [])
     private let ended = CoordinatorEvent.message(
-        .streamState(StreamStateMessage(epoch: 2, hasEnded: true, highestSequence: 9, era: 0)))
+        .streamState(StreamStateMessage(epoch: 2, hasEnded: true, highestSequence: 9, keyPeriod: 0)))
 
     /// The reasons that a member reports, which was admitted once and waits for the next stream.
     private func reasons(after events: [CoordinatorEvent]) -> [String] {

@@ -5,7 +5,7 @@ import Testing
 
 /// A node that measures what its line carries out.
 @Suite struct DispersionProbeTests {
-    private static let mirror = PeerAddress("203.0.113.1:7401")!
+    private static let reflector = PeerAddress("203.0.113.1:7401")!
 
     private func node(_ change: (inout JoinMessage) -> Void = { _ in }) -> TreeNode {
         var configuration = TreeNodeConfiguration()
@@ -16,21 +16,21 @@ import Testing
         var welcome = WelcomeMessage()
         welcome.member = MemberID(2)
         welcome.reportMilliseconds = 100
-        welcome.mirrorPorts = [7401, 7402]
-        welcome.mirrorNonce = 99
+        welcome.reflectorPorts = [7401, 7402]
+        welcome.reflectorNonce = 99
         node.receive(.welcome(welcome), now: .zero)
         return node
     }
 
     private func answer(
         _ node: inout TreeNode, _ nonce: UInt64, _ index: Int, _ stamp: UInt64,
-        from address: PeerAddress = mirror,
+        from address: PeerAddress = reflector,
         at now: Instant
     ) {
         var bytes = [UInt8](repeating: 0, count: LinkMessage.byteCountLimit)
         var span = bytes.mutableSpan
         var raw = span.mutableBytes
-        let message = LinkMessage.trained(nonce: nonce, index: UInt8(index), stamp: stamp)
+        let message = LinkMessage.probeArrival(nonce: nonce, index: UInt8(index), stamp: stamp)
         let count = message.write(into: &raw, ssrc: 0)
         _ = node.read(span.bytes.extracting(first: count), from: address, now: now)
     }
@@ -38,22 +38,24 @@ import Testing
     /// Runs `node` for six seconds; `answer` is called for every train. Gives the trains, and the last report's uplink.
     private func run(
         _ node: inout TreeNode, _ answer: (inout TreeNode, _ nonce: UInt64, _ count: Int, Instant) -> Void
-    ) -> (trains: [Instant], kilobits: UInt32?) {
-        var trains: [Instant] = []
+    ) -> (bursts: [Instant], kilobits: UInt32?) {
+        var bursts: [Instant] = []
         var kilobits: UInt32?
         while let deadline = node.nextDeadline, deadline <= .zero + .seconds(6) {
             node.advance(to: deadline)
             while let event = node.nextEvent() {
-                guard case .train(let address, let nonce, let count) = event else { continue }
-                #expect(address == DispersionProbeTests.mirror && count * LinkMessage.trainByteCount < 10_000)
-                trains.append(deadline)
+                guard case .probeBurst(let address, let nonce, let count) = event else { continue }
+                #expect(
+                    address == DispersionProbeTests.reflector
+                        && count * LinkMessage.probePacketByteCount < 10_000)
+                bursts.append(deadline)
                 answer(&node, nonce, count, deadline)
             }
             while let message = node.nextMessage() {
                 if case .report(let report) = message { kilobits = report.uplinkKilobits }
             }
         }
-        return (trains, kilobits)
+        return (bursts, kilobits)
     }
 
     @Test func threeTrainsSayWhatTheLineCarries() {
@@ -62,16 +64,16 @@ import Testing
         let found = run(&node) { node, nonce, count, now in
             for index in 0..<count { answer(&node, nonce, index, 5_000 + UInt64(index) * 1_228_000, at: now) }
         }
-        #expect(found.trains == [500, 1_500, 2_500].map { .zero + .milliseconds($0) })
+        #expect(found.bursts == [500, 1_500, 2_500].map { .zero + .milliseconds($0) })
         #expect(found.kilobits == 8_000)
     }
 
     @Test func oneTrainThatWasHeldUpAndLostPacketsChangeNothing() {
         var node = node()
-        var trains = 0
+        var bursts = 0
         let found = run(&node) { node, nonce, count, now in
-            trains += 1
-            let gap: UInt64 = trains == 2 ? 40_000_000 : 1_228_000
+            bursts += 1
+            let gap: UInt64 = bursts == 2 ? 40_000_000 : 1_228_000
             // Lost at either end: as if the train were shorter.
             for index in 1..<count - 1 { answer(&node, nonce, index, UInt64(index) * gap, at: now) }
         }
@@ -84,7 +86,7 @@ import Testing
         ] {
             var node = node(change)
             let found = run(&node) { _, _, _, _ in }
-            #expect(found.trains.isEmpty && found.kilobits == 0)
+            #expect(found.bursts.isEmpty && found.kilobits == 0)
         }
     }
 
@@ -116,12 +118,12 @@ import Testing
 
     @Test func `a member that is not the entry of its site sends no train`() {
         var node = node()
-        let state = StreamStateMessage(epoch: 2, hasEnded: false, highestSequence: 0, era: 0)
+        let state = StreamStateMessage(epoch: 2, hasEnded: false, highestSequence: 0, keyPeriod: 0)
         node.receive(.streamState(state), now: .zero)
         var assignment = AssignMessage()
         assignment.sharesUplink = true
         node.receive(.regraft(assignment), now: .zero)
-        #expect(run(&node) { _, _, _, _ in }.trains.isEmpty)
+        #expect(run(&node) { _, _, _, _ in }.bursts.isEmpty)
     }
 
     @Test func `a line that one train fills for most of a second gets no other`() {
@@ -129,6 +131,6 @@ import Testing
         let found = run(&node) { node, nonce, count, now in
             for index in 0..<count { answer(&node, nonce, index, UInt64(index) * 122_800_000, at: now) }
         }
-        #expect(found.trains.count == 1 && found.kilobits == 80)
+        #expect(found.bursts.count == 1 && found.kilobits == 80)
     }
 }

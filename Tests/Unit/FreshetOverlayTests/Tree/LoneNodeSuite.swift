@@ -22,20 +22,20 @@ extension LoneNodeSuite {
         var welcome = WelcomeMessage()
         welcome.member = MemberID(1)
         welcome.slotLimit = limit
-        welcome.era = 10
+        welcome.keyPeriod = 10
         welcome.epoch = Self.epoch
         welcome.highestSequence = 1_000
-        welcome.ticketKey = Self.key
+        welcome.admissionKey = Self.key
         node.receive(.welcome(welcome), now: .zero)
         return node
     }
 
-    func ticket(parent: UInt32, child: UInt32, isBackup: Bool = false) -> Ticket {
+    func admissionToken(parent: UInt32, child: UInt32, isBackup: Bool = false) -> AdmissionToken {
         let stripe = StripeSet(0)
-        return Ticket(
+        return AdmissionToken(
             epoch: Self.epoch, parent: MemberID(parent), child: MemberID(child),
             stripes: isBackup ? [] : stripe,
-            backupStripes: isBackup ? stripe : [], era: 10, serial: 100 * parent + child,
+            backupStripes: isBackup ? stripe : [], keyPeriod: 10, serial: 100 * parent + child,
             seenAt: Self.address(child), isPortKnown: true, key: Self.key)
     }
 
@@ -56,7 +56,7 @@ extension LoneNodeSuite {
         let requested = Subscription(
             cookie: UInt64(child), nonce: UInt64(child), stripes: StripeSet(0), fromSequence: 1_001,
             fromKeyframe: false,
-            ticket: ticket(parent: 1, child: child))
+            admissionToken: admissionToken(parent: 1, child: child))
         hear(.subscribe(requested), from: child, &node, at: now)
     }
 

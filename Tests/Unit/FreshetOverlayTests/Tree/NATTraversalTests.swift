@@ -6,7 +6,7 @@ import Testing
 /// A node that asks where it is when seen from outside, opens its NAT for children, and finds parents inside.
 @Suite struct NATTraversalTests {
     private static let key = SipKey(low: 7, high: 8)
-    private static let mirrors = [PeerAddress("203.0.113.1:7401")!, PeerAddress("203.0.113.1:7402")!]
+    private static let reflectors = [PeerAddress("203.0.113.1:7401")!, PeerAddress("203.0.113.1:7402")!]
     private static let outside = PeerAddress("198.51.100.1:40000")!
     private static let own = PeerAddress("192.168.0.2:5004")!
     private static let parent = (
@@ -23,11 +23,11 @@ import Testing
         var welcome = WelcomeMessage()
         welcome.member = MemberID(2)
         welcome.slotLimit = 2
-        welcome.era = 10
+        welcome.keyPeriod = 10
         welcome.epoch = 0xABC0
-        welcome.ticketKey = Self.key
-        welcome.mirrorPorts = Self.mirrors.map(\.port)
-        welcome.mirrorNonce = 99
+        welcome.admissionKey = Self.key
+        welcome.reflectorPorts = Self.reflectors.map(\.port)
+        welcome.reflectorNonce = 99
         node.receive(.welcome(welcome), now: .zero)
         return node
     }
@@ -62,18 +62,18 @@ import Testing
     }
 
     private func answer(
-        _ node: inout TreeNode, _ mirror: Int, port: UInt16, nonce: UInt64 = 99, at now: Instant = .zero
+        _ node: inout TreeNode, _ reflector: Int, port: UInt16, nonce: UInt64 = 99, at now: Instant = .zero
     ) {
         var address = Self.outside
         address.port = port
-        let sighting = Sighting(nonce: nonce, address: address, cookie: UInt64(mirror))
-        say(.located(sighting), to: &node, from: Self.mirrors[mirror], at: now)
+        let sighting = Sighting(nonce: nonce, address: address, cookie: UInt64(reflector))
+        say(.located(sighting), to: &node, from: Self.reflectors[reflector], at: now)
     }
 
     @Test func bothMirrorsAreAskedAtOnceAndWhatTheySayIsTold() {
         var node = node()
         let requested = node.takeSaid()
-        #expect(requested.map(\.to) == Self.mirrors)
+        #expect(requested.map(\.to) == Self.reflectors)
         #expect(requested.allSatisfy { $0.message == .locate(nonce: 99) })
         answer(&node, 0, port: 40_000)
         #expect(told(&node).isEmpty)
@@ -87,14 +87,14 @@ import Testing
         var node = node()
         _ = node.takeSaid()
         for port: UInt16 in [40_000, 40_000, 40_007] {
-            for mirror in 0..<2 { answer(&node, mirror, port: port, at: node.nextDeadline ?? .zero) }
+            for reflector in 0..<2 { answer(&node, reflector, port: port, at: node.nextDeadline ?? .zero) }
             let count = told(&node).count
             // The second round finds what the first has found.
             let isSecond = port == 40_000 && node.tally.sentCount > 2
             #expect(count == (isSecond ? 0 : 1))
             let before = node.tally.sentCount
             pass(&node, until: (node.nextDeadline ?? .zero) + .seconds(21))
-            #expect(node.takeSaid().prefix(2).map(\.to) == Self.mirrors)
+            #expect(node.takeSaid().prefix(2).map(\.to) == Self.reflectors)
             #expect(node.tally.sentCount > before)
         }
     }
@@ -108,16 +108,16 @@ import Testing
             pass(&node, until: .zero + .milliseconds(100) * Int64(step))
             requested += node.takeSaid().map(\.to)
         }
-        #expect(requested == Array(repeating: Self.mirrors[1], count: 4))
+        #expect(requested == Array(repeating: Self.reflectors[1], count: 4))
         #expect(told(&node).map { $0.seen.count } == [1])
     }
 
     @Test func withoutANatTheMirrorsAreLeftAlone() {
         var node = node()
         _ = node.takeSaid()
-        for mirror in 0..<2 {
+        for reflector in 0..<2 {
             let sighting = Sighting(nonce: 99, address: Self.own, cookie: 5)
-            say(.located(sighting), to: &node, from: Self.mirrors[mirror])
+            say(.located(sighting), to: &node, from: Self.reflectors[reflector])
         }
         #expect(told(&node).count == 1)
         pass(&node, until: .zero + .seconds(120))
@@ -157,10 +157,10 @@ import Testing
         #expect(events(&node).count <= 3 * 256)
     }
 
-    private func ticket() -> Ticket {
-        Ticket(
+    private func admissionToken() -> AdmissionToken {
+        AdmissionToken(
             epoch: 0xABC0, parent: MemberID(1), child: MemberID(2), stripes: StripeSet(0), backupStripes: [],
-            era: 10, serial: 1, seenAt: Self.outside, isPortKnown: true,
+            keyPeriod: 10, serial: 1, seenAt: Self.outside, isPortKnown: true,
             key: Self.key)
     }
 
@@ -171,7 +171,9 @@ import Testing
         assign.stripes = StripeSet(0)
         let parent = Self.parent
         assign.offers = [
-            ParentOffer(member: MemberID(1), address: parent.outside, inside: parent.inside, ticket: ticket())
+            ParentOffer(
+                member: MemberID(1), address: parent.outside, inside: parent.inside,
+                admissionToken: admissionToken())
         ]
         node.receive(.assign(assign), now: .zero)
         return node
@@ -183,7 +185,7 @@ import Testing
         let link = node.link(to: parent.outside) ?? -1
         #expect(node.takeSaid().map(\.to) == [parent.inside])
         pass(&node, until: .zero + .milliseconds(150))
-        let again = node.takeSaid().map(\.to).filter { !Self.mirrors.contains($0) }
+        let again = node.takeSaid().map(\.to).filter { !Self.reflectors.contains($0) }
         #expect(again == [parent.outside])
         #expect(link >= 0 && node.address(of: link) == parent.outside)
     }
@@ -214,7 +216,7 @@ import Testing
         }
         _ = events(&node)
         let token = UInt32(truncatingIfNeeded: requested.cookie)
-        let refusal = Refusal(nonce: requested.nonce, stripes: StripeSet(0), reason: .ticket)
+        let refusal = Refusal(nonce: requested.nonce, stripes: StripeSet(0), reason: .admissionToken)
         say(.refuse(token: token, refusal), to: &node, from: parent.inside)
         say(.cookie(nonce: requested.nonce &+ 1, cookie: 77), to: &node, from: parent.inside)
         #expect(events(&node).isEmpty)

@@ -42,10 +42,10 @@ import Testing
         var calledAt: Int64?
         for step in 1...80 where calledAt == nil {
             let now = at(10 + 40 * Int64(step))
-            let pulse = Pulse(
+            let keepalive = Keepalive(
                 stripes: StripeSet(0), starvingStripes: StripeSet(0),
                 starvingLevel: UInt8(clamping: step * 4), highestSequence: 1_001)
-            hear(.pulse(token: tokens[2] ?? 0, pulse), from: 2, &node, at: now)
+            hear(.keepalive(token: tokens[2] ?? 0, keepalive), from: 2, &node, at: now)
             pass(&node, until: now)
             for (to, message) in sent(&node) {
                 if to == 3, case .activate = message { calledAt = 40 * Int64(step) }

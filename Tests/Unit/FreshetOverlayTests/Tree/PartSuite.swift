@@ -12,7 +12,7 @@ extension PartSuite {
     func state(stripeCount: Int = 1, hasFEC: Bool = false) -> TreeNodeState {
         var state = TreeNodeState(configuration: TreeNodeConfiguration(), random: PRNG(seed: 1), now: .zero)
         var welcome = WelcomeMessage()
-        (welcome.member, welcome.era, welcome.ticketKey) = (MemberID(1), 10, Self.key)
+        (welcome.member, welcome.keyPeriod, welcome.admissionKey) = (MemberID(1), 10, Self.key)
         state.membership.note(welcome)
         state.position.epoch = Self.epoch
         state.outbox.isConnected = true
@@ -23,13 +23,13 @@ extension PartSuite {
     func offer(_ parent: UInt32, isBackup: Bool = false) -> ParentOffer {
         ParentOffer(
             member: MemberID(parent), address: Self.address(parent),
-            ticket: ticket(parent: parent, child: 1, isBackup: isBackup))
+            admissionToken: admissionToken(parent: parent, child: 1, isBackup: isBackup))
     }
 
     func request(_ child: UInt32) -> Subscription {
         Subscription(
             cookie: UInt64(child), nonce: 5, stripes: StripeSet(0), fromSequence: 1_001, fromKeyframe: false,
-            ticket: ticket(parent: 1, child: child))
+            admissionToken: admissionToken(parent: 1, child: child))
     }
 
     /// One slot, which member 5 holds on link 0.
@@ -55,10 +55,10 @@ extension PartSuite {
         order.offers = [
             ParentOffer(
                 member: MemberID(2), address: Self.address(2),
-                ticket: ticket(parent: 2, child: 1)),
+                admissionToken: admissionToken(parent: 2, child: 1)),
             ParentOffer(
                 member: MemberID(3), address: Self.address(3),
-                ticket: ticket(parent: 3, child: 1, isBackup: true)),
+                admissionToken: admissionToken(parent: 3, child: 1, isBackup: true)),
         ]
         node.receive(.assign(order), now: at(10))
         let link = node.link(to: Self.address(2))
@@ -84,7 +84,7 @@ extension PartSuite {
             message.offers.append(
                 ParentOffer(
                     member: MemberID(number), address: Self.address(number), inside: nil,
-                    ticket: ticket(parent: number, child: 1, isBackup: number == 3)))
+                    admissionToken: admissionToken(parent: number, child: 1, isBackup: number == 3)))
         }
         node.receive(.assign(message), now: now)
     }

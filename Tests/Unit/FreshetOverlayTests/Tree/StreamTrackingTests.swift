@@ -8,7 +8,7 @@ import Testing
     @Test func `an announced end waits for the BYE, and the next stream is not followed`() {
         var state = state()
         for epoch in [Self.epoch, Self.epoch + 2] {
-            let message = StreamStateMessage(epoch: epoch, hasEnded: true, highestSequence: 70, era: 1)
+            let message = StreamStateMessage(epoch: epoch, hasEnded: true, highestSequence: 70, keyPeriod: 1)
             StreamTracking.note(message, in: &state)
         }
         #expect(state.position.epoch == Self.epoch)
@@ -20,7 +20,8 @@ import Testing
     }
 
     private func state(_ epoch: UInt32, _ highest: Int64, isOver: Bool = false) -> ControlMessage {
-        .streamState(StreamStateMessage(epoch: epoch, hasEnded: isOver, highestSequence: highest, era: 1))
+        .streamState(
+            StreamStateMessage(epoch: epoch, hasEnded: isOver, highestSequence: highest, keyPeriod: 1))
     }
 
     @Test func anotherSourcesNumbersHaveNothingToDoWithThoseBefore() {

@@ -16,8 +16,8 @@ import Testing
         welcome.stripeCount = stripeCount
         welcome.member = MemberID(1)
         welcome.slotLimit = 2
-        welcome.era = 10
-        welcome.ticketKey = TreeNodeHostileTests.key
+        welcome.keyPeriod = 10
+        welcome.admissionKey = TreeNodeHostileTests.key
         node.receive(.welcome(welcome), now: .zero)
     }
 
@@ -39,16 +39,17 @@ import Testing
         var node = TreeNode(configuration: configuration, random: PRNG(seed: 1), now: .zero)
         node.connected(now: .zero)
         let home = TreeNodeHostileTests.home
-        let early = Ticket(
+        let early = AdmissionToken(
             epoch: 0xABC0, parent: MemberID(1), child: TreeNodeHostileTests.child, stripes: StripeSet(0),
-            backupStripes: [], era: 10, serial: 3, seenAt: home, key: TreeNodeHostileTests.key)
+            backupStripes: [], keyPeriod: 10, serial: 3, seenAt: home, key: TreeNodeHostileTests.key)
         func ask(_ node: inout TreeNode) -> LinkMessage? { subscribe(&node, from: home, early, cookie: 99) }
         _ = answers(&node)
         #expect(ask(&node) == nil)
         welcome(&node)
         #expect(ask(&node) == nil)
         node.receive(
-            .streamState(StreamStateMessage(epoch: 0xABC0, hasEnded: false, highestSequence: 0, era: 10)),
+            .streamState(
+                StreamStateMessage(epoch: 0xABC0, hasEnded: false, highestSequence: 0, keyPeriod: 10)),
             now: .zero)
         guard case .accept(99, _)? = ask(&node) else {
             Issue.record("not taken once the stream is known")
@@ -56,12 +57,14 @@ import Testing
         }
     }
 
-    private func ticket(serial: UInt32 = 1, era: UInt32 = 10, child: MemberID = child, key: SipKey = key)
-        -> Ticket
+    private func admissionToken(
+        serial: UInt32 = 1, keyPeriod: UInt32 = 10, child: MemberID = child, key: SipKey = key
+    )
+        -> AdmissionToken
     {
-        Ticket(
+        AdmissionToken(
             epoch: 0xABC0, parent: MemberID(1), child: child, stripes: StripeSet(0), backupStripes: [],
-            era: era,
+            keyPeriod: keyPeriod,
             serial: serial, key: key)
     }
 
@@ -98,13 +101,14 @@ import Testing
     }
 
     private func subscribe(
-        _ node: inout TreeNode, from address: PeerAddress, _ ticket: Ticket, cookie: UInt64, nonce: UInt64 = 5
+        _ node: inout TreeNode, from address: PeerAddress, _ admissionToken: AdmissionToken, cookie: UInt64,
+        nonce: UInt64 = 5
     ) -> LinkMessage? {
         say(
             .subscribe(
                 Subscription(
                     cookie: cookie, nonce: nonce, stripes: StripeSet(0), fromSequence: 0, fromKeyframe: false,
-                    ticket: ticket)), to: &node, from: address)
+                    admissionToken: admissionToken)), to: &node, from: address)
         return answers(&node).messages.first
     }
 
@@ -127,9 +131,9 @@ import Testing
     @Test func onlyTheAddressThatHeardTheCookieSubscribesWithIt() {
         var node = node()
         let cookie = cookie(of: &node, for: TreeNodeHostileTests.home)
-        let stolen = subscribe(&node, from: TreeNodeHostileTests.elsewhere, ticket(), cookie: cookie)
+        let stolen = subscribe(&node, from: TreeNodeHostileTests.elsewhere, admissionToken(), cookie: cookie)
         #expect(reason(stolen) == .cookie)
-        let own = subscribe(&node, from: TreeNodeHostileTests.home, ticket(), cookie: cookie)
+        let own = subscribe(&node, from: TreeNodeHostileTests.home, admissionToken(), cookie: cookie)
         guard case .accept? = own else {
             Issue.record("\(String(describing: own))")
             return
@@ -139,15 +143,15 @@ import Testing
 
     @Test func aTicketThatVouchesForAHostIsGoodThereAndNeedsACookieElsewhere() {
         var node = node()
-        let vouched = Ticket(
+        let vouched = AdmissionToken(
             epoch: 0xABC0, parent: MemberID(1), child: TreeNodeHostileTests.child, stripes: StripeSet(0),
-            backupStripes: [], era: 10, serial: 3, seenAt: TreeNodeHostileTests.home,
+            backupStripes: [], keyPeriod: 10, serial: 3, seenAt: TreeNodeHostileTests.home,
             key: TreeNodeHostileTests.key)
         // From a host that the coordinator did not see: no packet, and less than was sent to it.
         let requested = LinkMessage.subscribe(
             Subscription(
                 cookie: 99, nonce: 5, stripes: StripeSet(0), fromSequence: 0, fromKeyframe: true,
-                ticket: vouched)
+                admissionToken: vouched)
         )
         say(requested, to: &node, from: TreeNodeHostileTests.elsewhere)
         let told = answers(&node)
@@ -168,7 +172,8 @@ import Testing
         #expect(node.childCount == 1)
         // Who hears the cookie may come from elsewhere, but not beside the one who is there.
         #expect(
-            reason(subscribe(&node, from: TreeNodeHostileTests.elsewhere, vouched, cookie: cookie)) == .ticket
+            reason(subscribe(&node, from: TreeNodeHostileTests.elsewhere, vouched, cookie: cookie))
+                == .admissionToken
         )
     }
 
@@ -177,15 +182,22 @@ import Testing
         let home = TreeNodeHostileTests.home
         let cookie = cookie(of: &node, for: home)
         let wrong = SipKey(low: 7, high: 9)
-        #expect(reason(subscribe(&node, from: home, ticket(key: wrong), cookie: cookie)) == .ticket)
-        #expect(reason(subscribe(&node, from: home, ticket(era: 7), cookie: cookie)) == .ticket)
-        #expect(reason(subscribe(&node, from: home, ticket(era: 13), cookie: cookie)) == .ticket)
-        #expect(reason(subscribe(&node, from: home, ticket(), cookie: cookie)) == nil)
+        #expect(
+            reason(subscribe(&node, from: home, admissionToken(key: wrong), cookie: cookie))
+                == .admissionToken)
+        #expect(
+            reason(subscribe(&node, from: home, admissionToken(keyPeriod: 7), cookie: cookie))
+                == .admissionToken)
+        #expect(
+            reason(subscribe(&node, from: home, admissionToken(keyPeriod: 13), cookie: cookie))
+                == .admissionToken)
+        #expect(reason(subscribe(&node, from: home, admissionToken(), cookie: cookie)) == nil)
         let elsewhere = TreeNodeHostileTests.elsewhere
         let second = self.cookie(of: &node, for: elsewhere)
-        #expect(reason(subscribe(&node, from: elsewhere, ticket(), cookie: second)) == .ticket)
+        #expect(
+            reason(subscribe(&node, from: elsewhere, admissionToken(), cookie: second)) == .admissionToken)
         // The same datagram again from the same place is no replay, and takes no second place.
-        #expect(reason(subscribe(&node, from: home, ticket(), cookie: cookie)) == nil)
+        #expect(reason(subscribe(&node, from: home, admissionToken(), cookie: cookie)) == nil)
         #expect(node.childCount == 1)
     }
 
@@ -196,7 +208,8 @@ import Testing
             (MemberID(2), TreeNodeHostileTests.home), (MemberID(3), TreeNodeHostileTests.elsewhere),
         ] {
             let cookie = cookie(of: &node, for: address)
-            let answer = subscribe(&node, from: address, ticket(serial: 1, child: child), cookie: cookie)
+            let answer = subscribe(
+                &node, from: address, admissionToken(serial: 1, child: child), cookie: cookie)
             #expect(reason(answer) == nil)
         }
         #expect(node.childCount == 2)
@@ -206,10 +219,10 @@ import Testing
         var node = node()
         let home = TreeNodeHostileTests.home
         let cookie = cookie(of: &node, for: home)
-        #expect(reason(subscribe(&node, from: home, ticket(), cookie: cookie)) == nil)
+        #expect(reason(subscribe(&node, from: home, admissionToken(), cookie: cookie)) == nil)
         welcome(&node, stripeCount: 4)
         #expect(node.childCount == 0 && node.link(to: home) == nil)
-        #expect(reason(subscribe(&node, from: home, ticket(), cookie: cookie)) == nil)
+        #expect(reason(subscribe(&node, from: home, admissionToken(), cookie: cookie)) == nil)
         #expect(node.childCount == 1 && node.forwardLinks(of: 0).count == 1)
     }
 
@@ -218,8 +231,8 @@ import Testing
         for number in 0..<6 {
             let address = PeerAddress(v4: 0xC000_0200 | UInt32(number), port: 7)
             let cookie = cookie(of: &node, for: address)
-            let ticket = ticket(serial: UInt32(number), child: MemberID(UInt32(10 + number)))
-            let answer = subscribe(&node, from: address, ticket, cookie: cookie)
+            let admissionToken = admissionToken(serial: UInt32(number), child: MemberID(UInt32(10 + number)))
+            let answer = subscribe(&node, from: address, admissionToken, cookie: cookie)
             #expect(reason(answer) == (number < 2 ? nil : .full))
         }
         #expect(node.childCount == 2)
@@ -229,7 +242,7 @@ import Testing
         var node = node()
         let home = TreeNodeHostileTests.home
         let cookie = cookie(of: &node, for: home)
-        _ = subscribe(&node, from: home, ticket(), cookie: cookie)
+        _ = subscribe(&node, from: home, admissionToken(), cookie: cookie)
         let token = UInt32(truncatingIfNeeded: cookie)
         let all = StripeSet(first: 16)
         say(.leave(token: token &+ 1, stripes: all, keepsPlace: false), to: &node, from: home)
@@ -251,8 +264,10 @@ import Testing
         assign.stripes = StripeSet(first: 16)
         // Itself as its own parent, and an offer whose ticket is for another.
         assign.offers = [
-            ParentOffer(member: MemberID(1), address: TreeNodeHostileTests.home, ticket: ticket()),
-            ParentOffer(member: MemberID(9), address: TreeNodeHostileTests.home, ticket: ticket()),
+            ParentOffer(
+                member: MemberID(1), address: TreeNodeHostileTests.home, admissionToken: admissionToken()),
+            ParentOffer(
+                member: MemberID(9), address: TreeNodeHostileTests.home, admissionToken: admissionToken()),
         ]
         node.receive(.assign(assign), now: .zero)
         #expect(answers(&node).messages.isEmpty)

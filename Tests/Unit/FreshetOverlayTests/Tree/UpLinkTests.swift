@@ -7,10 +7,10 @@ import Testing
 @Suite struct UpLinkTests: PartSuite {
     @Test func `the handshake backs off, and requests from the stripe that is furthest behind`() {
         var random = PRNG(seed: 1)
-        let ticket = Ticket(
+        let admissionToken = AdmissionToken(
             epoch: Self.epoch, parent: MemberID(2), child: MemberID(1), stripes: StripeSet(first: 2),
-            backupStripes: [], era: 10, serial: 1, key: Self.key)
-        var link = UpLink(ticket: ticket, random: &random, now: .zero)
+            backupStripes: [], keyPeriod: 10, serial: 1, key: Self.key)
+        var link = UpLink(admissionToken: admissionToken, random: &random, now: .zero)
         let nonce = link.nonce
         for delay: Int64 in [100, 200, 400, 800, 1_600, 1_600] {
             #expect(link.nextRequest(retryInterval: .milliseconds(100), now: .zero) == .hello(nonce: nonce))
@@ -21,8 +21,8 @@ import Testing
         #expect(link.noteCookie(7, nonce: nonce, now: .zero) == true)
         #expect(link.want(1, from: 61, fromKeyframe: false) == true)
         let expected = Subscription(
-            cookie: 7, nonce: nonce, stripes: ticket.stripes, fromSequence: 50, fromKeyframe: false,
-            ticket: ticket)
+            cookie: 7, nonce: nonce, stripes: admissionToken.stripes, fromSequence: 50, fromKeyframe: false,
+            admissionToken: admissionToken)
         #expect(link.nextRequest(retryInterval: .milliseconds(100), now: .zero) == .subscribe(expected))
     }
 }

@@ -46,7 +46,7 @@ import Testing
         order.offers = [
             ParentOffer(
                 member: MemberID(9), address: Self.address(2), inside: nil,
-                ticket: ticket(parent: 9, child: 1))
+                admissionToken: admissionToken(parent: 9, child: 1))
         ]
         node.receive(.assign(order), now: at(30))
         tokens = accept([2], &node, at: at(35))

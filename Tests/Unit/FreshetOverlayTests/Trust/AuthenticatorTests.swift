@@ -27,10 +27,10 @@ import Testing
         }
     }
 
-    private func report(_ highest: Int, isGoodbye: Bool = false) {
+    private func report(_ highest: Int, isBye: Bool = false) {
         let datagram = ControlDatagram(
             ssrc: 2, highest: Int64(highest), count: UInt64(highest + 1), retransmits: true,
-            isGoodbye: isGoodbye)
+            isBye: isBye)
         member.receive(datagram.bytes, on: .control(0))
     }
 
@@ -102,13 +102,13 @@ import Testing
 
     @Test func `a forged BYE is counted and ends nothing, and a BYE behind the signed end does`() throws {
         try send(stream.packets(0..<10))
-        report(9, isGoodbye: true)
+        report(9, isBye: true)
         try bench.run(1_500)
         #expect(!member.hasEnded && member.count(.forged) == 1)
         // The source's own BYE may overtake its end packet.
-        report(10, isGoodbye: true)
+        report(10, isBye: true)
         try send([stream.end(10)])
-        report(10, isGoodbye: true)
+        report(10, isBye: true)
         try bench.run(1)
         #expect(member.hasEnded)
         try bench.run(1_500)

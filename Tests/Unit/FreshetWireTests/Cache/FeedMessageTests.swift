@@ -13,8 +13,8 @@ struct FeedMessageTests {
         var read = try request(#"{"type":"fetch","epoch":2,"wait":1000,"ranges":[5,9,70000,70000],"new":1}"#)
         #expect(read.ranges == RangeSet([5..<10, 70_000..<70_001]) && read.waitMilliseconds == 1000)
         read.backMilliseconds = 30_000
-        read.ticket = Ticket(
-            epoch: 2, parent: MemberID(1), child: MemberID(3), stripes: [], backupStripes: [], era: 4,
+        read.admissionToken = AdmissionToken(
+            epoch: 2, parent: MemberID(1), child: MemberID(3), stripes: [], backupStripes: [], keyPeriod: 4,
             serial: 0,
             key: SipKey(low: 1, high: 2))
         #expect(try request(String(decoding: read.text, as: UTF8.self)) == read)
@@ -46,10 +46,10 @@ struct FeedMessageTests {
         var holding = Holding(epoch: 2, first: 5, last: 1 << 33)
         (holding.milliseconds, holding.began, holding.isLive) = (1800, 99, true)
         var holds = HoldsMessage()
-        (holds.address, holds.pin, holds.era) = (PeerAddress("[2001:db8::1]:7410"), "pin", 3)
+        (holds.address, holds.pin, holds.keyPeriod) = (PeerAddress("[2001:db8::1]:7410"), "pin", 3)
         (holds.key, holds.holdings, holds.served) = (SipKey(low: .max, high: 1), [holding], 12)
-        let ticket = Ticket(
-            epoch: 2, parent: MemberID(1), child: MemberID(3), stripes: [], backupStripes: [], era: 3,
+        let admissionToken = AdmissionToken(
+            epoch: 2, parent: MemberID(1), child: MemberID(3), stripes: [], backupStripes: [], keyPeriod: 3,
             serial: 0,
             key: holds.key)
         var holders = HoldersMessage()
@@ -57,7 +57,8 @@ struct FeedMessageTests {
         let state = holders
         holders.holders = [
             Holder(
-                address: PeerAddress(v4: 1, port: 2), pin: "pin", ticket: ticket, holding: holding,
+                address: PeerAddress(v4: 1, port: 2), pin: "pin", admissionToken: admissionToken,
+                holding: holding,
                 isSource: true)
         ]
         for message in [

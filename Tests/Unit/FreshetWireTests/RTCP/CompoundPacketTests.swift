@@ -25,7 +25,7 @@ import Testing
             writer.write(report)
             writer.writeDescription(ssrc: report.ssrc, name: CanonicalName("freshet@example"))
             writer.write(heartbeat)
-            writer.writeGoodbye(ssrc: report.ssrc)
+            writer.writeBye(ssrc: report.ssrc)
         }
         #expect(kinds(wire) == [200, 202, 204, 203])
         wire.read { bytes in
@@ -37,8 +37,8 @@ import Testing
             let third = packets.next()!
             #expect(Heartbeat(third) == heartbeat)
             let last = packets.next()!
-            let saysGoodbye = last.saysGoodbye(for: report.ssrc)
-            #expect(saysGoodbye)
+            let isBye = last.isBye(for: report.ssrc)
+            #expect(isBye)
             if packets.next() != nil { Issue.record("a packet after the last") }
         }
     }

@@ -12,7 +12,7 @@ import Testing
                     ssrc: 2, ntpTime: NTPTime(bits: 3), rtpTimestamp: 4, packetCount: 5, octetCount: 6))
             writer.writeDescription(ssrc: 2, name: longest)
             writer.write(Heartbeat(ssrc: 2, highestSequence: 7, packetCount: 8))
-            Wire(Array(repeating: 65, count: 60)).read { writer.writeGoodbye(ssrc: 2, reason: $0) }
+            Wire(Array(repeating: 65, count: 60)).read { writer.writeBye(ssrc: 2, reason: $0) }
             let (count, hasOverflowed) = (writer.byteCount, writer.hasOverflowed)
             #expect(!hasOverflowed && count % 4 == 0)
         }
@@ -24,7 +24,7 @@ import Testing
         let wire = Wire.compound(byteCount: 20) { writer in
             writer.writeReceiverReport(ssrc: 1)
             writer.writeDescription(ssrc: 1, name: CanonicalName("eleven bytes"))
-            writer.writeGoodbye(ssrc: 1)
+            writer.writeBye(ssrc: 1)
             let hasOverflowed = writer.hasOverflowed
             #expect(hasOverflowed)
         }
@@ -41,7 +41,7 @@ import Testing
         packet.append(byteCount: CompoundWriter.sufficientByteCount) { span in
             var writer = CompoundWriter(&span)
             writer.writeReceiverReport(ssrc: 1)
-            writer.writeGoodbye(ssrc: 1)
+            writer.writeBye(ssrc: 1)
             count = writer.byteCount
         }
         packet.setByteCount(count)
@@ -58,7 +58,7 @@ import Testing
                         ssrc: 2, ntpTime: NTPTime(bits: 3), rtpTimestamp: 4, packetCount: 5, octetCount: 6))
                 writer.writeDescription(ssrc: 2, name: CanonicalName("name"))
                 writer.write(Heartbeat(ssrc: 2, highestSequence: 7, packetCount: 8))
-                writer.writeGoodbye(ssrc: 2)
+                writer.writeBye(ssrc: 2)
             },
             Wire(
                 hex:
@@ -71,8 +71,8 @@ import Testing
                 _ = SenderReport(packet)
                 for index in 0..<packet.reportBlockCount { _ = packet.reportBlock(at: index) }
                 _ = packet.canonicalName(of: 2)?.byteCount
-                _ = packet.goodbyeReason?.byteCount
-                _ = packet.saysGoodbye(for: 2)
+                _ = packet.byeReason?.byteCount
+                _ = packet.isBye(for: 2)
                 _ = packet.applicationData.byteCount
                 _ = Heartbeat(packet)
                 if let request = RetransmissionRequest(packet) {

@@ -16,10 +16,10 @@ import Testing
     }
     private static let key = SipKey(low: 0x0123_4567_89AB_CDEF, high: 0xFEDC_BA98_7654_3210)
 
-    private static let ticket = Ticket(
+    private static let admissionToken = AdmissionToken(
         epoch: 0xDEAD_BEE0, parent: MemberID(7), child: MemberID(0xFFFF_FFFF),
         stripes: StripeSet(rawValue: 5),
-        backupStripes: StripeSet(rawValue: 2), era: 3, serial: 9, key: key)
+        backupStripes: StripeSet(rawValue: 2), keyPeriod: 3, serial: 9, key: key)
 
     static let samples: [ControlMessage] = {
         var join = JoinMessage()
@@ -52,22 +52,23 @@ import Testing
         welcome.stripeCount = 4
         welcome.hasParity = true
         welcome.slotLimit = 20
-        welcome.era = 5
-        welcome.ticketKey = key
-        welcome.mirrorPorts = [7401, 7402]
-        welcome.mirrorNonce = 0x0123_4567_89AB_CDEF
+        welcome.keyPeriod = 5
+        welcome.admissionKey = key
+        welcome.reflectorPorts = [7401, 7402]
+        welcome.reflectorNonce = 0x0123_4567_89AB_CDEF
         var outside = OutsideMessage()
         outside.seen = [
-            .init(mirror: 0, address: PeerAddress("192.0.2.1:5004")!, cookie: 1),
-            .init(mirror: 1, address: PeerAddress("[2001:db8::1]:9")!, cookie: .max),
+            .init(reflector: 0, address: PeerAddress("192.0.2.1:5004")!, cookie: 1),
+            .init(reflector: 1, address: PeerAddress("[2001:db8::1]:9")!, cookie: .max),
         ]
         var assign = AssignMessage()
         assign.stripes = StripeSet(rawValue: 7)
         assign.offers = [
-            ParentOffer(member: MemberID(7), address: PeerAddress("192.0.2.7:5004")!, ticket: ticket),
+            ParentOffer(
+                member: MemberID(7), address: PeerAddress("192.0.2.7:5004")!, admissionToken: admissionToken),
             ParentOffer(
                 member: MemberID(7), address: PeerAddress("192.0.2.7:5004")!,
-                inside: PeerAddress("192.168.0.7:5004"), ticket: ticket),
+                inside: PeerAddress("192.168.0.7:5004"), admissionToken: admissionToken),
         ]
         assign.fromSequence = -70_000
         assign.offers[1].isInSite = true
@@ -110,7 +111,7 @@ import Testing
                 MovedMessage(stripes: StripeSet(0), from: MemberID(1), to: MemberID(2), reason: .handover)),
             .coldBackups(ColdBackupsMessage(offers: assign.offers)),
             .survey(survey), .survey(SurveyMessage()),
-            .streamState(StreamStateMessage(epoch: 1, hasEnded: true, highestSequence: -1, era: 2)),
+            .streamState(StreamStateMessage(epoch: 1, hasEnded: true, highestSequence: -1, keyPeriod: 2)),
         ]
     }()
 

@@ -3,9 +3,9 @@ import FreshetWire
 import Testing
 
 @Suite struct LinkMessageTests {
-    private static let ticket = Ticket(
+    private static let admissionToken = AdmissionToken(
         epoch: 0x1020_3040, parent: MemberID(1), child: MemberID(2), stripes: StripeSet(rawValue: 1),
-        backupStripes: StripeSet(rawValue: 6), era: 7, serial: 8, key: SipKey(low: 1, high: 2))
+        backupStripes: StripeSet(rawValue: 6), keyPeriod: 7, serial: 8, key: SipKey(low: 1, high: 2))
 
     static let samples: [LinkMessage] = {
         var path = AncestorPath()
@@ -15,7 +15,7 @@ import Testing
             .subscribe(
                 Subscription(
                     cookie: 3, nonce: 4, stripes: StripeSet(0), fromSequence: -5, fromKeyframe: true,
-                    ticket: ticket)),
+                    admissionToken: admissionToken)),
             .accept(
                 token: 1,
                 Acceptance(
@@ -24,9 +24,9 @@ import Testing
             .refuse(token: 1, Refusal(nonce: 4, stripes: StripeSet(0), reason: .loop)),
             .ping(token: 1, stamp: 9),
             .pong(token: 1, stamp: 9, NetworkCoordinate(x: -1, y: 2, height: 3, errorPerMille: 4)),
-            .pulse(
+            .keepalive(
                 token: 1,
-                Pulse(
+                Keepalive(
                     stripes: StripeSet(3), starvingStripes: StripeSet(3), starvingLevel: 2,
                     highestSequence: 70_000)
             ),
@@ -36,14 +36,14 @@ import Testing
             .handover(token: 1, stripes: StripeSet(1), milliseconds: 1_000),
             .leave(token: 1, stripes: StripeSet(1), keepsPlace: true), .locate(nonce: 12),
             .located(Sighting(nonce: 12, address: PeerAddress("[2001:db8::1]:5004")!, cookie: 13)),
-            .train(nonce: 14, index: 7), .trained(nonce: 14, index: 7, stamp: .max),
+            .probePacket(nonce: 14, index: 7), .probeArrival(nonce: 14, index: 7, stamp: .max),
             .park(token: 1, stripes: StripeSet(1)),
         ]
     }()
 
     private func wire(_ message: LinkMessage) -> Wire {
         var count = 0
-        var wire = Wire(byteCount: LinkMessage.trainByteCount) {
+        var wire = Wire(byteCount: LinkMessage.probePacketByteCount) {
             count = message.write(into: &$0, ssrc: 0x1020_3040)
         }
         wire.bytes.removeSubrange(count...)
@@ -67,9 +67,9 @@ import Testing
         let told = wire(.located(Sighting(nonce: 1, address: PeerAddress(v4: 1, port: 2), cookie: 3))).bytes
             .count
         #expect(asked == LinkMessage.locateByteCount && told == asked)
-        let train = wire(.train(nonce: 1, index: 2)).bytes.count
-        #expect(train == LinkMessage.trainByteCount)
-        #expect(wire(.trained(nonce: 1, index: 2, stamp: 3)).bytes.count == 32)
+        let probePacket = wire(.probePacket(nonce: 1, index: 2)).bytes.count
+        #expect(probePacket == LinkMessage.probePacketByteCount)
+        #expect(wire(.probeArrival(nonce: 1, index: 2, stamp: 3)).bytes.count == 32)
         var short = wire(.locate(nonce: 1))
         short.bytes.removeLast(4)
         short.bytes[3] -= 1

@@ -5,7 +5,7 @@ import Testing
     @Test("The groups and a member's paths survive the control messages")
     func messages() throws {
         var (join, welcome, report) = (JoinMessage(), WelcomeMessage(), ReportMessage())
-        var state = StreamStateMessage(epoch: 2, hasEnded: false, highestSequence: 9, era: 1)
+        var state = StreamStateMessage(epoch: 2, hasEnded: false, highestSequence: 9, keyPeriod: 1)
         join.multicast = MulticastOffer(
             group: PeerAddress("[ff35::8000:1]:5004"), source: PeerAddress("[2001:db8::1]:0"),
             island: PeerAddress("239.255.7.7:5004"))

@@ -14,7 +14,7 @@ struct StarvationCauseTests {
         (forward.trialWitnesses, forward.isDropped, forward.hasWaited) = ([], true, true)
         var starved = StarvedMembers(.childLimit)
         for _ in 0..<20 { starved.add(address) }
-        var state = StreamStateMessage(epoch: 2, hasEnded: false, highestSequence: 1, era: 1)
+        var state = StreamStateMessage(epoch: 2, hasEnded: false, highestSequence: 1, keyPeriod: 1)
         state.starved = [starved]
         for message: ControlMessage in [
             .report(report), .regraft(assignment), .forward(forward), .streamState(state),

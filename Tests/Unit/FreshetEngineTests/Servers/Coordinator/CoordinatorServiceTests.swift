@@ -250,7 +250,7 @@ import Testing
         var members: Set<UInt32> = []
         for viewer in viewers {
             members.insert(try viewer.welcome().member.number)
-            #expect(try viewer.assign().offers.contains { !$0.ticket.stripes.isEmpty })
+            #expect(try viewer.assign().offers.contains { !$0.admissionToken.stripes.isEmpty })
         }
         #expect(members.count == 300)
         try wait { service.viewerCount(name: "show") == 300 }
@@ -263,7 +263,7 @@ import Testing
         let source = try ServiceClient(service.sourceURL(name: "show"), seed: 1)
         try source.join(.source, port: 5_000)
         let welcome = try source.welcome()
-        #expect(welcome.mirrorPorts.count == 2)
+        #expect(welcome.reflectorPorts.count == 2)
         let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: 1_200, alignment: 8)
         defer { memory.deallocate() }
         var bytes = MutableRawSpan(_unsafeBytes: memory)
@@ -275,7 +275,7 @@ import Testing
         try flood.bind(host, isShared: false)
         func pour() {
             for _ in 0..<5_000 {
-                for port in welcome.mirrorPorts { _ = flood.send(asked, to: host.with(port: port)) }
+                for port in welcome.reflectorPorts { _ = flood.send(asked, to: host.with(port: port)) }
             }
         }
         pour()
@@ -290,7 +290,7 @@ import Testing
         do {
             var reader = DatagramReader(capacity: 4)
             try wait {
-                _ = socket.send(asked, to: host.with(port: welcome.mirrorPorts[1]))
+                _ = socket.send(asked, to: host.with(port: welcome.reflectorPorts[1]))
                 guard case .success(let count) = reader.receive(socket, limit: 4, pool: pool),
                     count > 0, let packet = reader.next(pool: pool)
                 else { return false }

@@ -54,7 +54,7 @@ final class ServiceClient {
         join.sourceToken = sourceToken
         if let resuming {
             join.resuming = resuming.member
-            join.proof = JoinMessage.proof(of: resuming.member, under: resuming.ticketKey)
+            join.proof = JoinMessage.proof(of: resuming.member, under: resuming.admissionKey)
         }
         join.epoch = role == .source ? 77 : 0
         #expect(client.send(ControlMessage.join(join).text))

@@ -28,26 +28,28 @@ private final class FeedBench {
         connection = try FeedConnection()
     }
 
-    func ticket(epoch: UInt32 = 2, era: UInt32 = 10, key: SipKey? = nil) -> Ticket {
-        Ticket(
-            epoch: epoch, parent: .none, child: .none, stripes: [], backupStripes: [], era: era, serial: 0,
+    func admissionToken(epoch: UInt32 = 2, keyPeriod: UInt32 = 10, key: SipKey? = nil) -> AdmissionToken {
+        AdmissionToken(
+            epoch: epoch, parent: .none, child: .none, stripes: [], backupStripes: [], keyPeriod: keyPeriod,
+            serial: 0,
             key: key ?? self.key)
     }
 
     /// Asks for packets 0 to 349. Time passes only while the server waits for its rate limit.
-    func fetch(_ ticket: Ticket?, by family: SocketAddress.Family = .ipv4) throws -> (
+    func fetch(_ admissionToken: AdmissionToken?, by family: SocketAddress.Family = .ipv4) throws -> (
         numbers: [Int64], done: FeedDone?, failure: String?
     ) {
         var request = FeedRequest(epoch: 2)
-        (request.ticket, request.ranges) = (ticket, RangeSet(0..<350))
+        (request.admissionToken, request.ranges) = (admissionToken, RangeSet(0..<350))
         let holder = Holder(
             address: SocketAddress.loopback(family, port: UInt16(control.port)).peerAddress, pin: control.pin,
-            ticket: self.ticket(), holding: Holding(epoch: 2, first: 0, last: 0), isSource: false)
+            admissionToken: self.admissionToken(), holding: Holding(epoch: 2, first: 0, last: 0),
+            isSource: false)
         connection.send(request, to: holder)
         var (numbers, done, failure): ([Int64], FeedDone?, String?) = ([], nil, nil)
         try wait {
             var state = CacheState()
-            state.era = 10
+            state.keyPeriod = 10
             server.run(store, state, streamRate: 0, now: now)
             if server.isBacklogged { now = now + .milliseconds(100) }
             while let event = connection.next() {
@@ -75,19 +77,20 @@ struct FeedListenerTests {
 
     private func expectFeed(by family: SocketAddress.Family) throws {
         let bench = try FeedBench()
-        #expect(try bench.fetch(bench.ticket(), by: family).numbers == Array(100..<300))
+        #expect(try bench.fetch(bench.admissionToken(), by: family).numbers == Array(100..<300))
     }
 
     @Test("Nothing is served without a ticket, or with one of another holder, epoch or time")
     func tickets() throws {
         let bench = try FeedBench()
-        for ticket in [
-            nil, bench.ticket(key: SipKey(low: 9, high: 9)), bench.ticket(epoch: 4), bench.ticket(era: 7),
+        for admissionToken in [
+            nil, bench.admissionToken(key: SipKey(low: 9, high: 9)), bench.admissionToken(epoch: 4),
+            bench.admissionToken(keyPeriod: 7),
         ] {
-            let answer = try bench.fetch(ticket)
+            let answer = try bench.fetch(admissionToken)
             #expect(answer.numbers.isEmpty && answer.failure?.contains("the ticket is not valid") == true)
         }
-        let answer = try bench.fetch(bench.ticket(era: 8))
+        let answer = try bench.fetch(bench.admissionToken(keyPeriod: 8))
         #expect(answer.numbers == Array(100..<300) && answer.done == FeedDone(last: 400, next: 400))
     }
 
@@ -96,7 +99,7 @@ struct FeedListenerTests {
         // 200 records of 210 bytes take 3.4 s.
         let bench = try FeedBench(bitRate: 100_000)
         let start = bench.now
-        #expect(try bench.fetch(bench.ticket()).numbers.count == 200)
+        #expect(try bench.fetch(bench.admissionToken()).numbers.count == 200)
         #expect(bench.now - start >= .seconds(3))
     }
 }

@@ -155,7 +155,7 @@ final class LocalMember {
     func inspect<Result>(_ body: (borrowing TreePath) -> Result) -> Result { driver.node.tree.peek(body)! }
 
     var address: SocketAddress { driver.sockets.tree!.address }
-    var ticket: Ticket? { driver.node.tree?.node.ticketInUse(for: 0) }
+    var admissionToken: AdmissionToken? { driver.node.tree?.node.admissionTokenInUse(for: 0) }
     var id: MemberID { inspect { $0.node.member } }
     var tally: TreeNode.Tally { inspect { $0.node.tally } }
     var childCount: Int { inspect { $0.node.childCount } }

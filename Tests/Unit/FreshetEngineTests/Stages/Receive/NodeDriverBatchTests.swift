@@ -140,7 +140,7 @@ extension NodeDriverTests {
         send(54)
         try turn(loop) { line.passedCount == 65 }
         send(3)
-        hand.tell(ControlDatagram(ssrc: 2, highest: Int64(next - 1), count: UInt64(next), isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 2, highest: Int64(next - 1), count: UInt64(next), isBye: true))
         try turn(loop) { line.passedCount == 68 }
     }
 }

@@ -109,10 +109,10 @@ private final class Stranger {
         let tree = try LocalTree(children: 4)
         let member = try tree.join()
         tree.run(.milliseconds(300))
-        let ticket = try #require(member.ticket)
-        var forged = ticket
+        let admissionToken = try #require(member.admissionToken)
+        var forged = admissionToken
         forged.child = MemberID(4711)
-        for used in [ticket, forged] {
+        for used in [admissionToken, forged] {
             let stranger = try Stranger()
             stranger.send(.hello(nonce: 7), to: tree.source)
             tree.run(.milliseconds(30))
@@ -125,13 +125,13 @@ private final class Stranger {
                 .subscribe(
                     Subscription(
                         cookie: given, nonce: 7, stripes: [StripeSet(0)], fromSequence: 0,
-                        fromKeyframe: true, ticket: used)), to: tree.source)
+                        fromKeyframe: true, admissionToken: used)), to: tree.source)
             tree.run(.milliseconds(100))
             let heard = stranger.hear()
             #expect(heard.mediaCount == 0)
             #expect(
                 heard.messages.contains { message in
-                    if case .refuse(_, let refusal) = message { return refusal.reason == .ticket }
+                    if case .refuse(_, let refusal) = message { return refusal.reason == .admissionToken }
                     return false
                 })
         }

@@ -46,7 +46,7 @@ import Testing
         first.send(rtp(19))
         second.send(rtp(19))
         try bench.run { bench.count(.foreign) == 20 && bench.count(.received) == 40 }
-        second.tell(ControlDatagram(ssrc: 2, highest: 19, count: 20, isGoodbye: true))
+        second.tell(ControlDatagram(ssrc: 2, highest: 19, count: 20, isBye: true))
         try bench.run { bench.nextDeadline == bench.now + StreamEnding.grace }
         bench.skip(StreamEnding.grace)
         try bench.turn()

@@ -24,7 +24,7 @@ import Testing
         for sequence in 0..<100 { hand.send(rtp(sequence)) }
         try bench.run(untilSeen: 100)
         bench.hold()
-        hand.tell(ControlDatagram(ssrc: 2, highest: 99, count: 100, isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 2, highest: 99, count: 100, isBye: true))
         try bench.run { bench.isFinished }
         #expect(bench.count(.lost) == 0 && bench.events.last == .endOfStream)
         #expect(bench.seen.map(\.sequence) == Array(0..<100))
@@ -68,7 +68,7 @@ import Testing
         try bench.run(untilSeen: 93)
         bench.hold()
         let end = bench.now + StreamEnding.grace
-        hand.tell(ControlDatagram(ssrc: 2, highest: 99, count: 100, isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 2, highest: 99, count: 100, isBye: true))
         try bench.run { bench.nextDeadline == end }
         #expect(!bench.isFinished)
         bench.skip(StreamEnding.grace)
@@ -85,7 +85,7 @@ import Testing
         let hand = try Hand("127.0.0.1", port)
         // Nothing is known of the sender when its goodbye waits together with its packets.
         for sequence in 0..<150 { hand.send(scheme == "rtp" ? rtp(sequence) : transportPacket(sequence)) }
-        hand.tell(ControlDatagram(ssrc: 2, highest: 149, count: 150, isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 2, highest: 149, count: 150, isBye: true))
         // Without numbers only the grace shows that it is over.
         if scheme == "rtp" { bench.hold() }
         try bench.run { bench.isFinished }
@@ -95,7 +95,7 @@ import Testing
     @Test func `what was said before the source began is not about it`() throws {
         let (bench, port) = try loopback(scheme: "udp")
         let hand = try Hand("127.0.0.1", port)
-        hand.tell(ControlDatagram(ssrc: 2, highest: 5, count: 6, isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 2, highest: 5, count: 6, isBye: true))
         try bench.run(for: .milliseconds(10))
         hand.send(transportPacket(1))
         try bench.run(untilSeen: 1)
@@ -104,7 +104,7 @@ import Testing
             try bench.turn()
         }
         #expect(!bench.isFinished)
-        hand.tell(ControlDatagram(ssrc: 4, highest: 0, count: 1, isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 4, highest: 0, count: 1, isBye: true))
         try bench.run { bench.isFinished }
     }
 
@@ -128,7 +128,7 @@ import Testing
         try bench.run { bench.seen.count == 5 && bench.count(.duplicates) == 1 }
         bench.hold()
         let end = bench.now + StreamEnding.grace
-        hand.tell(ControlDatagram(ssrc: 2, highest: 5, count: 6, isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 2, highest: 5, count: 6, isBye: true))
         try bench.run { bench.nextDeadline == end }
         #expect(!bench.isFinished)
         hand.send(rtp(5))
@@ -146,15 +146,15 @@ import Testing
         let forger = try Hand("127.0.0.1", port, from: "127.0.0.2")
         hand.send(rtp(0))
         try bench.run(untilSeen: 1)
-        forger.tell(ControlDatagram(ssrc: 2, highest: 0, count: 1, isGoodbye: true))
-        hand.tell(ControlDatagram(ssrc: 4, highest: 0, count: 1, isGoodbye: true))
+        forger.tell(ControlDatagram(ssrc: 2, highest: 0, count: 1, isBye: true))
+        hand.tell(ControlDatagram(ssrc: 4, highest: 0, count: 1, isBye: true))
         hand.tell(ControlDatagram(ssrc: 2, highest: 0, count: 1))
         hand.send(rtp(1))
         try bench.run(untilSeen: 2)
         bench.skip(.seconds(2))
         for _ in 0..<20 { try bench.turn() }
         #expect(!bench.isFinished)
-        hand.tell(ControlDatagram(ssrc: 2, highest: 1, count: 2, isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 2, highest: 1, count: 2, isBye: true))
         try bench.run { bench.isFinished }
     }
 
@@ -209,7 +209,7 @@ import Testing
         #expect(bench.seen.map(\.sequence) == Array(65_500..<65_600))
         bench.hold()
         // The sender may count from another multiple of 65536.
-        hand.tell(ControlDatagram(ssrc: 2, highest: 63, count: 100, isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 2, highest: 63, count: 100, isBye: true))
         try bench.run { bench.isFinished }
         #expect(bench.count(.lost) == 0)
     }
@@ -287,7 +287,7 @@ import Testing
         for sequence in 0..<64 { hand.send(rtp(sequence)) }
         try bench.run { bench.output.isFull }
         for sequence in 64..<200 { hand.send(rtp(sequence)) }
-        hand.tell(ControlDatagram(ssrc: 2, highest: 205, count: 206, isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 2, highest: 205, count: 206, isBye: true))
         try bench.turn()
         bench.skip(.seconds(10))
         // One place becomes free, late: the goodbye is read, and its grace passes.
@@ -324,7 +324,7 @@ import Testing
         try bench.run(untilSeen: 1)
         bench.hold()
         for sequence in 1..<10 { hand.send(rtp(sequence)) }
-        hand.tell(ControlDatagram(ssrc: 2, highest: 9, count: 10, isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 2, highest: 9, count: 10, isBye: true))
         let end = bench.now + StreamEnding.grace
         try bench.run { bench.nextDeadline == end }
         #expect(bench.seen.count == 1 && !bench.isFinished)
@@ -348,7 +348,7 @@ import Testing
         #expect(bench.count(.malformed) == 1)
         hand.send([])
         try bench.run { bench.count(.malformed) == 2 }
-        hand.tell(ControlDatagram(ssrc: 77, highest: 29, count: 30, isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 77, highest: 29, count: 30, isBye: true))
         try bench.run { bench.isFinished }
     }
 
@@ -366,7 +366,7 @@ import Testing
         try bench.run { bench.seen.reduce(0) { $0 + $1.bytes.count } >= whole.count }
         #expect(bench.seen.flatMap(\.bytes) == whole)
         // What is announced are datagrams.
-        hand.tell(ControlDatagram(ssrc: 77, highest: 23, count: 24, isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 77, highest: 23, count: 24, isBye: true))
         try bench.run { bench.isFinished }
     }
 

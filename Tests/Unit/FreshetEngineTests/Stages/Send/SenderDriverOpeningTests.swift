@@ -159,7 +159,7 @@ import Testing
         try bench.finish()
         try ear.listen()
         #expect(ear.packets.suffix(4) == [rtp(519), rtp(519), rtp(519), rtp(519)])
-        #expect(ear.reports.last?.isGoodbye == true && ear.reports.last?.heartbeat.packetCount == 20)
+        #expect(ear.reports.last?.isBye == true && ear.reports.last?.heartbeat.packetCount == 20)
         #expect(bench.count(.packetsOut) == 20)
     }
 
@@ -204,7 +204,7 @@ import Testing
         // And it is the source's for all that: what it sends then comes, and it ends when it says so.
         for sequence in 500..<510 { hand.send(rtp(sequence)) }
         try bench.run(untilSeen: 10)
-        hand.tell(ControlDatagram(ssrc: 2, highest: 509, count: 10, isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 2, highest: 509, count: 10, isBye: true))
         try bench.run { bench.isFinished }
         #expect(bench.count(.lost) == 0)
     }

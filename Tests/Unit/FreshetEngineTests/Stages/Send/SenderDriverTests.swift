@@ -61,7 +61,7 @@ import Testing
         #expect(bare.heard == (500..<520).map { transportPacket($0) })
         let told = try #require(control.heard.first.flatMap { Told($0) })
         #expect(told.report.ssrc == 2 && told.report.packetCount == 20 && told.report.octetCount == 20 * 188)
-        #expect(told.heartbeat.highestSequence == 519 && !told.isGoodbye)
+        #expect(told.heartbeat.highestSequence == 519 && !told.isBye)
         #expect(bareControl.heard == control.heard)
         #expect(bench.count(.packetsOut) == 20 && bench.count(.sendErrors) == 0)
     }
@@ -104,7 +104,7 @@ import Testing
             return control.heard.count == 4 && media.heard.count == 10
         }
         let told = control.heard.compactMap { Told($0) }
-        #expect(told.map(\.isGoodbye) == [false, true, true, true])
+        #expect(told.map(\.isBye) == [false, true, true, true])
         #expect(told.allSatisfy { $0.heartbeat.highestSequence == 9 && $0.heartbeat.packetCount == 10 })
         #expect(Set(told.map(\.name)).count == 1)
     }

@@ -7,7 +7,7 @@ internal import Synchronization
 /// A browser sends its viewer's cookies and password with any page's WebSocket, and CORS does not apply. A response for any
 /// origin, however, is readable only if it was fetched without them. So behind a login, only the stream's own page gets a
 /// ticket.
-final class FeedTickets: Sendable {
+final class FeedTokens: Sendable {
     /// A ticket is given out for so long, and is accepted for twice as long.
     private static let interval = Nanoseconds.seconds(300)
 
@@ -16,15 +16,15 @@ final class FeedTickets: Sendable {
     /// The ticket to give out at `now`.
     func current(at now: Instant) -> String {
         issued.withLock { issued in
-            if let newest = issued.last, now - newest.start < FeedTickets.interval { return newest.text }
+            if let newest = issued.last, now - newest.start < FeedTokens.interval { return newest.text }
             let text = String(SystemRandom.next(), radix: 16) + String(SystemRandom.next(), radix: 16)
             issued = issued.suffix(1) + [(text, now)]
             return text
         }
     }
 
-    /// True when `ticket` is one that was given out recently.
-    func accepts(_ ticket: String?, at now: Instant) -> Bool {
-        issued.withLock { $0.contains { $0.text == ticket && now - $0.start < FeedTickets.interval * 2 } }
+    /// True when `feedToken` is one that was given out recently.
+    func accepts(_ feedToken: String?, at now: Instant) -> Bool {
+        issued.withLock { $0.contains { $0.text == feedToken && now - $0.start < FeedTokens.interval * 2 } }
     }
 }

@@ -3,12 +3,12 @@ internal import FreshetNet
 internal import FreshetCoordinator
 internal import FreshetWire
 
-/// A UDP port of the coordinator that tells members where they are when seen from outside. See ``PlaceMirror``.
-final class MirrorPort {
+/// A UDP port of the coordinator that tells members where they are when seen from outside. See ``AddressReflector``.
+final class ReflectorPort {
     private let socket: UDPSocket
     private var reader = DatagramReader(capacity: 32)
     private let pool = PacketPool(slotCount: 64)
-    private let mirror: PlaceMirror
+    private let reflector: AddressReflector
     private let answer = UnsafeMutableRawBufferPointer.allocate(
         byteCount: LinkMessage.byteCountLimit, alignment: 8)
     /// The port.
@@ -19,24 +19,24 @@ final class MirrorPort {
 
     /// Mirrors of a coordinator that listens at `address`: at the two ports behind its own where those are free, or else
     /// anywhere. None where the system gives none.
-    static func open(behind address: SocketAddress, key: SipKey) -> [MirrorPort] {
+    static func open(behind address: SocketAddress, key: SipKey) -> [ReflectorPort] {
         (0..<2).compactMap { index in
             let wanted = Int(address.port) + 1 + index
-            let mirror = PlaceMirror(index, key: key)
+            let reflector = AddressReflector(index, key: key)
             let free = wanted <= UInt16.max ? UInt16(wanted) : 0
-            return (try? MirrorPort(address.with(port: free), mirror))
-                ?? (try? MirrorPort(address.with(port: 0), mirror))
+            return (try? ReflectorPort(address.with(port: free), reflector))
+                ?? (try? ReflectorPort(address.with(port: 0), reflector))
         }
     }
 
-    private init(_ address: SocketAddress, _ mirror: PlaceMirror) throws(SystemCallError) {
+    private init(_ address: SocketAddress, _ reflector: AddressReflector) throws(SystemCallError) {
         let socket = try UDPSocket(address.family)
         try socket.bind(address, isShared: false)
         // When a packet of a train came is the kernel's to say.
         socket.reportTimestamps()
         socket.reportDestination()
         port = socket.localAddress?.port ?? 0
-        self.mirror = mirror
+        self.reflector = reflector
         self.socket = socket
     }
 
@@ -47,7 +47,7 @@ final class MirrorPort {
 
     /// Answers what has come.
     func read() {
-        var left = MirrorPort.datagramsPerTurn
+        var left = ReflectorPort.datagramsPerTurn
         while left > 0 {
             if reader.isDrained {
                 switch reader.receive(socket, limit: reader.capacity, pool: pool) {
@@ -66,7 +66,7 @@ final class MirrorPort {
 
     private func answer(_ packet: borrowing Packet, _ sender: SocketAddress, _ arrival: Instant) {
         var bytes = MutableRawSpan(_unsafeBytes: answer)
-        let count = mirror.answer(packet.bytes, from: sender.peerAddress, arrival: arrival, into: &bytes)
+        let count = reflector.answer(packet.bytes, from: sender.peerAddress, arrival: arrival, into: &bytes)
         if count == 0 { return }
         let message = UnsafeRawBufferPointer(rebasing: answer[..<count])
         // What the socket has no room for now is asked for again.

@@ -2,7 +2,7 @@ public import FreshetCore
 
 /// The coordinator's leave for one child to subscribe at one parent. The child carries it without reading it; the parent
 /// checks the tag with the key that the coordinator gave it, so nobody but the coordinator makes tickets for it.
-public struct Ticket: Hashable, Sendable {
+public struct AdmissionToken: Hashable, Sendable {
     /// The stream's SSRC: a ticket is good for one epoch.
     public var epoch: UInt32
     /// Who may be asked.
@@ -14,7 +14,7 @@ public struct Ticket: Hashable, Sendable {
     /// The stripes for which the parent is a warm backup: a place is reserved.
     public var backupStripes: StripeSet
     /// When it was made, in the coordinator's eras; a parent takes this era's tickets and the last two's.
-    public var era: UInt32
+    public var keyPeriod: UInt32
     /// One of a kind per parent, so that a parent can tell a second use from a repeated datagram.
     public var serial: UInt32
     /// Which host the coordinator saw the child at, or which address where it knows the port too, as ``vouch(for:key:)``
@@ -31,7 +31,7 @@ public struct Ticket: Hashable, Sendable {
     /// is all that is known.
     public init(
         epoch: UInt32, parent: MemberID, child: MemberID, stripes: StripeSet, backupStripes: StripeSet,
-        era: UInt32, serial: UInt32, seenAt: PeerAddress? = nil, isPortKnown: Bool = false,
+        keyPeriod: UInt32, serial: UInt32, seenAt: PeerAddress? = nil, isPortKnown: Bool = false,
         key: SipKey
     ) {
         self.epoch = epoch
@@ -39,11 +39,12 @@ public struct Ticket: Hashable, Sendable {
         self.child = child
         self.stripes = stripes
         self.backupStripes = backupStripes
-        self.era = era
+        self.keyPeriod = keyPeriod
         self.serial = serial
         vouch =
             seenAt.map {
-                isPortKnown ? Ticket.vouch(for: $0, key: key) : Ticket.vouch(forHostOf: $0, key: key)
+                isPortKnown
+                    ? AdmissionToken.vouch(for: $0, key: key) : AdmissionToken.vouch(forHostOf: $0, key: key)
             } ?? 0
         tag = 0
         tag = tag(under: key)
@@ -54,7 +55,7 @@ public struct Ticket: Hashable, Sendable {
         hash.combine(UInt64(epoch) << 32 | UInt64(parent.number))
         hash.combine(
             UInt64(child.number) << 32 | UInt64(stripes.rawValue) << 16 | UInt64(backupStripes.rawValue))
-        hash.combine(UInt64(era) << 32 | UInt64(serial))
+        hash.combine(UInt64(keyPeriod) << 32 | UInt64(serial))
         hash.combine(UInt64(vouch))
         return hash.tag()
     }
@@ -81,8 +82,8 @@ public struct Ticket: Hashable, Sendable {
     /// ticket must be genuine.
     public func vouches(for address: PeerAddress, key: SipKey) -> Bool {
         vouch != 0
-            && (vouch == Ticket.vouch(for: address, key: key)
-                || vouch == Ticket.vouch(forHostOf: address, key: key))
+            && (vouch == AdmissionToken.vouch(for: address, key: key)
+                || vouch == AdmissionToken.vouch(forHostOf: address, key: key))
     }
 
     /// True when the tag was made with `key`.
@@ -93,7 +94,7 @@ public struct Ticket: Hashable, Sendable {
     public init?(_ reader: inout ByteReader) {
         guard let head = reader.uint32(), head >> 24 == 1, let epoch = reader.uint32(),
             let parent = reader.uint32(), let child = reader.uint32(), let stripes = reader.uint16(),
-            let backup = reader.uint16(), let era = reader.uint32(), let serial = reader.uint32(),
+            let backup = reader.uint16(), let keyPeriod = reader.uint32(), let serial = reader.uint32(),
             let tag = reader.uint64()
         else { return nil }
         self.epoch = epoch
@@ -101,7 +102,7 @@ public struct Ticket: Hashable, Sendable {
         self.child = MemberID(child)
         self.stripes = StripeSet(rawValue: stripes)
         backupStripes = StripeSet(rawValue: backup)
-        self.era = era
+        self.keyPeriod = keyPeriod
         self.serial = serial
         vouch = head & 0xFF_FFFF
         self.tag = tag
@@ -116,7 +117,7 @@ public struct Ticket: Hashable, Sendable {
         writer.write(child.number)
         writer.write(stripes.rawValue)
         writer.write(backupStripes.rawValue)
-        writer.write(era)
+        writer.write(keyPeriod)
         writer.write(serial)
         writer.write(tag)
     }
@@ -124,19 +125,21 @@ public struct Ticket: Hashable, Sendable {
     /// The ticket that 72 hexadecimal digits spell.
     public init?(hexadecimal text: String) {
         var rest = Substring(text)
-        guard let head = Ticket.take(8, from: &rest), head >> 24 == 1,
-            let epoch = Ticket.take(8, from: &rest),
-            let parent = Ticket.take(8, from: &rest), let child = Ticket.take(8, from: &rest),
-            let stripes = Ticket.take(4, from: &rest), let backup = Ticket.take(4, from: &rest),
-            let era = Ticket.take(8, from: &rest), let serial = Ticket.take(8, from: &rest),
-            let tag = Ticket.take(16, from: &rest), rest.isEmpty
+        guard let head = AdmissionToken.take(8, from: &rest), head >> 24 == 1,
+            let epoch = AdmissionToken.take(8, from: &rest),
+            let parent = AdmissionToken.take(8, from: &rest), let child = AdmissionToken.take(8, from: &rest),
+            let stripes = AdmissionToken.take(4, from: &rest),
+            let backup = AdmissionToken.take(4, from: &rest),
+            let keyPeriod = AdmissionToken.take(8, from: &rest),
+            let serial = AdmissionToken.take(8, from: &rest),
+            let tag = AdmissionToken.take(16, from: &rest), rest.isEmpty
         else { return nil }
         self.epoch = UInt32(epoch)
         self.parent = MemberID(UInt32(parent))
         self.child = MemberID(UInt32(child))
         self.stripes = StripeSet(rawValue: UInt16(stripes))
         backupStripes = StripeSet(rawValue: UInt16(backup))
-        self.era = UInt32(era)
+        self.keyPeriod = UInt32(keyPeriod)
         self.serial = UInt32(serial)
         vouch = UInt32(head & 0xFF_FFFF)
         self.tag = tag
@@ -155,7 +158,7 @@ public struct Ticket: Hashable, Sendable {
     /// The ticket as 72 hexadecimal digits.
     public var hexadecimal: String {
         var text: [UInt8] = []
-        text.reserveCapacity(2 * Ticket.byteCount)
+        text.reserveCapacity(2 * AdmissionToken.byteCount)
         func add(_ value: UInt64, _ digitCount: Int) {
             for place in (0..<digitCount).reversed() {
                 let digit = UInt8(truncatingIfNeeded: value >> UInt64(4 * place) & 15)
@@ -166,7 +169,7 @@ public struct Ticket: Hashable, Sendable {
         for value in [epoch, parent.number, child.number] { add(UInt64(value), 8) }
         add(UInt64(stripes.rawValue), 4)
         add(UInt64(backupStripes.rawValue), 4)
-        add(UInt64(era), 8)
+        add(UInt64(keyPeriod), 8)
         add(UInt64(serial), 8)
         add(tag, 16)
         return String(decoding: text, as: UTF8.self)

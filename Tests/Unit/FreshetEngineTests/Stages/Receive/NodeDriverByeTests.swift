@@ -13,7 +13,7 @@ extension NodeDriverTests {
         let neighbour = try Hand("127.0.0.1", port)
         for number in 0..<30 { hand.send(transportPacket(number)) }
         try bench.run(untilSeen: 30)
-        neighbour.tell(ControlDatagram(ssrc: 77, highest: 4, count: 5, isGoodbye: true))
+        neighbour.tell(ControlDatagram(ssrc: 77, highest: 4, count: 5, isBye: true))
         let end = bench.now + StreamEnding.grace * 2
         var next = bench.now
         var count = 30
@@ -28,7 +28,7 @@ extension NodeDriverTests {
         try bench.run(untilSeen: count)
         #expect(!bench.isFinished)
         // What was said of the other stream does not keep this one's own goodbye from being heard.
-        hand.tell(ControlDatagram(ssrc: 78, highest: 4, count: 5, isGoodbye: true))
+        hand.tell(ControlDatagram(ssrc: 78, highest: 4, count: 5, isBye: true))
         try bench.run { bench.isFinished }
         #expect(bench.seen.count == count)
     }
@@ -43,7 +43,7 @@ extension NodeDriverTests {
             stranger.send(rtp(0, ssrc: 8))
             return bench.seen.count > 10
         }
-        stranger.tell(ControlDatagram(ssrc: 8, highest: 0, count: 1, isGoodbye: true))
+        stranger.tell(ControlDatagram(ssrc: 8, highest: 0, count: 1, isBye: true))
         try bench.run(for: StreamEnding.grace * 2)
         #expect(!bench.isFinished)
         hand.send(rtp(10))

@@ -3,8 +3,8 @@ import FreshetCoordinator
 import FreshetWire
 import Testing
 
-@Suite struct PlaceMirrorTests {
-    private let mirror = PlaceMirror(0, key: SipKey(low: 1, high: 2))
+@Suite struct AddressReflectorTests {
+    private let reflector = AddressReflector(0, key: SipKey(low: 1, high: 2))
     private let home = PeerAddress("192.0.2.1:5004")!
 
     private func bytes(_ message: LinkMessage) -> [UInt8] {
@@ -20,7 +20,7 @@ import Testing
         var bytes = [UInt8](repeating: 0, count: LinkMessage.byteCountLimit)
         var span = bytes.mutableSpan
         var raw = span.mutableBytes
-        let count = mirror.answer(asked.span.bytes, from: address, into: &raw)
+        let count = reflector.answer(asked.span.bytes, from: address, into: &raw)
         let told = Array(bytes.prefix(count))
         guard var packets = CompoundPacket(parsing: told.span.bytes, allowsReducedSize: true),
             let packet = packets.next()
@@ -32,17 +32,17 @@ import Testing
         let asked = bytes(.locate(nonce: 77))
         let told = answer(asked, from: home)
         #expect(asked.count == LinkMessage.locateByteCount && told.byteCount == asked.count)
-        let cookie = mirror.cookie(for: home, nonce: 77)
+        let cookie = reflector.cookie(for: home, nonce: 77)
         #expect(told.0 == .located(Sighting(nonce: 77, address: home, cookie: cookie)))
     }
 
     @Test func aCookieIsForOneAddressOneNonceAndOneMirror() throws {
-        let cookie = mirror.cookie(for: home, nonce: 77)
+        let cookie = reflector.cookie(for: home, nonce: 77)
         let port = try #require(PeerAddress("192.0.2.1:5005"))
-        #expect(mirror.cookie(for: port, nonce: 77) != cookie)
-        #expect(mirror.cookie(for: home, nonce: 78) != cookie)
-        #expect(PlaceMirror(1, key: SipKey(low: 1, high: 2)).cookie(for: home, nonce: 77) != cookie)
-        #expect(PlaceMirror(0, key: SipKey(low: 1, high: 3)).cookie(for: home, nonce: 77) != cookie)
+        #expect(reflector.cookie(for: port, nonce: 77) != cookie)
+        #expect(reflector.cookie(for: home, nonce: 78) != cookie)
+        #expect(AddressReflector(1, key: SipKey(low: 1, high: 2)).cookie(for: home, nonce: 77) != cookie)
+        #expect(AddressReflector(0, key: SipKey(low: 1, high: 3)).cookie(for: home, nonce: 77) != cookie)
     }
 
     @Test func whatIsShortOrSomethingElseIsNotAnswered() {

@@ -2,19 +2,19 @@ import FreshetCore
 import FreshetWire
 
 /// The members' keys, and the key period and serial number of admission tickets. The wire calls a key period an era.
-struct TicketIssuer {
+struct AdmissionTokenIssuer {
     private static let period = Nanoseconds.seconds(60)
 
     private let key: SipKey
-    private let firstEra: UInt32
-    private var announcedEra: UInt32
+    private let firstKeyPeriod: UInt32
+    private var announcedKeyPeriod: UInt32
     /// When the first key period began.
     var start: Instant?
     /// Counts tickets and pings.
     private(set) var serial: UInt32 = 0
 
-    init(key: SipKey, firstEra: UInt32) {
-        (self.key, self.firstEra, announcedEra) = (key, firstEra, firstEra)
+    init(key: SipKey, firstKeyPeriod: UInt32) {
+        (self.key, self.firstKeyPeriod, announcedKeyPeriod) = (key, firstKeyPeriod, firstKeyPeriod)
     }
 
     func key(of member: MemberID) -> SipKey { key.derived(for: UInt64(member.number)) }
@@ -25,18 +25,18 @@ struct TicketIssuer {
             && join.proof == JoinMessage.proof(of: join.resuming, under: key(of: join.resuming))
     }
 
-    func era(at now: Instant) -> UInt32 {
-        firstEra &+ UInt32(truncatingIfNeeded: (now - (start ?? now)).count / Self.period.count)
+    func keyPeriod(at now: Instant) -> UInt32 {
+        firstKeyPeriod &+ UInt32(truncatingIfNeeded: (now - (start ?? now)).count / Self.period.count)
     }
 
-    func nextEra(after now: Instant) -> Instant? {
-        start.map { $0 + Self.period * Int64(era(at: now) &- firstEra &+ 1) }
+    func nextKeyPeriod(after now: Instant) -> Instant? {
+        start.map { $0 + Self.period * Int64(keyPeriod(at: now) &- firstKeyPeriod &+ 1) }
     }
 
     /// True once in each new key period.
-    mutating func beginsEra(at now: Instant) -> Bool {
-        let era = era(at: now)
-        return exchange(&announcedEra, with: era) != era
+    mutating func beginsKeyPeriod(at now: Instant) -> Bool {
+        let keyPeriod = keyPeriod(at: now)
+        return exchange(&announcedKeyPeriod, with: keyPeriod) != keyPeriod
     }
 
     mutating func nextSerial() -> UInt32 {

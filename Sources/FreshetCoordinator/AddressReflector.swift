@@ -5,12 +5,12 @@ public import FreshetWire
 /// without its attributes). A coordinator has two, at two ports: a NAT that maps a port by where its datagrams go shows
 /// itself by two addresses (RFC 5780 §4.3).
 ///
-/// It also tells when each packet of a train came (``LinkMessage/train(nonce:index:)``), by which a member measures its
+/// It also tells when each packet of a train came (``LinkMessage/probePacket(nonce:index:)``), by which a member measures its
 /// uplink.
 ///
 /// The answer is never longer than the question, so nobody can make a mirror send more than was sent to it, and its
 /// cookie lets whoever shows it to the coordinator prove that it hears what is sent to that address.
-public struct PlaceMirror: Sendable {
+public struct AddressReflector: Sendable {
     private let index: UInt8
     private let key: SipKey
 
@@ -46,9 +46,10 @@ public struct PlaceMirror: Sendable {
             let cookie = cookie(for: address, nonce: nonce)
             let sighting = Sighting(nonce: nonce, address: address, cookie: cookie)
             return LinkMessage.located(sighting).write(into: &bytes, ssrc: 0)
-        case .train(let nonce, let index):
+        case .probePacket(let nonce, let index):
             let stamp = UInt64(bitPattern: arrival.nanoseconds)
-            return LinkMessage.trained(nonce: nonce, index: index, stamp: stamp).write(into: &bytes, ssrc: 0)
+            return LinkMessage.probeArrival(nonce: nonce, index: index, stamp: stamp).write(
+                into: &bytes, ssrc: 0)
         default: return 0
         }
     }
