@@ -41,7 +41,7 @@ final class DatagramProxy {
     var onSocket: (Int, Int32) throws(SystemCallError) -> Void = { _, _ in }
     private static let socketLimit = 1024
     /// A sender that is silent for so long may lose its socket to a new one.
-    private static let patience = Nanoseconds.seconds(30)
+    private static let idleTimeout = Nanoseconds.seconds(30)
 
     init(_ plan: [EmulationPlan.Proxy], links: EmulatedLinks) throws(PipelineError) {
         self.links = links
@@ -185,7 +185,7 @@ final class DatagramProxy {
             if oldest.map({ outlet.lastUse < outlets[$0]?.lastUse ?? now }) ?? true { oldest = place }
         }
         guard let oldest, let outlet = outlets[oldest], let client = outlet.client,
-            now - outlet.lastUse > DatagramProxy.patience
+            now - outlet.lastUse > DatagramProxy.idleTimeout
         else { return nil }
         conversations[Conversation(listener: outlet.listener, client: client)] = nil
         outlets[oldest] = nil

@@ -14,7 +14,7 @@ struct LinkTally {
     var lostTooLong = 0
     var lostCut = 0
     /// More were under way than the plan allows.
-    var lostRoom = 0
+    var lostToOverflow = 0
     /// Runs of losses in a row.
     var lossRuns = 0
     var copies = 0
@@ -117,7 +117,7 @@ final class EmulatedLinks {
         case .delivered(let departure, let copyDeparture, let corruption):
             links[link].tally.isLosing = false
             if queue.freeCount < 2 {
-                links[link].tally.lostRoom += 1
+                links[link].tally.lostToOverflow += 1
                 return
             }
             let tag = UInt64(link) << 32 | UInt64(place)

@@ -14,7 +14,7 @@ extension EmulatedLinks {
             writer.member("queue", tally.lostQueue)
             writer.member("tooLong", tally.lostTooLong)
             writer.member("cut", tally.lostCut)
-            writer.member("room", tally.lostRoom)
+            writer.member("room", tally.lostToOverflow)
         }
         writer.member("lossRuns", tally.lossRuns)
         writer.member("copies", tally.copies)

@@ -13,7 +13,7 @@ import Synchronization
 /// `@unchecked Sendable`: after ``listen()`` the thread alone reads the signals; all else is atomic.
 final class StopSignals: @unchecked Sendable {
     /// A second signal so soon after the first is no second thought: `timeout` signals the process and its group.
-    private static let patience = Nanoseconds.milliseconds(500)
+    private static let debounceInterval = Nanoseconds.milliseconds(500)
 
     private let wakeup: Wakeup
     private let source: SignalSource
@@ -48,7 +48,7 @@ final class StopSignals: @unchecked Sendable {
             guard source.next() != nil else { continue }
             let now = MonotonicClock.now
             if let first {
-                if now - first >= StopSignals.patience { _exit(CommandLineTool.Status.failure) }
+                if now - first >= StopSignals.debounceInterval { _exit(CommandLineTool.Status.failure) }
                 continue
             }
             first = now

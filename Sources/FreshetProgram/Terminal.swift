@@ -28,7 +28,7 @@ enum Terminal {
     static func control(_ text: String) { send(text, to: STDOUT_FILENO) }
     /// Writes a message to standard error as one line, unless that has no room for 100 ms.
     static func error(_ text: String) {
-        if hasRoom(STDERR_FILENO, withinMilliseconds: 100) {
+        if hasSpace(STDERR_FILENO, withinMilliseconds: 100) {
             send(SafeText.line(text) + "\n", to: STDERR_FILENO)
         }
     }
@@ -48,12 +48,12 @@ enum Terminal {
     /// Writes all of `text`, or nothing when `descriptor` has no room: a reader that has stopped must not block a run.
     /// A pipe that has room takes 4096 bytes without waiting.
     static func offer(_ text: String, to descriptor: Int32, erasing: Erase = .nothing) {
-        if hasRoom(descriptor, withinMilliseconds: 0) {
+        if hasSpace(descriptor, withinMilliseconds: 0) {
             send(erasing.rawValue + SafeText.lines(text), to: descriptor)
         }
     }
 
-    private static func hasRoom(_ descriptor: Int32, withinMilliseconds limit: Int32) -> Bool {
+    private static func hasSpace(_ descriptor: Int32, withinMilliseconds limit: Int32) -> Bool {
         var request = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
         return poll(&request, 1, limit) > 0
     }

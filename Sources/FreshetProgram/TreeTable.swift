@@ -97,11 +97,11 @@ struct TreeTable {
     /// The titles and the rows of `range`, in the columns that fit `width`; in all of them without one.
     func lines(_ range: Range<Int>, width: Int?) -> [String] {
         let gap = (width ?? .max) < 120 ? 1 : 2
-        var room = (width ?? .max - gap) + gap
+        var space = (width ?? .max - gap) + gap
         var chosen: [Int] = []
         for index in shown.indices.sorted(by: { shown[$0].priority > shown[$1].priority })
-        where chosen.isEmpty || shown[index].width + gap <= room {
-            room -= shown[index].width + gap
+        where chosen.isEmpty || shown[index].width + gap <= space {
+            space -= shown[index].width + gap
             chosen.append(index)
         }
         chosen.sort()

@@ -70,13 +70,13 @@ enum SiteEntries {
     private static func cost(ofKeeping entry: Int, _ stripe: Int, in tree: borrowing TreeModel) -> Int64? {
         guard tree.isDelivering(entry, stripe), tree.members[entry].slots.limit > 0 else { return nil }
         let complaintAt = tree.members[entry].reputation.lastComplaint?.at
-        let flaws = [
+        let drawbacks = [
             !tree.members[entry].health.isWell, tree.isSuspended(entry),
             tree.members[entry].ping.deadline != nil,
             complaintAt.isWithin(tree.configuration.complaintInterval, before: tree.now),
             tree.members[entry].site.replacedAt.isWithin(replacementInterval, before: tree.now),
         ]
-        return Int64(flaws.count { $0 }) << 32 - Int64(tree.forest.branch(of: entry, stripe).count)
+        return Int64(drawbacks.count { $0 }) << 32 - Int64(tree.forest.branch(of: entry, stripe).count)
     }
 
     /// `member` has reported. If it is an entry, its site uses the source's group only while it does.

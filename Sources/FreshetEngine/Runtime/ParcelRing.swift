@@ -130,7 +130,7 @@ final class ParcelRing: @unchecked Sendable {
 
     /// True when a packet fits. Else a signal was asked for, to come when half the ring is free or the consumer is
     /// gone; a ring without a consumer stays as full as it was.
-    func hasRoomOrWaits() -> Bool {
+    func hasSpaceOrWaits() -> Bool {
         if !isFull { return true }
         isProducerWaiting.store(true, ordering: .sequentiallyConsistent)
         if isFull { return false }

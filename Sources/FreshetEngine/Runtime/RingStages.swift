@@ -30,7 +30,7 @@ struct RingOutlet: Stage, ~Copyable {
             return context.requestStop()
         }
         let before = input.count
-        while !input.isEmpty, ring.hasRoomOrWaits(), let packet = input.popFirst() {
+        while !input.isEmpty, ring.hasSpaceOrWaits(), let packet = input.popFirst() {
             ring.push(packet, of: context.pool)
         }
         if input.count != before { announce(now: context.now) }

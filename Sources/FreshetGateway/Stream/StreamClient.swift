@@ -26,7 +26,7 @@ package final class ClientLimit: Sendable {
                 return "the limit of \(places.limit) \(noun) is reached; try again later"
             }
             // A proxy on this host speaks for many.
-            if places.hasRoom(for: address) || address.isLoopback { return nil }
+            if places.hasSpace(for: address) || address.isLoopback { return nil }
             return "too many \(noun) from your address; try again later"
         }
     }

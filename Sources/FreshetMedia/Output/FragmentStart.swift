@@ -8,7 +8,7 @@ import FreshetCore
 /// of these is given one of an earlier file, at a time before zero, where players leave it out.
 struct FragmentStart {
     /// How much may be in memory only, in microseconds.
-    private static let patience: Int64 = 2_000_000
+    private static let bufferedMicrosecondLimit: Int64 = 2_000_000
     /// A track that is so far behind may have had a fragment end without its next frame being known.
     private static let longestLag: Int64 = 500_000
 
@@ -65,7 +65,8 @@ struct FragmentStart {
 
     /// True when the header has to be asked for, at the file's end or before.
     func isDue(atEnd: Bool) -> Bool {
-        guard isOwed, first <= latest, atEnd || latest - first >= FragmentStart.patience else { return false }
+        guard isOwed, first <= latest, atEnd || latest - first >= FragmentStart.bufferedMicrosecondLimit
+        else { return false }
         return isSilent.indices.allSatisfy { !isSilent[$0] || !needsExample($0) || examples[$0] != nil }
     }
 

@@ -36,14 +36,14 @@ final class MuxedBuffer: MuxedBytes {
     }
 
     override func write(_ bytes: UnsafeRawBufferPointer) -> Int32 {
-        if storage.count - end < bytes.count, !makeRoom(for: bytes.count) { return Int32(CFFMPEG_NO_MEMORY) }
+        if storage.count - end < bytes.count, !makeSpace(for: bytes.count) { return Int32(CFFMPEG_NO_MEMORY) }
         UnsafeMutableRawBufferPointer(rebasing: storage[end...]).copyMemory(from: bytes)
         end += bytes.count
         writtenByteCount += bytes.count
         return 0
     }
 
-    private func makeRoom(for byteCount: Int) -> Bool {
+    private func makeSpace(for byteCount: Int) -> Bool {
         let used = end - start
         guard used + byteCount <= limit else { return false }
         if used + byteCount > storage.count / 2 {

@@ -71,14 +71,14 @@ public final class Remuxer {
     public func give(into batch: inout PacketBatch, context: inout StageContext) throws(StageError) -> Bool {
         for notice in board.take().notices { context.report(.notice(notice)) }
         while !batch.isFull, var packet = context.allocate() {
-            let room = UnsafeMutableRawBufferPointer(rebasing: packet.unsafeWritableBytes.prefix(1316))
+            let space = UnsafeMutableRawBufferPointer(rebasing: packet.unsafeWritableBytes.prefix(1316))
             var count = 0
             if case .samples = way {
-                count = min(room.count, muxer.unread.count)
-                room.copyMemory(from: UnsafeRawBufferPointer(rebasing: muxer.unread.prefix(count)))
+                count = min(space.count, muxer.unread.count)
+                space.copyMemory(from: UnsafeRawBufferPointer(rebasing: muxer.unread.prefix(count)))
                 muxer.removeFirst(count)
             } else {
-                count = output.readAvailable(into: room)
+                count = output.readAvailable(into: space)
             }
             if count == 0 {
                 if case .worker(let worker) = way { _ = try worker.hasEnded() }

@@ -46,7 +46,7 @@ struct ControlAdmission {
             return "the limit of \(perAddress) connections from one address"
         }
         let isFull = places.count >= places.limit
-        guard isFull || perAddress == 0 && !places.hasRoom(for: peer) else { return nil }
+        guard isFull || perAddress == 0 && !places.hasSpace(for: peer) else { return nil }
         let limit = "\(isFull ? "the limit" : "one address's share") of \(places.limit) connections"
         return places.limit < limits.connectionCount
             ? limit + "; raise the limit of open files with LimitNOFILE or ulimit -n" : limit

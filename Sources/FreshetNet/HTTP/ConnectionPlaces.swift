@@ -57,7 +57,7 @@ struct ConnectionPlaces<Key: Hashable & Sendable> {
         busy.limit = placeCount
         guard busy.count < busy.limit else { return .refusal(limit) }
         if let address {
-            guard busy.hasRoom(for: address) else {
+            guard busy.hasSpace(for: address) else {
                 return .refusal(limit == .openFiles ? .openFiles : .address)
             }
             busy.take(for: address)

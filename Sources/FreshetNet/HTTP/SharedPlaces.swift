@@ -14,7 +14,7 @@ public struct SharedPlaces: Sendable {
     public init(limit: Int) { self.limit = limit }
 
     /// True when one more client at `address` may have a place.
-    public func hasRoom(for address: SocketAddress) -> Bool {
+    public func hasSpace(for address: SocketAddress) -> Bool {
         count(of: address) < 4 * (limit - count)
     }
 

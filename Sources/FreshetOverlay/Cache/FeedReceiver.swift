@@ -144,7 +144,7 @@ final class FeedReceiver {
 
     private func begin(_ epoch: UInt32, _ start: StreamFetcher.Start, isLate: Bool, now: Instant) {
         var configuration = StreamFetcher.Configuration()
-        (configuration.latency, configuration.patience) = (options.latency, options.gapTimeout)
+        (configuration.latency, configuration.gapTimeout) = (options.latency, options.gapTimeout)
         configuration.hasStore = member.cache != nil
         configuration.isLate = isLate && (options.from != nil || !isTreeActive)
         configuration.returnsToLive = !options.mergesTree

@@ -5,7 +5,7 @@ package import FreshetWire
 ///
 /// Live packets come from the tree. A packet that is still missing when the tree's retransmission has had its time is
 /// fetched from a holder, one request at a time. A live packet that is too far ahead to wait in memory is left to the
-/// member's own cache, which is asked like any holder. A gap that nobody fills is skipped after `patience`.
+/// member's own cache, which is asked like any holder. A gap that nobody fills is skipped after `gapTimeout`.
 package struct StreamFetcher {
     /// Where in the epoch to begin.
     package enum Start: Equatable {
@@ -24,7 +24,7 @@ package struct StreamFetcher {
         /// How long the tree's retransmission is given for a packet.
         package var latency = Nanoseconds.milliseconds(200)
         /// How long a gap that nobody fills is waited for.
-        package var patience = Nanoseconds.seconds(60)
+        package var gapTimeout = Nanoseconds.seconds(60)
         /// The member has a cache of its own to ask.
         package var hasStore = false
         /// The epoch was under way before the member came, so its holders are listed already.
@@ -337,7 +337,7 @@ package struct StreamFetcher {
             locate(every: .seconds(1), now: now)
         }
         if let request = open, now >= request.deadline { fail("does not answer", now: now) }
-        progress.forget(before: now - configuration.patience - configuration.latency * 3)
+        progress.forget(before: now - configuration.gapTimeout - configuration.latency * 3)
         if let seek { return pursue(seek, now: now) }
         // Holders of a young epoch are still being listed.
         let isYoung = !table.hasHolders && now - began < StreamFetcher.listInterval
@@ -365,7 +365,7 @@ package struct StreamFetcher {
         locate(every: .milliseconds(500), now: now)
         guard open == nil else { return }
         if let rest = own?.lowerBound ?? last.map({ $0 + 1 }),
-            now - wanted.since >= StreamFetcher.listingTimeout + configuration.patience
+            now - wanted.since >= StreamFetcher.listingTimeout + configuration.gapTimeout
         {
             if !hasDelivered { actions.append(.notice("the past is missing: no peer has served it")) }
             seek = nil
@@ -439,7 +439,7 @@ package struct StreamFetcher {
         }
         let target = min(resumption, due + 1)
         let since = max(progress.time(of: next) ?? now, isAwaited ? lastFetch : .zero)
-        guard isAbandoned || now >= since + configuration.patience else {
+        guard isAbandoned || now >= since + configuration.gapTimeout else {
             guard hasDelivered, announcedGap != next, now >= since + StreamFetcher.listingTimeout else {
                 return
             }

@@ -47,7 +47,8 @@ struct GroupNackWriter {
         session.begin(&writer)
         let timeout = session.responseTimeout(.segment)
         writer.write(
-            SegmentMark(senderSSRC: session.ssrc, patience: UInt16(clamping: max(1, timeout.count / 10_000))))
+            SegmentMark(
+                senderSSRC: session.ssrc, retryTimeout: UInt16(clamping: max(1, timeout.count / 10_000))))
         if !notice.isEmpty {
             // The notice lasts for a LAN round, the back-off, and the source's response.
             let backoff = role.isDesignated(.group) ? .zero : session.roundTrip * 2

@@ -78,7 +78,7 @@ struct GroupRetransmitter: ~Copyable {
         var timeout = session.lanResponse.timeout
         if let retry = origin.retryTimeout { timeout = min(timeout, retry - retry / 4) }
         if !session.repairer.isElected, let repairer = session.repairer.holder, repairer.ssrc != origin.ssrc,
-            !pending.isUnanswered(sequence, patience: timeout, now: now)
+            !pending.isUnanswered(sequence, retryTimeout: timeout, now: now)
         {
             return
         }

@@ -25,7 +25,7 @@ struct NackOrigin {
     /// The datagram is for the requester's LAN only.
     mutating func note(_ mark: SegmentMark) {
         scope = .segment
-        if mark.patience > 0 { retryTimeout = .microseconds(Int64(mark.patience) * 10) }
+        if mark.retryTimeout > 0 { retryTimeout = .microseconds(Int64(mark.retryTimeout) * 10) }
     }
 
     /// True when the requester wins a tie with this member. The lower SSRC wins, but never against its local repairer.

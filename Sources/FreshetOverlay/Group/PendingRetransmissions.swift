@@ -73,15 +73,15 @@ public struct PendingRetransmissions: ~Copyable {
     }
 
     /// A request for `sequence` was heard that somebody better placed should answer: true when it is the
-    /// second one and the first was `patience` ago without a repair, so that nobody seems to. Only a request
+    /// second one and the first was `retryTimeout` ago without a repair, so that nobody seems to. Only a request
     /// shows that: a repair that is not heard may have been lost on the way to this holder alone.
-    public mutating func isUnanswered(_ sequence: Int64, patience: Nanoseconds, now: Instant) -> Bool {
+    public mutating func isUnanswered(_ sequence: Int64, retryTimeout: Nanoseconds, now: Instant) -> Bool {
         let index = place(sequence)
         if entries[index].isPending { return entries[index].sequence == sequence }
         if entries[index].sequence == sequence, entries[index].requestCount > 0 {
-            return now - entries[index].heard >= patience
+            return now - entries[index].heard >= retryTimeout
         }
-        if entries[index].sequence == sequence, now - entries[index].due < patience { return false }
+        if entries[index].sequence == sequence, now - entries[index].due < retryTimeout { return false }
         entries[index] = Entry(
             sequence: sequence, heard: now, due: Instant(nanoseconds: .min / 2), requestCount: 1)
         return false

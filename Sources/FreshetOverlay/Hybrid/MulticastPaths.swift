@@ -25,7 +25,7 @@ package enum MulticastPort: Int, CaseIterable, Sendable {
 /// parents to match. The source's group comes first, then the island's, then the tree.
 final class MulticastPaths {
     /// The groups are joined after so long even if the tree has brought nothing.
-    private static let treePatience = Nanoseconds.seconds(3)
+    private static let treeTimeout = Nanoseconds.seconds(3)
     /// A bridge resigns when it has been without a parent for so long. That is before a standby could miss its notices.
     private static let starvationTimeout = Nanoseconds.milliseconds(100)
 
@@ -69,7 +69,7 @@ final class MulticastPaths {
         self.output = output
         volunteers = use == .bridge
         isClosed = offer.isEmpty
-        startDeadline = context.now + MulticastPaths.treePatience
+        startDeadline = context.now + MulticastPaths.treeTimeout
         group = offer.group.map {
             GroupFeed(
                 .group, group: $0, source: $0.isSourceSpecific ? offer.source : nil, latency: latency,
@@ -92,7 +92,7 @@ final class MulticastPaths {
     func skipProbation() {
         isTrusting = true
         for feed in [group, island] { feed?.isTrusted = true }
-        startDeadline = startDeadline.map { $0 + MulticastPaths.treePatience * 5 }
+        startDeadline = startDeadline.map { $0 + MulticastPaths.treeTimeout * 5 }
     }
 
     // MARK: In
@@ -150,7 +150,7 @@ final class MulticastPaths {
         if node.sharesUplink, !hasCaughtUp, now >= deadline, node.highestSequence != nil,
             !node.stripes[0].isStarving
         {
-            startDeadline = now + MulticastPaths.treePatience
+            startDeadline = now + MulticastPaths.treeTimeout
         } else if hasCaughtUp || now >= deadline {
             startDeadline = nil
         }

@@ -49,7 +49,7 @@ package struct CongestionMonitor {
     /// A steady delay that causes no lasting loss for so long belongs to the route.
     private static let rebaseCount = 3
     /// The least and the most that a decision without a visible queue holds.
-    private static let patienceRange = 5...160
+    private static let decisionLifetimes = 5...160
 
     /// The path carries less than the stream.
     package private(set) var isCongested = false
@@ -74,7 +74,7 @@ package struct CongestionMonitor {
     private var goodCount = 0
     private var cleanCount = 0
     private var harmlessQueueCount = 0
-    private var patience = Doubling(CongestionMonitor.patienceRange)
+    private var decisionLifetime = Doubling(CongestionMonitor.decisionLifetimes)
     /// Samples for which repair stays uncapped, since it has proved to help.
     private var trustCount = 0
     private var parentChange: (count: Int, at: Instant)?
@@ -169,7 +169,7 @@ package struct CongestionMonitor {
         cleanCount = residual == 0 ? cleanCount + 1 : 0
         unusableCount = residual > Self.usableLimit ? unusableCount + 1 : 0
         if goodCount >= Self.decisionCount { isCongested = false }
-        if goodCount >= Self.patienceRange.upperBound { patience.reset() }
+        if goodCount >= Self.decisionLifetimes.upperBound { decisionLifetime.reset() }
         if let episode {
             if sample.start >= episode.start { review(episode, sample, isBad: isBad) }
         } else {
@@ -212,7 +212,7 @@ package struct CongestionMonitor {
             (isCongested, unusableCount) = (false, 0)
             queue.rebase()
             lift()
-            trustCount = patience.value
+            trustCount = decisionLifetime.value
             return
         }
         if isBad, queue.isStanding || hasLossFallen || residual > Self.severeLimit { isCongested = true }
@@ -221,13 +221,13 @@ package struct CongestionMonitor {
         let hasEased = residual > Self.usableLimit && residual * 3 < first
         let hasDrained =
             residual <= Self.severeLimit && !queue.isStanding
-            && (current.hadQueue || current.count + 1 >= patience.value)
+            && (current.hadQueue || current.count + 1 >= decisionLifetime.value)
         if hasEased || hasDrained || cleanCount >= Self.cleanLimit { lift() }
     }
 
     private mutating func lift() {
         if episode?.hadQueue == false || !isCongested, cleanCount == 0 {
-            patience.double()
+            decisionLifetime.double()
         }
         episode = nil
         badCount = 0

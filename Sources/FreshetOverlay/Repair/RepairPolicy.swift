@@ -108,10 +108,10 @@ public struct RepairPolicy: Sendable {
 
     /// How many transmissions in a row are all lost with a chance of at most `target` in 10⁹.
     static func transmissions(loss: Int, target: Int) -> Int {
-        var chance = 1_000_000_000
+        var probability = 1_000_000_000
         var count = 0
-        while chance > target, count < 24 {
-            chance = chance * min(loss, 900_000) / 1_000_000
+        while probability > target, count < 24 {
+            probability = probability * min(loss, 900_000) / 1_000_000
             count += 1
         }
         return count
@@ -184,9 +184,9 @@ public struct RepairPolicy: Sendable {
     /// The most quarters of copies whose expected cost stays inside `shareLimit`: a packet comes to this round with a
     /// chance of lossⁿ⁺¹ after n copies.
     private func quarterLimit(loss: Int, spent: Int) -> Int {
-        var chance = loss
-        for _ in 0..<(spent / 4) { chance = chance * loss / 1_000_000 }
-        if chance == 0 { return 4 * copyLimit }
-        return min(4 * copyLimit, 4 * shareLimit / chance)
+        var probability = loss
+        for _ in 0..<(spent / 4) { probability = probability * loss / 1_000_000 }
+        if probability == 0 { return 4 * copyLimit }
+        return min(4 * copyLimit, 4 * shareLimit / probability)
     }
 }

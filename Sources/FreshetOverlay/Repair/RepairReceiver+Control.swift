@@ -70,9 +70,9 @@ extension RepairReceiver {
     /// Time has come: holes are given up, rounds begin.
     public mutating func advance(to now: Instant) {
         if now < nextVisit { return }
-        standstills.noteCall(at: now, due: nextVisit)
-        excuseStandstills(now)
-        let silence = standstills.silence(at: now, limit: latency)
+        stalls.noteCall(at: now, due: nextVisit)
+        excuseStalls(now)
+        let silence = stalls.silence(at: now, limit: latency)
         while let gap = gaps.popSettled(now: now - silence) {
             if !gap.isFilled { giveUp(gap) }
         }
@@ -86,11 +86,11 @@ extension RepairReceiver {
     }
 
     /// What is missing is waited for as much longer as everything stood still meanwhile: so does playout.
-    private mutating func excuseStandstills(_ now: Instant) {
-        guard standstills.span(since: now - latency * 2) > .zero else { return }
+    private mutating func excuseStalls(_ now: Instant) {
+        guard stalls.span(since: now - latency * 2) > .zero else { return }
         for index in 0..<gaps.count where !gaps[index].isFilled {
             let noticed = gaps[index].noticed
-            let span = standstills.span(since: noticed)
+            let span = stalls.span(since: noticed)
             if span > .zero { gaps[index].deadline = noticed + latency + span }
         }
     }

@@ -110,7 +110,7 @@ public struct RepairReceiver: ~Copyable {
     var entries: [RepairEntry]
     var loss = LossEstimate()
     var report = ReceptionReport()
-    var standstills: StallTracker
+    var stalls: StallTracker
 
     let configuration: Configuration
     /// How long a missing packet is waited for; may change on the way.
@@ -147,7 +147,7 @@ public struct RepairReceiver: ~Copyable {
         self.random = random
         latency = configuration.latency
         stride = configuration.stride
-        standstills = StallTracker(stride: stride)
+        stalls = StallTracker(stride: stride)
         latencyControl = LatencyControl(initial: configuration.latency)
         gaps = GapTable(capacity: configuration.maximumGaps)
         let none = RepairEntry(offset: 0, round: 0, window: 0)
@@ -174,7 +174,7 @@ public struct RepairReceiver: ~Copyable {
     public mutating func note(
         sequence: Int64, isRetransmission: Bool, mediaSSRC ssrc: UInt32, byteCount: Int, arrival: Instant
     ) -> Verdict {
-        standstills.noteArrival(arrival, sequence: sequence)
+        stalls.noteArrival(arrival, sequence: sequence)
         if isNext(sequence), !isRetransmission, suspect == nil {
             highest = sequence
             meanInterval &+= ((arrival - lastArrival).count &- meanInterval) >> 6
@@ -232,7 +232,7 @@ public struct RepairReceiver: ~Copyable {
         // Numbers that are no multiple of the stride apart are a liar's.
         let missing = max(0, Int((sequence &- highest) / stride &- 1))
         loss.note(lostBefore: missing)
-        open(through: sequence &- stride, at: arrival, patience: tolerance)
+        open(through: sequence &- stride, at: arrival, reorderTimeout: tolerance)
         highest = sequence
         let interval = (arrival - lastArrival).count / Int64(missing + 1)
         meanInterval &+= (interval &- meanInterval) >> 6
@@ -248,23 +248,23 @@ public struct RepairReceiver: ~Copyable {
         guard ahead > 0, ahead <= Int64(gaps.capacity) else { return }
         let last = highest &+ ahead &* stride
         // Media may be on the way still, behind the control packet that told of it.
-        let patience = max(tolerance, Nanoseconds(min(meanInterval * 2, 5_000_000)))
-        open(through: last, at: now, patience: patience)
+        let reorderTimeout = max(tolerance, Nanoseconds(min(meanInterval * 2, 5_000_000)))
+        open(through: last, at: now, reorderTimeout: reorderTimeout)
         highest = last
     }
 
-    private mutating func open(through last: Int64, at now: Instant, patience: Nanoseconds) {
+    private mutating func open(through last: Int64, at now: Instant, reorderTimeout: Nanoseconds) {
         var sequence = highest &+ stride
         let count = Int((last &- highest) / stride)
         if count <= 0 { return }
-        let room = gaps.capacity - gaps.count
-        if count > room {
+        let space = gaps.capacity - gaps.count
+        if count > space {
             // The newest have the most time left.
-            statistics.untracked += count - room
-            sequence = last &+ stride &- Int64(room) &* stride
+            statistics.untracked += count - space
+            sequence = last &+ stride &- Int64(space) &* stride
         }
-        if patience.count > 0 { statistics.choices[RepairPolicy.Choice.wait.rawValue] += 1 }
-        let begin = now + patience
+        if reorderTimeout.count > 0 { statistics.choices[RepairPolicy.Choice.wait.rawValue] += 1 }
+        let begin = now + reorderTimeout
         while sequence <= last {
             gaps.append(gap(sequence, noticed: now, begin: begin))
             sequence &+= stride
@@ -365,7 +365,7 @@ public struct RepairReceiver: ~Copyable {
         highest = .min
         suspect = nil
         meanInterval = 0
-        standstills = StallTracker(stride: stride)
+        stalls = StallTracker(stride: stride)
         mediaSSRC = nil
         isFreshetPeer = false
         isNackDue = false

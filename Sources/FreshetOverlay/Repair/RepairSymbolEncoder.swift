@@ -66,8 +66,8 @@ struct RepairSymbolEncoder: ~Copyable {
         key &+= 1
         number &+= 1
         var length = 0
-        let room = packet.spareByteCount
-        packet.append(byteCount: room) { bytes in
+        let space = packet.spareByteCount
+        packet.append(byteCount: space) { bytes in
             RTPHeader.write(
                 payloadType: RLCRepairHeader.payloadType, sequenceNumber: number, timestamp: 0, ssrc: ssrc,
                 into: &bytes)
@@ -76,7 +76,7 @@ struct RepairSymbolEncoder: ~Copyable {
                 first: window.lowerBound, count: window.count, key: key, density: 15, into: &body)
         }
         if length == 0 { return false }
-        packet.removeLast(room - RTPHeader.fixedByteCount - length)
+        packet.removeLast(space - RTPHeader.fixedByteCount - length)
         return true
     }
 }

@@ -3,10 +3,10 @@ public import FreshetCore
 /// The worst loss that receivers report, for parity that is to serve them all.
 ///
 /// A fixed table of reporters. Each one's loss is an average that grows fast and shrinks slowly, and one who is silent
-/// for ``patience`` has gone. When the table is full the reporter who loses least gives way.
+/// for ``timeout`` has gone. When the table is full the reporter who loses least gives way.
 public struct WorstLoss: Sendable {
     /// After so long without a report a reporter has gone.
-    public static let patience = Nanoseconds.seconds(5)
+    public static let timeout = Nanoseconds.seconds(5)
     private static let capacity = 32
 
     private struct Reporter {
@@ -42,7 +42,7 @@ public struct WorstLoss: Sendable {
     }
 
     private func value(_ index: Int, _ now: Instant) -> Int {
-        now - reporters[index].heard <= WorstLoss.patience ? reporters[index].loss : -1
+        now - reporters[index].heard <= WorstLoss.timeout ? reporters[index].loss : -1
     }
 
     /// In parts per million, as far as anybody reported lately; else 0.

@@ -157,7 +157,7 @@ package struct SenderNode: ~Copyable {
             context.report(
                 .notice(
                     "\(name) does not answer, and is sent the stream all the same; a RIST receiver "
-                        + "there must speak the simple profile (\(MisfitNotice.simpleProfile))"))
+                        + "there must speak the simple profile (\(FormatMismatchNotice.simpleProfile))"))
         }
         return true
     }

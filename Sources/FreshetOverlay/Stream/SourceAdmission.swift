@@ -27,7 +27,7 @@ struct SourceAdmission: ~Copyable {
     /// A packet that may begin a new numbering, and its number.
     private var suspect: Packet?
     private var suspectNumber: UInt16?
-    private var misfit = MisfitNotice()
+    private var formatMismatch = FormatMismatchNotice()
     /// The source, while it is followed although too few of its packets have come to show a stream.
     private var unproven: (id: SourceID, coherence: StreamCoherence)?
     private let configuration: StreamNode.Configuration
@@ -87,7 +87,7 @@ struct SourceAdmission: ~Copyable {
     ) {
         context.counters.add(.malformed)
         guard path.selector.sender == nil, packet.byteCount > 0,
-            let text = misfit.explain(packet, wantsRTP: configuration.isRTP)
+            let text = formatMismatch.explain(packet, wantsRTP: configuration.isRTP)
         else { return }
         context.report(.notice("\(output.describe(sender)) sends \(text)"))
     }

@@ -47,8 +47,8 @@ final class FECStripe {
         let first = info.extendedSequence &- stripeCount &+ 1
         guard first >= 0, first % stripeCount == 0, var packet = pool.allocate() else { return nil }
         var byteCount = 0
-        let room = packet.spareByteCount
-        packet.append(byteCount: room) { bytes in
+        let space = packet.spareByteCount
+        packet.append(byteCount: space) { bytes in
             RTPHeader.write(
                 payloadType: RLCRepairHeader.payloadType,
                 sequenceNumber: UInt16(truncatingIfNeeded: first / stripeCount), timestamp: info.rtpTimestamp,
@@ -60,7 +60,7 @@ final class FECStripe {
                 ?? 0
         }
         guard byteCount > 0 else { return nil }
-        packet.removeLast(room - RTPHeader.fixedByteCount - byteCount)
+        packet.removeLast(space - RTPHeader.fixedByteCount - byteCount)
         packet.info.extendedSequence = first
         packet.info.ssrc = info.ssrc
         packet.info.headerByteCount = UInt16(RTPHeader.fixedByteCount)

@@ -23,7 +23,7 @@ enum StreamTracking {
         follow(message.epoch, in: &state)
         noteHighest(message.highestSequence, in: &state)
         guard message.hasEnded else { return }
-        state.end.announce(message.highestSequence, effectiveAt: state.now + state.configuration.endPatience)
+        state.end.announce(message.highestSequence, effectiveAt: state.now + state.configuration.endTimeout)
     }
 
     /// Takes a heartbeat if it is from a parent or backup; true if it says that the stream has ended.

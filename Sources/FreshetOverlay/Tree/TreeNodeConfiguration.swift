@@ -39,12 +39,12 @@ public struct TreeNodeConfiguration: Sendable {
     /// While backups do not help, the coordinator is told so often.
     public var starvingInterval: Nanoseconds = .milliseconds(500)
     /// A coordinator that says nothing for so long to a node that starves is away, though its connection is open.
-    public var coordinatorPatience: Nanoseconds = .seconds(1)
+    public var coordinatorTimeout: Nanoseconds = .seconds(1)
     /// A node that leaves goes on forwarding for so long at most. After a second the coordinator gives a parent to children
     /// that no backup takes; they must hear of it first.
     public var handoverInterval: Nanoseconds = .milliseconds(1_500)
     /// The coordinator's word for the end of the stream counts when no parent has said it for so long.
-    public var endPatience: Nanoseconds = .milliseconds(1_500)
+    public var endTimeout: Nanoseconds = .milliseconds(1_500)
     /// Neighbours at most; a subscription beyond is refused.
     public var linkLimit = 4_096
     /// Datagrams that wait to be sent at most; what is beyond is dropped and tried again later.

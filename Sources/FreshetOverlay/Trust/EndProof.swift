@@ -4,7 +4,7 @@ internal import FreshetWire
 /// Decides when a signed stream is over. Anybody can write a BYE, so one counts only after a signed end packet.
 struct EndProof {
     /// A BYE may overtake the end packets. It is taken for forged when none has followed for so long, beyond the latency.
-    private static let patience = Nanoseconds.seconds(1)
+    private static let timeout = Nanoseconds.seconds(1)
 
     /// When the stream ends though no BYE has counted; `nil` before an end packet, and once that time has come.
     private(set) var deadline: Instant?
@@ -60,7 +60,7 @@ struct EndProof {
     }
 
     private mutating func doubt(_ sender: PeerAddress, now: Instant) {
-        unproven = unproven ?? (sender, now + EndProof.patience + latency, 0)
+        unproven = unproven ?? (sender, now + EndProof.timeout + latency, 0)
         unproven?.count += 1
     }
 

@@ -26,8 +26,8 @@ final class ServiceLog {
     func write(_ level: Level, _ message: String, channel: String? = nil) {
         if let channel, level != .debug { channelObserver?(channel, level, message) }
         guard level.rank >= self.level.rank else { return }
-        var room = pollfd(fd: STDERR_FILENO, events: Int16(POLLOUT), revents: 0)
-        guard poll(&room, 1, droppedCount == 0 ? 100 : 0) > 0 else {
+        var writable = pollfd(fd: STDERR_FILENO, events: Int16(POLLOUT), revents: 0)
+        guard poll(&writable, 1, droppedCount == 0 ? 100 : 0) > 0 else {
             droppedCount += 1
             return
         }

@@ -19,7 +19,7 @@ struct CoordinatorHost: ~Copyable {
     }
 
     /// Empty in a scenario without a tree.
-    var coordinator = Berth<Coordinator>()
+    var coordinator = Box<Coordinator>()
     /// All connections so far, by number. Number 0 stands for none.
     var connections = [Connection(host: -1)]
     /// The open connection of each member that has one.

@@ -10,7 +10,7 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
     let scenario: Scenario
     var now = Instant.zero
     var queue = EventQueue<WorldEvent>()
-    var hold: Hold
+    var inFlight: InFlightStore
     var net: Topology
     var digest = Digest()
     var faults: FaultSchedule
@@ -37,14 +37,14 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
 
     /// The world of `scenario`; all chance comes from `seed`. The hosts of a fault sweep share `sweep`.
     init(_ scenario: Scenario, seed: UInt64, sweep: SweepState? = nil) {
-        let chance = PRNG(seed: seed)
-        var layout = chance.split(by: 1)
+        let rootRandom = PRNG(seed: seed)
+        var layout = rootRandom.split(by: 1)
         self.scenario = scenario
         repairsInGroup = scenario.repair.mode == .group
         net = Topology(scenario, random: &layout)
-        faults = FaultSchedule(scenario, net, random: chance.split(by: 2))
-        random = chance.split(by: 3)
-        control = CoordinatorHost(scenario.coordinator, random: chance.split(by: 5))
+        faults = FaultSchedule(scenario, net, random: rootRandom.split(by: 2))
+        random = rootRandom.split(by: 3)
+        control = CoordinatorHost(scenario.coordinator, random: rootRandom.split(by: 5))
         elidedByteCount = max(
             0,
             scenario.stream.packetByteCount - RTPHeader.fixedByteCount - scenario.stream.carriedByteCount)
@@ -55,8 +55,8 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
         line = HostLine(
             hostCount: net.stations.count, carriedByteCount: scenario.stream.carriedByteCount,
             checkers: checkers)
-        hold = Hold(pools: [line.outbox.mediaPool, line.outbox.controlPool])
-        blueprint = HostBlueprint(scenario, net, sweep: sweep, random: chance.split(by: 4))
+        inFlight = InFlightStore(pools: [line.outbox.mediaPool, line.outbox.controlPool])
+        blueprint = HostBlueprint(scenario, net, sweep: sweep, random: rootRandom.split(by: 4))
         nodes = .allocate(capacity: max(net.stations.count, 1))
         isThere = .allocate(capacity: max(net.stations.count, 1))
         isThere.initialize(repeating: false, count: max(net.stations.count, 1))
@@ -134,12 +134,12 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
                 return line.checkers.fail(.rest, event.target, "wants to be called without end")
             }
             touch(event.target) { $0.advance(&$1) }
-        case .entersSegment: entersSegment(event.target, hold.take(event.cargo))
-        case .entersCore: entersCore(event.target, hold.take(event.cargo))
-        case .reachesSegment: reachesSegment(event.target, hold.take(event.cargo))
-        case .reachesLine: reachesLine(event.target, hold.take(event.cargo))
-        case .reachesClass: reachesClass(event.target, hold.take(event.cargo))
-        case .reachesMember: reachesMember(event.target, hold.take(event.cargo))
+        case .entersSegment: entersSegment(event.target, inFlight.take(event.cargo))
+        case .entersCore: entersCore(event.target, inFlight.take(event.cargo))
+        case .reachesSegment: reachesSegment(event.target, inFlight.take(event.cargo))
+        case .reachesLine: reachesLine(event.target, inFlight.take(event.cargo))
+        case .reachesClass: reachesClass(event.target, inFlight.take(event.cargo))
+        case .reachesMember: reachesMember(event.target, inFlight.take(event.cargo))
         case .connects: connects(event.target, life: event.cargo)
         case .reachesCoordinator: reachesCoordinator(event.target)
         case .reachesClient: reachesClient(event.target)

@@ -120,12 +120,12 @@ extension World where Node: ~Copyable {
                 blueprint.sweep?.tcp.noteUpstream(of: cargo.sender, departure: departure)
             }
             if let copyDeparture {
-                let place = hold.put(cargo.copy())
+                let place = inFlight.put(cargo.copy())
                 queue.insert(kind, at: copyDeparture, target: target, cargo: place)
             }
             // UDP's checksum finds every single flipped bit.
             if corruption != nil { return lose(cargo, for: losing) }
-            queue.insert(kind, at: departure, target: target, cargo: hold.put(cargo))
+            queue.insert(kind, at: departure, target: target, cargo: inFlight.put(cargo))
         }
     }
 
@@ -195,7 +195,7 @@ extension World where Node: ~Copyable {
             // Never at once, even without delay: a host is not called while another one is.
             queue.insert(
                 .reachesClass, at: now + net.groups[Int(index)].delay, target: index,
-                cargo: hold.put(cargo.copy()))
+                cargo: inFlight.put(cargo.copy()))
         }
     }
 
@@ -214,7 +214,7 @@ extension World where Node: ~Copyable {
         let group = Int(attachment.group)
         if net.groups[group].loss.losesAlone(attachment.member) { return lose(cargo, for: 1) }
         queue.insert(
-            .reachesMember, at: now + net.groups[group].delay, target: index, cargo: hold.put(cargo))
+            .reachesMember, at: now + net.groups[group].delay, target: index, cargo: inFlight.put(cargo))
     }
 
     /// A datagram is at one member.

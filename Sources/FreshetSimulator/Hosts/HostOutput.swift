@@ -56,12 +56,13 @@ final class HostOutput: NodeOutput {
     private let router: SweepRouter?
 
     init(
-        _ outbox: Outbox, flaw: HostPlan.Flaw, link: (any CoordinatorLink)? = nil, router: SweepRouter? = nil
+        _ outbox: Outbox, seededBug: HostPlan.SeededBug, link: (any CoordinatorLink)? = nil,
+        router: SweepRouter? = nil
     ) {
         self.router = router
         self.outbox = outbox
         self.link = link
-        controlCopies = flaw == .storm ? 40 : 1
+        controlCopies = seededBug == .storm ? 40 : 1
     }
 
     /// The socket of a tree's member that takes datagrams of `channel`; `nil` if none is open.

@@ -5,20 +5,20 @@ import FreshetStages
 struct Player: ~Copyable {
     private let host: Int32
     private let heldLimit: Int
-    private let flaw: HostPlan.Flaw
+    private let seededBug: HostPlan.SeededBug
     private var reorder: ReorderStage
     /// Packets in order right behind all that the reorder stage holds: they leave it after those, and need not enter.
     private var waiting: PacketRun?
 
     /// `backlog` is how much of the stream may come at once on joining.
-    init(_ scenario: Scenario, host: Int32, flaw: HostPlan.Flaw, backlog: Nanoseconds) {
+    init(_ scenario: Scenario, host: Int32, seededBug: HostPlan.SeededBug, backlog: Nanoseconds) {
         self.host = host
-        self.flaw = flaw
+        self.seededBug = seededBug
         // Twice the latency's worth of packets, for those that come in one go after a stall.
         let perLatency = Int(scenario.latency.count / max(1, scenario.stream.interval.count))
         heldLimit = perLatency * 2 + 64 + Int(backlog.count / max(1, scenario.stream.interval.count))
         reorder = ReorderStage(
-            latency: flaw == .deadline ? scenario.latency * 2 : scenario.latency, capacity: heldLimit)
+            latency: seededBug == .deadline ? scenario.latency * 2 : scenario.latency, capacity: heldLimit)
     }
 
     /// When a gap is given up.
@@ -28,7 +28,7 @@ struct Player: ~Copyable {
 
     /// The node has delivered `packet`, which the source sent as `number`.
     mutating func take(_ packet: consuming Packet, number: Int64, _ line: inout HostLine) {
-        if flaw == .order { line.checkers.deliver(number, at: host) }
+        if seededBug == .order { line.checkers.deliver(number, at: host) }
         let isRepair = packet.info.flags.contains(.isRetransmission)
         if !isWaiting(number, isRepair: isRepair, &line) { line.input.append(packet) }
         play(&line)
@@ -124,7 +124,7 @@ struct Player: ~Copyable {
                 line.checkers.wrongContent(packet.info.extendedSequence, at: host)
                 continue
             }
-            if flaw != .order { line.checkers.deliver(number, at: host) }
+            if seededBug != .order { line.checkers.deliver(number, at: host) }
         }
     }
 

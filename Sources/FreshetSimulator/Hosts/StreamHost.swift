@@ -5,8 +5,8 @@ import FreshetWire
 /// The source of a stream or one of its viewers: one of the two is there. (Two berths and not an enum, whose payload
 /// would be moved out and back at every call.)
 struct StreamHost: Host, ~Copyable {
-    private var source = Berth<StreamSource>()
-    private var viewer = Berth<Viewer>()
+    private var source = Box<StreamSource>()
+    private var viewer = Box<Viewer>()
 
     init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ line: inout HostLine) {
         if blueprint.plan(of: host).role == .source {

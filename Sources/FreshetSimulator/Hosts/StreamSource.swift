@@ -13,7 +13,7 @@ struct StreamSource: ~Copyable {
     private let sender: SimulatedSender
     /// The baseline that stands in for the sender's retransmission in mode `naive`.
     private var naive: NaiveHistory?
-    private var tree = Berth<StreamNode>()
+    private var tree = Box<StreamNode>()
 
     /// A source that begins at `line.now`.
     init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ line: inout HostLine) {
@@ -31,7 +31,8 @@ struct StreamSource: ~Copyable {
         guard let configuration = blueprint.sourceConfiguration else { return }
         line.stage.random = blueprint.random(host: host, life: life).split(by: 1)
         tree.put(
-            StreamNode(configuration, output: HostOutput(line.outbox, flaw: .none), context: &line.stage))
+            StreamNode(configuration, output: HostOutput(line.outbox, seededBug: .none), context: &line.stage)
+        )
         var first = PacketInfo()
         first.extendedSequence = blueprint.firstNumber + sentCount
         tree.value?.pointee.tree?.begin(with: first)

@@ -27,8 +27,8 @@ struct Viewer: ~Copyable {
         paths = blueprint.directPaths(of: host)
         source = PeerNumber.make(node: blueprint.source, path: blueprint.paths(of: host)[0])
         packetByteCount = blueprint.carriedPacketByteCount
-        takesRuns = plan.flaw == .none
-        let output = HostOutput(line.outbox, flaw: plan.flaw)
+        takesRuns = plan.seededBug == .none
+        let output = HostOutput(line.outbox, seededBug: plan.seededBug)
         self.output = output
         if scenario.repair.mode == .naive {
             naive = NaiveRepair(
@@ -38,7 +38,7 @@ struct Viewer: ~Copyable {
         let configuration = blueprint.viewerConfiguration(host, random: &line.stage.random)
         // A parent starts a child from its history, which may still hold the history that the parent was started from.
         player = Player(
-            scenario, host: host, flaw: plan.flaw,
+            scenario, host: host, seededBug: plan.seededBug,
             backlog: (configuration.tree?.repair.historyDuration ?? .zero) * 2)
         node = StreamNode(configuration, output: output, context: &line.stage)
         for (index, path) in paths.enumerated() {

@@ -119,7 +119,7 @@ public struct HostPlan: Sendable {
     }
 
     /// A mistake planted on purpose, to show that a checker finds it.
-    public enum Flaw: String, Sendable, CaseIterable {
+    public enum SeededBug: String, Sendable, CaseIterable {
         /// None.
         case none
         /// The player is given packets as they come.
@@ -149,7 +149,7 @@ public struct HostPlan: Sendable {
     /// Their name; that of several ends with a number.
     public var name: String
     /// A planted mistake.
-    public var flaw = Flaw.none
+    public var seededBug = SeededBug.none
     /// What they do.
     public var role = Role.receiver
     /// How many there are on each copy of their segments.

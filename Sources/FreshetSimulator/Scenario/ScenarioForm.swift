@@ -49,7 +49,7 @@ enum ScenarioForm {
             StageParameter(
                 "role", .choice(HostPlan.Role.allCases.map(\.rawValue)), default: "receiver", "what it does"),
             StageParameter(
-                "flaw", .choice(HostPlan.Flaw.allCases.map(\.rawValue)), default: "none",
+                "flaw", .choice(HostPlan.SeededBug.allCases.map(\.rawValue)), default: "none",
                 "a mistake planted to show that it is found"),
             StageParameter(
                 "count", .integer(1...1_000_000), default: "1", "how many on each copy of their segments"),

@@ -99,7 +99,7 @@ extension Scenario {
         let words = try ScenarioForm.read(value, as: ScenarioForm.host, apart: ["up", "down", "both"])
         var plan = HostPlan(name: words.text("name"))
         plan.role = HostPlan.Role(rawValue: words.text("role")) ?? .receiver
-        plan.flaw = HostPlan.Flaw(rawValue: words.text("flaw")) ?? .none
+        plan.seededBug = HostPlan.SeededBug(rawValue: words.text("flaw")) ?? .none
         plan.count = words.integer("count") ?? 1
         plan.segments = words.text("on").split(separator: ",").map(String.init)
         plan.via = HostPlan.Via(rawValue: words.text("via")) ?? (coordinator == nil ? .group : .both)

@@ -25,7 +25,7 @@ final class SimulatedRunner: NodeRunner {
         context: inout StageContext
     ) {
         self.link = link
-        output = HostOutput(place.outbox, flaw: .none, link: link, router: place.router)
+        output = HostOutput(place.outbox, seededBug: .none, link: link, router: place.router)
         node = StreamNode(configuration, output: output, context: &context)
     }
 

@@ -10,7 +10,7 @@ import FreshetWire
 /// another; no backups are kept.
 enum RandomForwarding {
     /// One packet in a hundred at each member goes to others than the children…
-    static let chance: UInt64 = 100
+    static let forwardingOdds: UInt64 = 100
     /// …to so many.
     static let width = 3
     /// Heartbeats are missed for so long before a parent counts as dead.
@@ -23,7 +23,7 @@ enum RandomForwarding {
 
 extension TreeSimulation {
     mutating func forwardAtRandom(_ number: Int64, from index: Int32) {
-        guard index > 0, weather.chance(1, in: RandomForwarding.chance) else { return }
+        guard index > 0, weather.chance(1, in: RandomForwarding.forwardingOdds) else { return }
         for _ in 0..<RandomForwarding.width {
             let peer = present[Int(weather.below(UInt64(present.count)))]
             if peer != index, peer > 0 { launch(number, from: index, to: peer, .stray, now) }

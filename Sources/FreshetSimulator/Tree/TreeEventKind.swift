@@ -30,7 +30,7 @@ enum TreeEventKind: UInt8, BitwiseCopyable {
     /// Somebody joins, somebody goes.
     case churn
     /// Something breaks.
-    case strike
+    case injectedFailure
     case remedy
     /// A member that left is gone.
     case gone

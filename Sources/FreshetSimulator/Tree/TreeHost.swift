@@ -8,7 +8,7 @@ struct TreeHost: ~Copyable {
     /// What a packet needs lies in the first so many bytes.
     static var packetPathByteCount: Int { 128 + TreeNode.packetPathByteCount }
 
-    var repair = Berth<HopRepair>()
+    var repair = Box<HopRepair>()
     /// Who is at the other end of each link; -1 for nobody.
     var peers: [Int32] = []
     /// When each link's queue is empty again.

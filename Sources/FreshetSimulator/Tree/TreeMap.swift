@@ -104,8 +104,8 @@ struct TreeMap {
     private func areAcquainted(_ a: Int32, _ b: Int32) -> Bool {
         if a == 0 || b == 0 { return true }
         let pair = UInt64(UInt32(min(a, b))) << 32 | UInt64(UInt32(max(a, b)))
-        var chance = PRNG(seed: pair ^ strangerSeed)
-        return chance.below(1 << 32) >= strangers
+        var random = PRNG(seed: pair ^ strangerSeed)
+        return random.below(1 << 32) >= strangers
     }
 
     /// The way from `a` to `b`, nanoseconds, without jitter.

@@ -21,7 +21,7 @@ public struct TreeScenario: Sendable {
     }
 
     /// What breaks all at once.
-    public enum Strike: String, Sendable, CaseIterable {
+    public enum InjectedFailure: String, Sendable, CaseIterable {
         /// Nothing.
         case none
         /// A share of all viewers, by chance; silently, as when the power goes.
@@ -44,7 +44,7 @@ public struct TreeScenario: Sendable {
     }
 
     /// A mistake planted on purpose, to show that a checker finds it.
-    public enum Flaw: String, Sendable, CaseIterable {
+    public enum SeededBug: String, Sendable, CaseIterable {
         /// None.
         case none
         /// Nodes do not hear who is above them, nor miss anybody, and the coordinator puts one below its own branch.
@@ -102,19 +102,19 @@ public struct TreeScenario: Sendable {
     /// are reset, and half of a machine, of which nobody hears.
     public var crashShare = 500_000
     /// What breaks at once.
-    public var strike = Strike.none
+    public var injectedFailure = InjectedFailure.none
     /// When.
-    public var strikeAt = Nanoseconds.seconds(30)
+    public var failureTime = Nanoseconds.seconds(30)
     /// Of how many, in parts per million.
-    public var strikeShare = 200_000
+    public var failureShare = 200_000
     /// For how long.
-    public var strikeLasting = Nanoseconds.seconds(5)
+    public var failureDuration = Nanoseconds.seconds(5)
     /// How often again, for strikes that recur.
-    public var strikeEvery = Nanoseconds.seconds(1)
+    public var failureInterval = Nanoseconds.seconds(1)
     /// How trees are healed.
     public var scheme = Scheme.freshet
     /// A planted mistake.
-    public var flaw = Flaw.none
+    public var seededBug = SeededBug.none
     /// What must hold.
     public var limits = TreeLimits()
 

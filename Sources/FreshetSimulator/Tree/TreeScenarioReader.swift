@@ -37,7 +37,8 @@ extension TreeScenario {
             StageParameter("churn-from", .duration, default: "20s", "when that begins"),
             StageParameter("crashes", .ratio, default: "50%", "of those who go, so many crash"),
             StageParameter(
-                "strike", .choice(Strike.allCases.map(\.rawValue)), default: "none", "what breaks at once"),
+                "strike", .choice(InjectedFailure.allCases.map(\.rawValue)), default: "none",
+                "what breaks at once"),
             StageParameter("at", .duration, default: "30s", "when"),
             StageParameter("share", .ratio, default: "20%", "of how many"),
             StageParameter("lasting", .duration, default: "5s", "for how long"),
@@ -45,7 +46,7 @@ extension TreeScenario {
             StageParameter(
                 "scheme", .choice(Scheme.allCases.map(\.rawValue)), default: "freshet", "who heals the tree"),
             StageParameter(
-                "flaw", .choice(Flaw.allCases.map(\.rawValue)), default: "none",
+                "flaw", .choice(SeededBug.allCases.map(\.rawValue)), default: "none",
                 "a mistake planted to show that it is found"),
         ])
     private static let limitsForm = ScenarioForm.form(
@@ -102,12 +103,12 @@ extension TreeScenario {
         churnPerThousandSeconds = words.integer("churn") ?? 0
         churnFrom = words.duration("churn-from") ?? churnFrom
         crashShare = words.partsPerMillion("crashes")
-        strike = Strike(rawValue: words.text("strike")) ?? .none
-        strikeAt = words.duration("at") ?? strikeAt
-        strikeShare = words.partsPerMillion("share")
-        strikeLasting = words.duration("lasting") ?? strikeLasting
-        strikeEvery = words.duration("every") ?? strikeEvery
-        flaw = Flaw(rawValue: words.text("flaw")) ?? .none
+        injectedFailure = InjectedFailure(rawValue: words.text("strike")) ?? .none
+        failureTime = words.duration("at") ?? failureTime
+        failureShare = words.partsPerMillion("share")
+        failureDuration = words.duration("lasting") ?? failureDuration
+        failureInterval = words.duration("every") ?? failureInterval
+        seededBug = SeededBug(rawValue: words.text("flaw")) ?? .none
     }
 
     private mutating func readLimits(_ words: StageArguments) {

@@ -29,18 +29,18 @@ struct TreeSimulation: ~Copyable {
     /// Chance of the network, of what breaks, and of the nodes.
     var weather: PRNG
     var fate: PRNG
-    let nodeChance: PRNG
+    let nodeRandom: PRNG
 
     /// The last packets, a ticket each, for the histories of repair. (Before the pool, which outlives it.)
     var packets: FixedSlots<Packet>
-    var hold: Hold
+    var inFlight: InFlightStore
     let pool: PacketPool
     /// Where members write what they send.
     let datagram = UnsafeMutableRawBufferPointer.allocate(
         byteCount: HopRepair.transmitByteLimit, alignment: 8)
     var emitted: Int64 = 0
 
-    var coordinator = Berth<Coordinator>()
+    var coordinator = Box<Coordinator>()
     var messages: [ControlMessage?] = []
     var freeMessages: [Int32] = []
     var hostOfConnection: [Int32] = [-1]
@@ -53,8 +53,8 @@ struct TreeSimulation: ~Copyable {
     /// Everybody who is there, and where in the list.
     var present: [Int32] = []
     var placeOfPresent: [Int32]
-    var struckAt: Instant?
-    var struck: [Int32] = []
+    var failedAt: Instant?
+    var failedHosts: [Int32] = []
     /// Members that were above themselves when last looked at, and since when.
     var loops: [(index: Int32, life: Int32, stripe: Int, since: Instant)] = []
     /// A loop must be gone after so long.
@@ -73,16 +73,16 @@ struct TreeSimulation: ~Copyable {
 
     /// The world of `scenario`; all chance comes from `seed`.
     init(_ scenario: TreeScenario, seed: UInt64, threadTime: @escaping () -> Int64) {
-        let chance = PRNG(seed: seed)
+        let rootRandom = PRNG(seed: seed)
         self.scenario = scenario
         self.threadTime = threadTime
         let first = 1 + scenario.nodeCount + scenario.standbyCount
         hostCount = first + (scenario.churnPerThousandSeconds > 0 ? scenario.nodeCount / 8 + 64 : 0)
-        var layout = chance.split(by: 1)
+        var layout = rootRandom.split(by: 1)
         map = TreeMap(scenario, count: hostCount, random: &layout)
-        weather = chance.split(by: 2)
-        fate = chance.split(by: 3)
-        nodeChance = chance.split(by: 4)
+        weather = rootRandom.split(by: 2)
+        fate = rootRandom.split(by: 3)
+        nodeRandom = rootRandom.split(by: 4)
         clock = StreamClock(start: 300_000_000, interval: scenario.interval.count)
         measuredNumber = clock.number(sentFrom: scenario.measureFrom.count)
         hosts = .allocate(capacity: hostCount)
@@ -93,7 +93,7 @@ struct TreeSimulation: ~Copyable {
         lives = .allocate(capacity: hostCount)
         lives.initialize(repeating: 0, count: hostCount)
         pool = PacketPool(slotCount: 1 << 20, slotByteCount: 1536, headroomByteCount: 0)
-        hold = Hold(pools: [pool])
+        inFlight = InFlightStore(pools: [pool])
         packets = FixedSlots(capacity: (16 * scenario.packetRate).roundedUpToPowerOfTwo())
         placeOfPresent = Array(repeating: -1, count: hostCount)
         freeSpots = (Int32(first)..<Int32(max(first, hostCount))).reversed()
@@ -125,8 +125,8 @@ struct TreeSimulation: ~Copyable {
         if scenario.churnPerThousandSeconds > 0 {
             queue.insert(.churn, at: .zero + scenario.churnFrom, target: 0)
         }
-        if scenario.strike != .none || scenario.flaw == .cycle {
-            queue.insert(.strike, at: .zero + scenario.strikeAt, target: 0)
+        if scenario.injectedFailure != .none || scenario.seededBug == .cycle {
+            queue.insert(.injectedFailure, at: .zero + scenario.failureTime, target: 0)
         }
     }
 
@@ -150,9 +150,9 @@ struct TreeSimulation: ~Copyable {
         case .packet: packetArrives(Int64(event.cargo), at: event.target, from: event.extra, .original)
         case .repair: packetArrives(Int64(event.cargo), at: event.target, from: event.extra, .repair)
         case .stray: packetArrives(Int64(event.cargo), at: event.target, from: event.extra, .stray)
-        case .nack: handleNack(hold.take(event.cargo))
-        case .datagram: datagramArrives(hold.take(event.cargo), isRepair: false)
-        case .repairControl: datagramArrives(hold.take(event.cargo), isRepair: true)
+        case .nack: handleNack(inFlight.take(event.cargo))
+        case .datagram: datagramArrives(inFlight.take(event.cargo), isRepair: false)
+        case .repairControl: datagramArrives(inFlight.take(event.cargo), isRepair: true)
         case .wake: wake(event.target, life: event.cargo)
         case .emit: emit()
         case .message: messageArrives(event.cargo, at: event.target, connection: UInt32(event.extra))
@@ -162,7 +162,7 @@ struct TreeSimulation: ~Copyable {
         case .connected: connected(event.target, life: event.cargo)
         case .hangUp: hangUp(UInt32(event.extra))
         case .churn: churn()
-        case .strike: strike()
+        case .injectedFailure: injectFailure()
         case .remedy: remedy(event.target)
         case .gone: gone(event.target, life: event.cargo)
         case .inspection: inspect()
@@ -206,7 +206,8 @@ struct TreeSimulation: ~Copyable {
         var configuration = TreeNodeConfiguration()
         configuration.join.stream = "show"
         configuration.join.addresses = [address(index, life: life)]
-        let children = Int(map.spots[Int(index)].children) * (scenario.flaw == .slots && index > 0 ? 2 : 1)
+        let children =
+            Int(map.spots[Int(index)].children) * (scenario.seededBug == .slots && index > 0 ? 2 : 1)
         configuration.join.childLimit = UInt32(children)
         configuration.join.forwards = children > 0
         configuration.windowPacketCount = 1024
@@ -221,11 +222,11 @@ struct TreeSimulation: ~Copyable {
             configuration.join.childLimit = UInt32(scenario.children)
         }
         adapt(&configuration)
-        let chance = nodeChance.split(by: UInt64(UInt32(bitPattern: index)) << 32 | UInt64(life))
+        let rootRandom = nodeRandom.split(by: UInt64(UInt32(bitPattern: index)) << 32 | UInt64(life))
         (hosts + Int(index)).initialize(
-            to: TreeHost(node: TreeNode(configuration: configuration, random: chance, now: now)))
+            to: TreeHost(node: TreeNode(configuration: configuration, random: rootRandom, now: now)))
         if scenario.lossTo > 0, scenario.scheme == .freshet {
-            var random = chance.split(by: 7)
+            var random = rootRandom.split(by: 7)
             hosts[Int(index)].repair.put(makeRepair(isSource: index == 0, random: &random))
         }
         isAlive[Int(index)] = true
@@ -241,7 +242,7 @@ struct TreeSimulation: ~Copyable {
         let gap = scenario.interval * Int64(scenario.stripeCount)
         if gap * 2 > configuration.keepaliveInterval { configuration.keepaliveInterval = gap * 2 }
         if scenario.scheme == .prm { configuration.silenceLimit = RandomForwarding.detection }
-        if scenario.flaw == .split || scenario.flaw == .cycle {
+        if scenario.seededBug == .split || scenario.seededBug == .cycle {
             configuration.silenceLimit = .seconds(1_000_000)
             configuration.stayLimit = .seconds(1_000_000)
         }

@@ -123,7 +123,7 @@ extension TreeSimulation {
 
     mutating func finish() {
         events = queue.totalCount
-        if struckAt != nil { countSurvivors() }
+        if failedAt != nil { countSurvivors() }
         totals.exchangeCount = coordinator.value?.pointee.tally.exchangeCount ?? 0
         measureTree()
         for index in present where index > 0 { close(index) }
@@ -132,9 +132,9 @@ extension TreeSimulation {
 
     private mutating func countSurvivors() {
         var place = 0
-        while place + 1 < struck.count {
-            let index = Int(struck[place])
-            if index > 0, isAlive[index], lives[index] == struck[place + 1], !hosts[index].wasDeaf {
+        while place + 1 < failedHosts.count {
+            let index = Int(failedHosts[place])
+            if index > 0, isAlive[index], lives[index] == failedHosts[place + 1], !hosts[index].wasDeaf {
                 totals.survivorCount += 1
                 if views[index].missedCount > 0 { totals.brokenCount += 1 }
             }

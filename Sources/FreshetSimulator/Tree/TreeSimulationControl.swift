@@ -15,7 +15,7 @@ extension TreeSimulation {
         coordinator.put(
             Coordinator(
                 configuration: configuration, key: SipKey(low: 5, high: 6),
-                random: nodeChance.split(by: 0x1_0000_0000 + UInt64(keyPeriodBase))))
+                random: nodeRandom.split(by: 0x1_0000_0000 + UInt64(keyPeriodBase))))
         keyPeriodBase += 1
     }
 

@@ -48,18 +48,18 @@ extension TreeSimulation {
         return nil
     }
 
-    mutating func strike() {
-        if scenario.flaw == .cycle {
+    mutating func injectFailure() {
+        if scenario.seededBug == .cycle {
             plantCycle()
             // An order that was on its way may have spoilt it.
-            return queue.insert(.strike, at: now + .seconds(1), target: 0)
+            return queue.insert(.injectedFailure, at: now + .seconds(1), target: 0)
         }
-        if struckAt == nil { markStrike() }
+        if failedAt == nil { markFailure() }
         let sorted = present.sorted()
-        switch scenario.strike {
+        switch scenario.injectedFailure {
         case .none: break
         case .crash:
-            for index in sorted where index > 0 && fate.chance(UInt64(scenario.strikeShare), in: 1_000_000) {
+            for index in sorted where index > 0 && fate.chance(UInt64(scenario.failureShare), in: 1_000_000) {
                 crash(index, resets: false)
             }
         case .region:
@@ -73,30 +73,30 @@ extension TreeSimulation {
             }
         case .primary:
             if let index = largestPrimary() { crash(index, resets: false) }
-            repeatStrike()
+            repeatFailure()
         case .relays:
             if let index = anyRelay() { crash(index, resets: false) }
-            repeatStrike()
+            repeatFailure()
         case .deaf:
             if let index = anyRelay() {
                 hosts[Int(index)].isDeaf = true
-                queue.insert(.remedy, at: now + scenario.strikeLasting, target: index)
+                queue.insert(.remedy, at: now + scenario.failureDuration, target: index)
             }
-            repeatStrike()
+            repeatFailure()
         case .stall:
             stall(sorted)
-            repeatStrike()
+            repeatFailure()
         case .coordinator:
             stopCoordinator()
-            queue.insert(.remedy, at: now + scenario.strikeLasting, target: -1)
-            for _ in 0..<(present.count * scenario.strikeShare / 1_000_000) {
+            queue.insert(.remedy, at: now + scenario.failureDuration, target: -1)
+            for _ in 0..<(present.count * scenario.failureShare / 1_000_000) {
                 if let index = anybody() { crash(index, resets: true) }
             }
         }
     }
 
     private mutating func stall(_ indexes: [Int32]) {
-        let span = UInt64(scenario.strikeLasting.count)
+        let span = UInt64(scenario.failureDuration.count)
         for index in indexes {
             let until = now + Nanoseconds(Int64(span / 2 + fate.below(span)))
             hosts[Int(index)].stalledUntil = until
@@ -127,23 +127,23 @@ extension TreeSimulation {
         return true
     }
 
-    private mutating func repeatStrike() {
+    private mutating func repeatFailure() {
         let rest = scenario.duration - scenario.limits.split - .seconds(1)
-        if now + scenario.strikeEvery < .zero + rest {
-            queue.insert(.strike, at: now + scenario.strikeEvery, target: 0)
+        if now + scenario.failureInterval < .zero + rest {
+            queue.insert(.injectedFailure, at: now + scenario.failureInterval, target: 0)
         }
     }
 
     /// From here on gaps are the strike's.
-    private mutating func markStrike() {
-        struckAt = now
+    private mutating func markFailure() {
+        failedAt = now
         for index in present {
             views[Int(index)].judge(
                 now.nanoseconds, clock, latency: scenario.latency.count, measured: measuredNumber)
             views[Int(index)].missedCount = 0
             views[Int(index)].longestGap = 0
-            struck.append(index)
-            struck.append(lives[Int(index)])
+            failedHosts.append(index)
+            failedHosts.append(lives[Int(index)])
         }
     }
 
@@ -159,7 +159,7 @@ extension TreeSimulation {
     private func metropolis() -> Int16 {
         var counts = [Int](repeating: 0, count: TreeMap.metropolisCount)
         for index in present where index > 0 { counts[Int(map.spots[Int(index)].metropolis)] += 1 }
-        let limit = present.count * scenario.strikeShare / 1_000_000
+        let limit = present.count * scenario.failureShare / 1_000_000
         var best = 0
         var most = -1
         for (number, count) in counts.enumerated() where count <= limit && count > most {

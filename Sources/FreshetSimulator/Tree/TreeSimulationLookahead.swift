@@ -38,7 +38,7 @@ extension TreeSimulation {
         ArrayPlace(map.spots).prefetch(from: index)
         switch event.kind {
         case .packet, .repair: Prefetch.value(at: views + index)
-        case .datagram, .repairControl: hold.prefetch(event.cargo)
+        case .datagram, .repairControl: inFlight.prefetch(event.cargo)
         default: Prefetch.value(at: lives + index)
         }
     }
@@ -51,7 +51,7 @@ extension TreeSimulation {
             host.pointee.node.prefetchTables(for: packet(event))
             fetchRepair(of: host)
         case .datagram, .repairControl:
-            hold.prefetchBytes(event.cargo)
+            inFlight.prefetchBytes(event.cargo)
             host.pointee.node.prefetchTables(for: .datagram)
             if event.kind == .datagram { Prefetch.value(at: host) } else { fetchRepair(of: host) }
         case .wake where host.pointee.wakeAt == event.time:

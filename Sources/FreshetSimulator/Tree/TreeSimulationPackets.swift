@@ -77,8 +77,8 @@ extension TreeSimulation {
 
     private mutating func noteOutage(_ span: Int64) {
         totals.outage.add(span)
-        if let struckAt, now - Nanoseconds(span) - struckAt < TreeSimulation.aftermath {
-            totals.healedAfter = max(totals.healedAfter, now - struckAt)
+        if let failedAt, now - Nanoseconds(span) - failedAt < TreeSimulation.aftermath {
+            totals.healedAfter = max(totals.healedAfter, now - failedAt)
         }
     }
 
@@ -118,9 +118,9 @@ extension TreeSimulation {
         }
         if index == 0 { sourceSecond += 1 }
         guard peer >= 0, map.reach(index, peer) else { return }
-        let chance = weather.next()
-        if UInt32(truncatingIfNeeded: chance) < map.spots[Int(peer)].loss { return }
-        let jitter = Int64(chance >> 32 & 0x3_FFFF)
+        let random = weather.next()
+        if UInt32(truncatingIfNeeded: random) < map.spots[Int(peer)].loss { return }
+        let jitter = Int64(random >> 32 & 0x3_FFFF)
         let arrival = departure + Nanoseconds(map.delay(index, peer) + jitter)
         queue.insert(kind, at: arrival, target: peer, cargo: Int32(truncatingIfNeeded: number), extra: index)
     }
@@ -163,15 +163,15 @@ extension TreeSimulation {
             if kind == .repairControl { totals.repairControlByteCount += Int64(packet.byteCount + 28) }
         }
         guard peer >= 0, map.reach(index, peer) else { return }
-        let chance = weather.next()
-        if UInt32(truncatingIfNeeded: chance) < map.spots[Int(peer)].loss { return }
-        if scenario.flaw == .cycle, isPath(packet.bytes) { return }
-        let jitter = Int64(chance >> 32 & 0x3_FFFF)
+        let random = weather.next()
+        if UInt32(truncatingIfNeeded: random) < map.spots[Int(peer)].loss { return }
+        if scenario.seededBug == .cycle, isPath(packet.bytes) { return }
+        let jitter = Int64(random >> 32 & 0x3_FFFF)
         let arrival = now + Nanoseconds(map.delay(index, peer) + jitter)
         let cargo = Cargo(
             packet: packet, sender: index, receiver: peer, channel: .control, isLocal: false,
             wireByteCount: lives[Int(index)])
-        queue.insert(kind, at: arrival, target: peer, cargo: hold.put(cargo), extra: index)
+        queue.insert(kind, at: arrival, target: peer, cargo: inFlight.put(cargo), extra: index)
     }
 
     private func isPath(_ bytes: RawSpan) -> Bool {

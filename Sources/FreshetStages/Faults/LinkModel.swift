@@ -49,7 +49,7 @@ public struct LinkModel: Sendable {
         /// When the link is cut, from its beginning.
         public var cuts: [OutageSchedule.Outage] = []
         /// And when it is cut by chance.
-        public var randomCuts = OutageSchedule.Chance()
+        public var randomCuts = OutageSchedule.RandomOutages()
         /// The seed of the random cuts; links that take turns have one in common. `nil`: the link's own.
         public var cutSeed: UInt64?
         /// Share of packets held back so that later ones overtake them.
@@ -129,21 +129,21 @@ public struct LinkModel: Sendable {
         badThreshold = LinkModel.threshold(loss, of: burst * rest)
         goodThreshold = rest == 0 ? 0 : LinkModel.threshold(1, of: burst)
         if loss > 0 && rest > 0 && configuration.burstTime > .zero {
-            var chance = OutageSchedule.Chance()
-            chance.meanDown = configuration.burstTime
+            var randomOutages = OutageSchedule.RandomOutages()
+            randomOutages.meanDown = configuration.burstTime
             let meanUp = configuration.burstTime.count.multipliedFullWidthQuotient(by: Int64(rest), loss)
-            chance.meanUp = Nanoseconds(meanUp)
-            if chance.meanUp > ParameterReader.longestSpan {
+            randomOutages.meanUp = Nanoseconds(meanUp)
+            if randomOutages.meanUp > ParameterReader.longestSpan {
                 // Both are shortened, so that the share of what is lost stays.
-                chance.meanUp = ParameterReader.longestSpan
-                chance.meanDown = chance.meanUp / Int64(rest) * Int64(loss)
+                randomOutages.meanUp = ParameterReader.longestSpan
+                randomOutages.meanDown = randomOutages.meanUp / Int64(rest) * Int64(loss)
             }
-            chance.isSteady = true
-            bursts = OutageSchedule(chance: chance, seed: random.split(by: 1).first)
+            randomOutages.isSteady = true
+            bursts = OutageSchedule(randomOutages: randomOutages, seed: random.split(by: 1).first)
         }
         if !configuration.cuts.isEmpty || configuration.randomCuts.meanUp > .zero {
             cuts = OutageSchedule(
-                given: configuration.cuts, chance: configuration.randomCuts,
+                given: configuration.cuts, randomOutages: configuration.randomCuts,
                 seed: configuration.cutSeed ?? random.split(by: 2).first)
         }
     }
@@ -159,7 +159,7 @@ public struct LinkModel: Sendable {
     }
 
     /// The dice of one packet: always drawn all, in this order.
-    private struct Dice {
+    private struct RandomDraws {
         var loss: UInt64
         var jitter: UInt64
         var reorder: UInt64
@@ -184,29 +184,30 @@ public struct LinkModel: Sendable {
     /// What happens to the next packet, of `byteCount` bytes, which enters the link at `now`. Instants must
     /// not go back.
     public mutating func decide(now: Instant, byteCount: Int) -> Verdict {
-        let dice = Dice(&random)
+        let draws = RandomDraws(&random)
         noteEntry(now)
         let age = age(now)
-        let isLost = isLost(dice.loss, age)
+        let isLost = isLost(draws.loss, age)
         if cuts?.isAway(at: age) == true { return .lost(.cut) }
         if configuration.mtu > 0 && byteCount > configuration.mtu { return .lost(.tooLong) }
         guard let sent = transmit(byteCount, now: now) else { return .lost(.queueFull) }
         if isLost { return .lost(.random) }
         let start = sent + configuration.delay + detour(age)
-        var departure = start + jitter(dice.jitter)
-        if dice.reorder < reorderThreshold {
+        var departure = start + jitter(draws.jitter)
+        if draws.reorder < reorderThreshold {
             let depth =
-                1 + Int64(dice.depth.multipliedFullWidth(by: UInt64(max(1, configuration.reorderDepth))).high)
+                1
+                + Int64(draws.depth.multipliedFullWidth(by: UInt64(max(1, configuration.reorderDepth))).high)
             // Half an interval more, so that the last of them is clearly ahead.
             departure = departure + Nanoseconds(meanInterval * depth + meanInterval / 2)
         } else if configuration.isOrdered {
             departure = max(departure, lastDeparture)
             lastDeparture = departure
         }
-        let copy = dice.duplicate < duplicateThreshold ? start + jitter(dice.copyJitter) : nil
+        let copy = draws.duplicate < duplicateThreshold ? start + jitter(draws.copyJitter) : nil
         return .delivered(
             departure: departure, copyDeparture: copy.map { max($0, departure) },
-            corruption: dice.corrupt < corruptThreshold ? dice.bit : nil)
+            corruption: draws.corrupt < corruptThreshold ? draws.bit : nil)
     }
 
     private mutating func noteEntry(_ now: Instant) {

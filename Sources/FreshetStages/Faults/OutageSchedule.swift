@@ -21,7 +21,7 @@ public struct OutageSchedule: Sendable {
     }
 
     /// Random outages; the default is none.
-    public struct Chance: Sendable, Equatable {
+    public struct RandomOutages: Sendable, Equatable {
         /// Mean time between outages; zero: there are none.
         public var meanUp = Nanoseconds.zero
         /// Mean length of one.
@@ -42,7 +42,7 @@ public struct OutageSchedule: Sendable {
     }
 
     private var given: ArraySlice<Outage>
-    private let chance: Chance
+    private let randomOutages: RandomOutages
     private var random: PRNG
     private var isDown = false
     private var isOurs = false
@@ -51,22 +51,22 @@ public struct OutageSchedule: Sendable {
     public private(set) var beginCount = 0
     private var drawnCount = 0
 
-    /// The schedule of `given` outages and those by `chance`, whose dice come from `seed`.
-    public init(given: [Outage] = [], chance: Chance = Chance(), seed: UInt64) {
+    /// The schedule of `given` outages and those by `randomOutages`, whose dice come from `seed`.
+    public init(given: [Outage] = [], randomOutages: RandomOutages = RandomOutages(), seed: UInt64) {
         self.given = given.sorted { $0.start < $1.start }[...]
-        self.chance = chance
+        self.randomOutages = randomOutages
         random = PRNG(seed: seed)
         nextChange = .zero
-        if chance.meanUp.count <= 0 || chance.meanDown.count <= 0 { return }
-        let cycle = UInt64(chance.meanUp.count + chance.meanDown.count)
+        if randomOutages.meanUp.count <= 0 || randomOutages.meanDown.count <= 0 { return }
+        let cycle = UInt64(randomOutages.meanUp.count + randomOutages.meanDown.count)
         // The die for the first state is drawn always, so that the others do not move.
-        let isDownAtFirst = random.below(cycle) < UInt64(chance.meanDown.count)
-        if chance.isSteady && isDownAtFirst { begin() } else { nextChange = upTime() }
+        let isDownAtFirst = random.below(cycle) < UInt64(randomOutages.meanDown.count)
+        if randomOutages.isSteady && isDownAtFirst { begin() } else { nextChange = upTime() }
     }
 
     /// True while the thing is away at `time` after the beginning.
     public mutating func isAway(at time: Nanoseconds) -> Bool {
-        if chance.meanUp.count > 0 && chance.meanDown.count > 0 {
+        if randomOutages.meanUp.count > 0 && randomOutages.meanDown.count > 0 {
             while nextChange <= time { change() }
         }
         while let first = given.first, first.start + first.length <= time { dropGiven() }
@@ -83,7 +83,7 @@ public struct OutageSchedule: Sendable {
         if isDown {
             isDown = false
             nextChange = nextChange + upTime()
-        } else if chance.count > 0 && drawnCount >= chance.count {
+        } else if randomOutages.count > 0 && drawnCount >= randomOutages.count {
             nextChange = Nanoseconds(.max)
         } else {
             begin()
@@ -93,13 +93,13 @@ public struct OutageSchedule: Sendable {
     private mutating func begin() {
         isDown = true
         drawnCount += 1
-        isOurs = random.below(UInt64(max(1, chance.memberCount))) == UInt64(chance.member)
+        isOurs = random.below(UInt64(max(1, randomOutages.memberCount))) == UInt64(randomOutages.member)
         if isOurs { beginCount += 1 }
-        nextChange = nextChange + span(chance.meanDown)
+        nextChange = nextChange + span(randomOutages.meanDown)
     }
 
     private mutating func upTime() -> Nanoseconds {
-        chance.leastUp + span(chance.meanUp - min(chance.leastUp, chance.meanUp))
+        randomOutages.leastUp + span(randomOutages.meanUp - min(randomOutages.leastUp, randomOutages.meanUp))
     }
 
     /// A span with the given mean, exponentially distributed.

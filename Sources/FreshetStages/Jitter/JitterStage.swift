@@ -44,13 +44,13 @@ public struct JitterStage: Stage, ~Copyable {
     private var frontMedia: MediaTime?
     private var planned: (position: Int64, changeCount: Int, plan: PlayoutSchedule.Plan)?
     private var deadline: Instant?
-    private var patience = GapPatience()
+    private var gapExpiry = GapExpiry()
     private var isDry = false
     /// Gaps given up since the last repair came.
     private var unrepairedCount = 0
     /// A repair has come.
     private var isRepaired = false
-    private var standstills = StallTracker()
+    private var stalls = StallTracker()
     private var capacityNotice = CapacityNotice()
     private var disorder: Int64 = 0
     private var jumpCount = 0
@@ -88,7 +88,7 @@ public struct JitterStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        patience.begin(input, now: context.now)
+        gapExpiry.begin(input, now: context.now)
         noteCall(context.now)
         while !input.isEmpty {
             // Packets that were made here and not received have come now.
@@ -128,7 +128,7 @@ public struct JitterStage: Stage, ~Copyable {
 
     @inline(__always)
     private mutating func noteCall(_ now: Instant) {
-        if let deadline { standstills.noteCall(at: now, due: deadline) }
+        if let deadline { stalls.noteCall(at: now, due: deadline) }
     }
 
     /// Takes the front packet of `input`; false when packets must go out first.
@@ -167,7 +167,7 @@ public struct JitterStage: Stage, ~Copyable {
             begin(info.epoch)
         }
         let sequence = info.extendedSequence
-        standstills.noteArrival(info.arrival, sequence: sequence)
+        stalls.noteArrival(info.arrival, sequence: sequence)
         let expected = pace.expected(sequence) ?? timeline.expected(at: info.arrival)
         let media = timeline.place(UInt64(info.rtpTimestamp), arrival: info.arrival, expected: expected)
         noteOrder(media)
@@ -194,7 +194,7 @@ public struct JitterStage: Stage, ~Copyable {
         if epoch != nil {
             olderTimeline = timeline
             timeline.restart()
-            standstills = StallTracker()
+            stalls = StallTracker()
             clock.restart()
             pace = PacketPace()
         }
@@ -271,12 +271,12 @@ public struct JitterStage: Stage, ~Copyable {
         {
             end = max(end, noticed + latency + (isRepaired ? stood(since: noticed, now) : .zero))
         }
-        return end <= now && !patience.allows(end, now: now) ? now + Nanoseconds(1) : end
+        return end <= now && !gapExpiry.allows(end, now: now) ? now + Nanoseconds(1) : end
     }
 
     /// How long repairs could not come since a gap was noticed: for as long it is waited for beyond the latency.
     private func stood(since noticed: Instant, _ now: Instant) -> Nanoseconds {
-        standstills.span(since: noticed) + standstills.silence(at: now, limit: latency)
+        stalls.span(since: noticed) + stalls.silence(at: now, limit: latency)
     }
 
     /// When the gap before the packet at `position` was noticed: when the first packet behind it came that is no

@@ -116,7 +116,7 @@ public struct TSPacketizer: ~Copyable {
         while true {
             // What alignment carries over may be given before the input moves on.
             let piece = framer.next(bytes, &offset)
-            if piece == .none || !makeRoom(for: piece, context: &context) { return offset }
+            if piece == .none || !makeSpace(for: piece, context: &context) { return offset }
             add(piece, bytes, offset: &offset, arrival: arrival, context: &context)
         }
     }
@@ -161,7 +161,7 @@ public struct TSPacketizer: ~Copyable {
         release(into: &output)
         var offset = 0
         while case .stray(let count) = framer.remainder() {
-            guard makeRoom(for: .stray(count), context: &context) else {
+            guard makeSpace(for: .stray(count), context: &context) else {
                 release(into: &output)
                 return false
             }
@@ -293,7 +293,7 @@ public struct TSPacketizer: ~Copyable {
     }
 
     /// Makes the last held datagram one that can take `piece`; false when there is no place or packet for it.
-    private mutating func makeRoom(for piece: TSFramer.Piece, context: inout StageContext) -> Bool {
+    private mutating func makeSpace(for piece: TSFramer.Piece, context: inout StageContext) -> Bool {
         var isStray = false
         if case .stray = piece { isStray = true }
         if isLastOpen, isLastStray == isStray { return true }

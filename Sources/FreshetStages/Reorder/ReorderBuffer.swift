@@ -174,7 +174,7 @@ public struct ReorderBuffer: ~Copyable {
         if position &- highest > ReorderBuffer.jumpLimit {
             return admitJump(info, position, &input, mark, &counters)
         }
-        if position &- next >= Int64(capacity) { return makeRoom(for: position) }
+        if position &- next >= Int64(capacity) { return makeSpace(for: position) }
         if received[position] { return dropFront(&input, .duplicate, &counters) }
         guard let packet = input.popFirst() else { return .blocked }
         hold(packet, info, at: position, mark, &counters)
@@ -182,7 +182,7 @@ public struct ReorderBuffer: ~Copyable {
         return .held
     }
 
-    private mutating func makeRoom(for position: Int64) -> Admission {
+    private mutating func makeSpace(for position: Int64) -> Admission {
         force(through: position &- Int64(capacity))
         // Before the first packet of a segment there is room that nobody may need.
         guard let head, head.isReady || !isFirst(head.position) else { return .blocked }

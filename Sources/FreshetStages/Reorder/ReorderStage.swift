@@ -36,7 +36,7 @@ public struct ReorderStage: Stage, ~Copyable {
     private var startWait: Nanoseconds?
     private var buffer: ReorderBuffer
     private var deadline: Instant?
-    private var patience = GapPatience()
+    private var gapExpiry = GapExpiry()
     /// An overdue gap waits for the next turn.
     private var mustLookAgain = false
     private var capacityNotice = CapacityNotice()
@@ -66,7 +66,7 @@ public struct ReorderStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        patience.begin(input, now: context.now)
+        gapExpiry.begin(input, now: context.now)
         release(into: &output, isComplete: false, context: &context)
         while !input.isEmpty && !output.isFull {
             // Packets that were made here and not received have come now.
@@ -145,7 +145,7 @@ public struct ReorderStage: Stage, ~Copyable {
                 continue
             }
             guard isComplete, let oldest = buffer.oldestArrival(), oldest.arrival <= limit else { return }
-            guard patience.allows(oldest.arrival + latency, now: context.now) else {
+            guard gapExpiry.allows(oldest.arrival + latency, now: context.now) else {
                 mustLookAgain = true
                 return
             }

@@ -7,7 +7,7 @@ import Glibc
 /// A sender and a receiver over a way that loses packets, with real sockets on the loopback, on one thread: what both
 /// allocate while packets go, are missed, asked for and sent again.
 final class LinkCase {
-    private static let patience = Nanoseconds.seconds(20)
+    private static let timeout = Nanoseconds.seconds(20)
     private static let windowTurnCount = 400
     /// A turn sends 128 packets. Much more often, and they are a flood, of which nothing is kept for repair.
     private static let turnInterval = Nanoseconds.milliseconds(1)
@@ -47,7 +47,7 @@ final class LinkCase {
         sender = try stage("udp-send", [("to", "rtp://127.0.0.1:\(way.port)")], 0)
         let source = makeSource(StageContext(pool: pools[0], random: PRNG(seed: 4)))
         sending = try line([source, try stage("packetize", [], 0), sender])
-        let limit = MonotonicClock.now + LinkCase.patience
+        let limit = MonotonicClock.now + LinkCase.timeout
         while repairCount < 100 {
             if MonotonicClock.now > limit { throw StageError.failure("waited in vain for repairs") }
             _ = turn()

@@ -7,7 +7,7 @@ import FreshetNet
 /// threads of the coordinator and of the control channels allocate is not counted, nor what the source and the children do.
 final class TreeCase {
     private static let childCount = 4
-    private static let patience = Nanoseconds.seconds(20)
+    private static let timeout = Nanoseconds.seconds(20)
     private static let windowCount = 160
     private static let windowTurnCount = 50
 
@@ -90,7 +90,7 @@ final class TreeCase {
     }
 
     private func turn(for what: String, until isDone: (TreeCase) -> Bool) throws {
-        let limit = MonotonicClock.now + TreeCase.patience
+        let limit = MonotonicClock.now + TreeCase.timeout
         while !isDone(self) {
             if MonotonicClock.now > limit { throw StageError.failure("waited in vain for \(what)") }
             _ = turn()

@@ -11,7 +11,7 @@ let packets = arguments.count > 1 ? Int(arguments[1]) ?? 100_000 : 100_000
 let seed = arguments.count > 2 ? UInt64(arguments[2]) ?? 1 : 1
 let mode = arguments.count > 3 ? arguments[3] : "freshet"
 let only = arguments.count > 4 ? arguments[4] : ""
-let standstill = arguments.count > 5 ? Int64(arguments[5]) ?? 0 : 0
+let stall = arguments.count > 5 ? Int64(arguments[5]) ?? 0 : 0
 
 /// A fraction with `digits` behind the point, in `width` places.
 func text(_ value: Double, _ digits: Int, _ width: Int) -> String {
@@ -34,7 +34,7 @@ for point in RepairPoint.grid where only.isEmpty || point.name.contains(only) {
     scenario.isFreshet = mode == "freshet" || mode == "parity"
     scenario.usesRanges = mode == "ranges"
     scenario.hasFEC = mode == "parity"
-    scenario.standstill = .microseconds(standstill)
+    scenario.stall = .microseconds(stall)
     let outcome = RepairLoop.run(scenario)
     let seconds = Double(packets) / Double(scenario.rate)
     let choices = outcome.receiver

@@ -18,7 +18,7 @@ public struct RepairLoop: ~Copyable {
         /// What the links do beside delaying; both the same.
         public var link = LinkModel.Configuration()
         /// Ten times a second both links hold everything back for so long, as a busy machine on the way does.
-        public var standstill = Nanoseconds.zero
+        public var stall = Nanoseconds.zero
         /// Media packets a second.
         public var rate: Int64 = 760
         /// How many media packets.
@@ -195,8 +195,8 @@ public struct RepairLoop: ~Copyable {
     /// When what would come at `instant` does, with the standstills.
     private func released(_ instant: Instant) -> Instant {
         let phase = instant.nanoseconds % 100_000_000
-        return phase < scenario.standstill.count
-            ? Instant(nanoseconds: instant.nanoseconds - phase) + scenario.standstill : instant
+        return phase < scenario.stall.count
+            ? Instant(nanoseconds: instant.nanoseconds - phase) + scenario.stall : instant
     }
 
     private mutating func sendHeartbeat() {

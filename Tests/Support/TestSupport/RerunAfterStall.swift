@@ -79,7 +79,7 @@ extension Trait where Self == RerunAfterStall {
     /// Reruns the test once if a stall of the host may have failed a check inside `timing` (``RerunAfterStall``).
     public static var rerunAfterStall: Self {
         RerunAfterStall(
-            stallCount: { Standstills.count },
+            stallCount: { HostStalls.count },
             report: { FileHandle.standardOutput.write(Data("\($0)\n".utf8)) })
     }
 }

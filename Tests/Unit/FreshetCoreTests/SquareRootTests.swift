@@ -7,8 +7,8 @@ struct SquareRootTests {
     func neighbours() {
         // A double has 53 bits: from 94,906,266 on not every square is one.
         var roots: [UInt64] = [1, 2, 3, 94_906_265, 94_906_266, 94_906_267, 3_037_000_499, 4_294_967_295]
-        var chance = PRNG(seed: 1)
-        for _ in 0..<10_000 { roots.append(1 + chance.next() >> (32 + chance.below(32))) }
+        var random = PRNG(seed: 1)
+        for _ in 0..<10_000 { roots.append(1 + random.next() >> (32 + random.below(32))) }
         for root in roots where root > 0 && root <= 4_294_967_295 {
             #expect((root * root).squareRoot == root)
             #expect((root * root - 1).squareRoot == root - 1)

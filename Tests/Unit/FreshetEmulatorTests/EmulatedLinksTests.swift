@@ -72,7 +72,7 @@ import Testing
         }
         #expect(drain(links).map(\.mark) == Array(0..<15))
         let tally = links.tally(link)
-        #expect(tally.packetsIn == 100 && tally.packetsOut == 15 && tally.lostRoom == 85)
+        #expect(tally.packetsIn == 100 && tally.packetsOut == 15 && tally.lostToOverflow == 85)
         #expect(tally.bytesOut == 1500)
         #expect(links.pool.usedCount == 0)
     }

@@ -7,7 +7,7 @@ import Testing
         var places = SharedPlaces(limit: limit)
         return hosts.map { host in
             var count = 0
-            while let address = SocketAddress(host, port: UInt16(count)), places.hasRoom(for: address) {
+            while let address = SocketAddress(host, port: UInt16(count)), places.hasSpace(for: address) {
                 places.take(for: address)
                 count += 1
             }
@@ -31,9 +31,9 @@ import Testing
         var places = SharedPlaces(limit: 1)
         let address = try #require(SocketAddress("192.0.2.1", port: 1))
         places.take(for: address)
-        #expect(!places.hasRoom(for: address))
+        #expect(!places.hasSpace(for: address))
         places.giveBack(from: address.with(port: 2))
         places.giveBack(from: address)
-        #expect(places.hasRoom(for: address) && places.count == 0)
+        #expect(places.hasSpace(for: address) && places.count == 0)
     }
 }

@@ -11,7 +11,7 @@ import Testing
     private func history(_ numbers: ClosedRange<Int64>) throws -> RepairHistory {
         var history = RepairHistory(capacity: 2_048, duration: .seconds(60))
         for sequence in numbers {
-            guard var packet = pool.allocate() else { throw NoRoom() }
+            guard var packet = pool.allocate() else { throw NoSpace() }
             packet.append(byteCount: 200) { bytes in
                 RTPHeader.write(
                     sequenceNumber: UInt16(truncatingIfNeeded: sequence), timestamp: 0,
@@ -25,14 +25,14 @@ import Testing
         return history
     }
 
-    private struct NoRoom: Error {}
+    private struct NoSpace: Error {}
 
     /// How many packets the sum over `window` says that it is of; `nil` when there is none.
     private func write(
         _ window: ClosedRange<Int64>, _ maker: inout RepairSymbolEncoder,
         from history: borrowing RepairHistory
     ) throws -> Int? {
-        guard var packet = pool.allocate() else { throw NoRoom() }
+        guard var packet = pool.allocate() else { throw NoSpace() }
         guard maker.write(window, from: history, into: &packet) else { return nil }
         let bytes = packet.bytes.extracting(droppingFirst: RTPHeader.fixedByteCount)
         let header = RLCRepairHeader(parsing: bytes)

@@ -77,10 +77,11 @@ struct SimulationTests {
         #expect(collapsed.totals.longestWait == single.totals.longestWait)
     }
 
-    @Test("A planted mistake is found by its checker", arguments: [HostPlan.Flaw.order, .deadline, .storm])
-    func flaws(flaw: HostPlan.Flaw) throws {
-        let result = Simulation.run(try unicast(host: ", flaw: \"\(flaw.rawValue)\""), seed: 2)
-        #expect(result.violation?.invariant.rawValue == flaw.rawValue)
+    @Test(
+        "A planted mistake is found by its checker", arguments: [HostPlan.SeededBug.order, .deadline, .storm])
+    func flaws(seededBug: HostPlan.SeededBug) throws {
+        let result = Simulation.run(try unicast(host: ", flaw: \"\(seededBug.rawValue)\""), seed: 2)
+        #expect(result.violation?.invariant.rawValue == seededBug.rawValue)
     }
 
     @Test("More loss than the limit allows is told at the end")

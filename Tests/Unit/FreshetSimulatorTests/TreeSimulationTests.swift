@@ -108,9 +108,9 @@ struct TreeSimulationTests {
     @Test(
         "A tree is whole again whatever breaks",
         arguments: ["crash", "region", "relays", "deaf", "primary", "coordinator"])
-    func strikes(strike: String) throws {
+    func strikes(injectedFailure: String) throws {
         let plan = try scenario(
-            "strike: \"\(strike)\", at: \"10s\", every: \"2s\", lasting: \"2s\"", duration: 24)
+            "strike: \"\(injectedFailure)\", at: \"10s\", every: \"2s\", lasting: \"2s\"", duration: 24)
         for seed in 1...2 as ClosedRange<UInt64> {
             let result = TreeResult(running: plan, seed: seed)
             #expect(result.violation == nil, "seed \(seed)")
@@ -138,10 +138,11 @@ struct TreeSimulationTests {
     }
 
     @Test("A planted mistake is found by its checker", arguments: ["cycle", "slots", "split"])
-    func flaws(flaw: String) throws {
-        let strike = flaw == "split" ? "strike: \"relays\", every: \"1s\", at: \"9s\"," : "at: \"9s\","
-        let result = TreeResult(running: try scenario("\(strike) flaw: \"\(flaw)\""), seed: 2)
-        #expect(result.violation?.invariant.rawValue == flaw)
+    func flaws(seededBug: String) throws {
+        let injectedFailure =
+            seededBug == "split" ? "strike: \"relays\", every: \"1s\", at: \"9s\"," : "at: \"9s\","
+        let result = TreeResult(running: try scenario("\(injectedFailure) flaw: \"\(seededBug)\""), seed: 2)
+        #expect(result.violation?.invariant.rawValue == seededBug)
     }
 
     @Test("A limit that is broken is told")

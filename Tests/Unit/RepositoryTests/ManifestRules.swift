@@ -10,7 +10,7 @@ enum ManifestRules {
         if manifest.contains("url:") { add("a package from elsewhere; the toolchain and Debian have to do") }
         for piece in manifest.components(separatedBy: "arget(").dropFirst() {
             let strings = quoted(in: piece)
-            guard let name = strings.first, let allowed = RoomRules.mayImport[name] else { continue }
+            guard let name = strings.first, let allowed = ModuleRules.mayImport[name] else { continue }
             guard let list = piece.range(of: "dependencies:") else { continue }
             let end = piece[list.upperBound...].firstIndex(of: "]") ?? piece.endIndex
             for dependency in quoted(in: String(piece[list.upperBound..<end]))

@@ -23,7 +23,7 @@ struct RuleTests {
             "let all = list.shuffled()", "@preconcurrency import Dispatch", "import struct Foundation.Date",
         ])
     func impure(line: String) {
-        #expect(RoomRules.findings(in: text(line), room: "FreshetWire").count >= 1)
+        #expect(ModuleRules.findings(in: text(line), module: "FreshetWire").count >= 1)
     }
 
     @Test(
@@ -34,7 +34,7 @@ struct RuleTests {
             "// print(1)", "let print: Int", "context.print(3)", "case date", "let s = \"Task\"",
         ])
     func pure(line: String) {
-        #expect(RoomRules.findings(in: text(line), room: "FreshetWire").isEmpty)
+        #expect(ModuleRules.findings(in: text(line), module: "FreshetWire").isEmpty)
     }
 
     @Test(arguments: [
@@ -52,11 +52,11 @@ struct RuleTests {
 
     @Test("An edge may use the system, and no room above it")
     func edges() {
-        #expect(RoomRules.findings(in: text("import Glibc\nimport CLinux"), room: "FreshetNet").isEmpty)
-        #expect(RoomRules.findings(in: text("import FreshetEngine"), room: "FreshetNet").count == 1)
-        #expect(RoomRules.findings(in: text("import FreshetStages"), room: "FreshetMedia").count == 1)
-        #expect(RoomRules.findings(in: text("import Foundation"), room: "freshet").count == 1)
-        #expect(RoomRules.findings(in: text(""), room: "FreshetNewRoom").count == 1)
+        #expect(ModuleRules.findings(in: text("import Glibc\nimport CLinux"), module: "FreshetNet").isEmpty)
+        #expect(ModuleRules.findings(in: text("import FreshetEngine"), module: "FreshetNet").count == 1)
+        #expect(ModuleRules.findings(in: text("import FreshetStages"), module: "FreshetMedia").count == 1)
+        #expect(ModuleRules.findings(in: text("import Foundation"), module: "freshet").count == 1)
+        #expect(ModuleRules.findings(in: text(""), module: "FreshetNewRoom").count == 1)
     }
 
     @Test("Long files, functions and lines are found, and only those")
@@ -125,18 +125,22 @@ struct RuleTests {
     func mirrors() {
         let sources = ["Sources/FreshetCore/Time/Instant.swift"]
         #expect(
-            MirrorRules.findings(tests: ["Tests/Unit/FreshetCoreTests/InstantTests.swift"], sources: sources)
+            TestFileRules.findings(
+                tests: ["Tests/Unit/FreshetCoreTests/InstantTests.swift"], sources: sources
+            )
+            .isEmpty)
+        #expect(
+            TestFileRules.findings(tests: ["Tests/Unit/FreshetCoreTests/Helper.swift"], sources: sources)
                 .isEmpty)
         #expect(
-            MirrorRules.findings(tests: ["Tests/Unit/FreshetCoreTests/Helper.swift"], sources: sources)
-                .isEmpty)
-        #expect(
-            MirrorRules.findings(tests: ["Tests/Unit/FreshetCoreTests/ClockTests.swift"], sources: sources)
+            TestFileRules.findings(tests: ["Tests/Unit/FreshetCoreTests/ClockTests.swift"], sources: sources)
                 .count
                 == 1)
         #expect(
-            MirrorRules.findings(tests: ["Tests/Unit/FreshetWireTests/InstantTests.swift"], sources: sources)
-                .count
+            TestFileRules.findings(
+                tests: ["Tests/Unit/FreshetWireTests/InstantTests.swift"], sources: sources
+            )
+            .count
                 == 1)
     }
 

@@ -247,7 +247,7 @@ final class CoordinatorLoop {
         }
         // A stream begins with the first who is let in: those who are refused leave nothing behind.
         if streams[stream.name] == nil, !stream.coordinator.isDeserted || join.idle != nil {
-            guard makeRoom(for: join.idle == nil ? join.role : .viewer, in: stream) else {
+            guard makeSpace(for: join.idle == nil ? join.role : .viewer, in: stream) else {
                 return server.close(number, reason: "there are too many streams here; try again later")
             }
             streams[stream.name] = stream
@@ -260,7 +260,7 @@ final class CoordinatorLoop {
 
     /// True when there is room for one more stream, if need be in place of another: the one that has been empty for
     /// longest, or else, for a source, one that never had any. Whoever is thrown out with it may come back.
-    private func makeRoom(for role: JoinMessage.Role, in new: CoordinatedStream) -> Bool {
+    private func makeSpace(for role: JoinMessage.Role, in new: CoordinatedStream) -> Bool {
         // The trees of a stream's renditions count as one. Viewers may name some that are not sent.
         let family = streams.values.filter { $0.baseName == new.baseName }
         if (1..<3 * Rendition.countLimit).contains(family.count) { return true }

@@ -19,9 +19,9 @@ final class ChildProgram {
     private static let stuckInterval = Nanoseconds.milliseconds(500)
     /// How long a program may take to end after its input was closed, before somebody is told that it is waited for; or
     /// it is told to end, once the end was asked for.
-    private static let patience = Nanoseconds.seconds(5)
+    private static let noticeTimeout = Nanoseconds.seconds(5)
     /// How long it may take from then on, before it is ended.
-    private static let lastPatience = Nanoseconds.seconds(2)
+    private static let terminationTimeout = Nanoseconds.seconds(2)
 
     /// The first word of its command.
     let name: String
@@ -219,9 +219,9 @@ final class ChildProgram {
         guard isFramed else { return ChildProgram.chunkByteCount }
         if packet.byteCount < ChildProgram.lengthByteCount { return ChildProgram.lengthByteCount }
         let length = ChildProgram.frameLength(packet)
-        let room = packet.byteCount + packet.spareByteCount - ChildProgram.lengthByteCount
-        guard length <= room else {
-            throw .failure("\(name) wrote a packet of \(length) bytes; the limit is \(room)")
+        let space = packet.byteCount + packet.spareByteCount - ChildProgram.lengthByteCount
+        guard length <= space else {
+            throw .failure("\(name) wrote a packet of \(length) bytes; the limit is \(space)")
         }
         return ChildProgram.lengthByteCount + length
     }
@@ -325,7 +325,9 @@ final class ChildProgram {
             exitStatus = status
             return
         }
-        if context.now >= lastMove + (isToldToEnd ? ChildProgram.lastPatience : ChildProgram.patience) {
+        if context.now >= lastMove
+            + (isToldToEnd ? ChildProgram.terminationTimeout : ChildProgram.noticeTimeout)
+        {
             if context.isStopping {
                 hurry(context.now)
             } else if !isWaitTold {

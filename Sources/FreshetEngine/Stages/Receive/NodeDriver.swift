@@ -206,7 +206,7 @@ final class NodeDriver: NodeRunner {
         }
         deliver(into: &output)
         if reserve > 0 {
-            fullSince = room(in: output) > 0 ? nil : fullSince ?? context.now
+            fullSince = space(in: output) > 0 ? nil : fullSince ?? context.now
             isStalled = fullSince.map { context.now - $0 >= NodeDriver.stallLimit } ?? false
         }
         readMedia(into: &output, context: &context)
@@ -260,7 +260,7 @@ final class NodeDriver: NodeRunner {
 
     /// How many more packets the pipeline takes now.
     @inline(__always)
-    private func room(in output: borrowing PacketBatch) -> Int {
+    private func space(in output: borrowing PacketBatch) -> Int {
         guard node.configuration.delivers else { return .max }
         return min(
             output.freeCount - reserve, longerInterval == nil ? .max : NodeDriver.portion - output.count)
@@ -357,16 +357,17 @@ final class NodeDriver: NodeRunner {
     }
 
     /// Whose room limits a read.
-    private enum Room { case pipeline, nodeQueue, unlimited }
+    private enum ReadLimit { case pipeline, nodeQueue, unlimited }
 
     /// Reads `socket` into the node.
     @inline(__always)
     private func read(
-        _ socket: NodeSocket, within bound: Room, into output: inout PacketBatch, context: inout StageContext
+        _ socket: NodeSocket, within bound: ReadLimit, into output: inout PacketBatch,
+        context: inout StageContext
     ) {
         var callsLeft = NodeDriver.callLimit
         while true {
-            let limit = bound == .pipeline ? room(in: output) : bound == .nodeQueue ? node.freeCount : .max
+            let limit = bound == .pipeline ? space(in: output) : bound == .nodeQueue ? node.freeCount : .max
             guard limit > 0, let packet = socket.next(limit: limit, callsLeft: &callsLeft, context: &context)
             else { return }
             if socket.port.carriesMedia { buffer.headroom.note(arrival: packet.info.arrival) }

@@ -95,7 +95,7 @@ struct TreeSendStage: Stage, ~Copyable {
     private var poller: Poller?
 
     /// How long the stream waits for the coordinator to let its source in. By more, a live one would be late for good.
-    private static let entryPatience = Nanoseconds.seconds(3)
+    private static let entryTimeout = Nanoseconds.seconds(3)
     private var entryDeadline: Instant?
 
     /// Reads the parameters; opens nothing.
@@ -213,7 +213,7 @@ struct TreeSendStage: Stage, ~Copyable {
             }
         } catch { throw .failure(error.message) }
         (self.driver, self.channel) = (driver, channel)
-        entryDeadline = context.now + TreeSendStage.entryPatience
+        entryDeadline = context.now + TreeSendStage.entryTimeout
         context.isControlReadable = true
     }
 

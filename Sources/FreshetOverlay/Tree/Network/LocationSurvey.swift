@@ -114,7 +114,7 @@ struct LocationSurvey {
             nextFit = (nextFit + 1) % samples.count
             place.learn(
                 roundTripMicroseconds: samples[nextFit].roundTrip, to: samples[nextFit].coordinate,
-                chance: &random)
+                random: &random)
         }
     }
 

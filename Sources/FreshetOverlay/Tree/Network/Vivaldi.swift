@@ -5,10 +5,10 @@ extension NetworkCoordinate {
     /// Moves the coordinate a step towards where the measured round trip says it is: Vivaldi's adaptive timestep
     /// (Dabek et al., §3, constants 1/4) in integers.
     ///
-    /// `chance` decides the direction when both are at the same point. A measurement under 1 µs or over 10 s
+    /// `random` decides the direction when both are at the same point. A measurement under 1 µs or over 10 s
     /// is ignored.
     public mutating func learn(
-        roundTripMicroseconds measured: Int32, to other: NetworkCoordinate, chance: inout PRNG
+        roundTripMicroseconds measured: Int32, to other: NetworkCoordinate, random: inout PRNG
     ) {
         guard measured > 0, measured < 10_000_000, other.isSane else { return }
         var dx = Int64(x) - Int64(other.x)
@@ -23,8 +23,8 @@ extension NetworkCoordinate {
             clamping: max(10, min(1000, (sample * weight + Int64(errorPerMille) * (4000 - weight)) / 4000)))
         let step = miss * weight / 4000
         if length < 100 {
-            dx = Int64(chance.below(2001)) - 1000
-            dy = Int64(chance.below(2001)) - 1000
+            dx = Int64(random.below(2001)) - 1000
+            dy = Int64(random.below(2001)) - 1000
             length = max(1, Int64(UInt64(dx * dx + dy * dy).squareRoot))
         }
         let total = max(1, length + heights)

@@ -15,7 +15,7 @@ struct ColdBackups {
         // A host that has lost power closes no connection.
         guard let since = state.stripes[stripe].starvingSince else { return false }
         let silence = state.now - max(since, state.membership.coordinatorHeardAt)
-        return silence >= state.configuration.coordinatorPatience
+        return silence >= state.configuration.coordinatorTimeout
     }
 
     /// The next offer to try. Skips those of other epochs, members that were tried already, and children.

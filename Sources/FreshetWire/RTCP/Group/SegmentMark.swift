@@ -10,12 +10,12 @@ public struct SegmentMark: Equatable, Sendable {
     /// How long the asker waits for an answer before it asks again, in hundredths of a millisecond; 0: it
     /// does not say. Who answers takes requests within most of that time for ones that the answer has not
     /// reached yet.
-    public var patience: UInt16
+    public var retryTimeout: UInt16
 
     /// A mark by `senderSSRC`.
-    public init(senderSSRC: UInt32, patience: UInt16 = 0) {
+    public init(senderSSRC: UInt32, retryTimeout: UInt16 = 0) {
         self.senderSSRC = senderSSRC
-        self.patience = patience
+        self.retryTimeout = retryTimeout
     }
 
     /// The APP subtype of a mark.
@@ -27,7 +27,7 @@ public struct SegmentMark: Equatable, Sendable {
     public init?(_ packet: borrowing RTCPPacket) {
         guard packet.isGroupMessage(SegmentMark.subtype, byteCount: SegmentMark.byteCount) else { return nil }
         senderSSRC = packet.bytes.uint32(at: 4)
-        patience = packet.bytes.uint16(at: 14)
+        retryTimeout = packet.bytes.uint16(at: 14)
     }
 }
 
@@ -39,6 +39,6 @@ extension CompoundWriter {
         guard beginGroupMessage(SegmentMark.subtype, ssrc: mark.senderSSRC, flags: 0, byteCount: total) else {
             return
         }
-        writer.write(mark.patience)
+        writer.write(mark.retryTimeout)
     }
 }

@@ -74,12 +74,12 @@ import Testing
         let ring = try ParcelRing(capacity: 2, family: family)
         let pool = PacketPool(slotCount: 4, family: family)
         for value in 1...2 {
-            #expect(ring.hasRoomOrWaits())
+            #expect(ring.hasSpaceOrWaits())
             ring.push(try packet(value, of: pool), of: pool)
         }
-        #expect(!ring.hasRoomOrWaits())
+        #expect(!ring.hasSpaceOrWaits())
         ring.close()
-        #expect(ring.isClosed && !ring.hasRoomOrWaits())
+        #expect(ring.isClosed && !ring.hasSpaceOrWaits())
     }
 
     private func attach(_ released: Released, to packet: inout Packet) {

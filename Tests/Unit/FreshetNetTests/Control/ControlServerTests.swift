@@ -176,11 +176,11 @@ import Testing
         let server = try peers.server()
         let client = try peers.client(of: server)
         #expect(try client.wait() == .connected)
-        #expect(patience(to: server.port) == [40_000])
+        #expect(userTimeout(to: server.port) == [40_000])
     }
 
     /// For how many milliseconds the kernel bears silence on each connection of this process to `port`.
-    private func patience(to port: Int) -> [UInt32] {
+    private func userTimeout(to port: Int) -> [UInt32] {
         (Int32(0)..<8_192).compactMap { descriptor in
             var address = sockaddr_in()
             var size = socklen_t(MemoryLayout<sockaddr_in>.size)
@@ -188,10 +188,10 @@ import Testing
                 getpeername(descriptor, bytes.assumingMemoryBound(to: sockaddr.self).baseAddress!, &size)
             }
             guard status == 0, address.sin_port == UInt16(port).bigEndian else { return nil }
-            var patience: UInt32 = 0
+            var userTimeout: UInt32 = 0
             size = 4
-            let isTCP = getsockopt(descriptor, Int32(IPPROTO_TCP), TCP_USER_TIMEOUT, &patience, &size) == 0
-            return isTCP ? patience : nil
+            let isTCP = getsockopt(descriptor, Int32(IPPROTO_TCP), TCP_USER_TIMEOUT, &userTimeout, &size) == 0
+            return isTCP ? userTimeout : nil
         }
     }
 

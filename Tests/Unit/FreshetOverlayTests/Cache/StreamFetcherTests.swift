@@ -183,7 +183,7 @@ struct StreamFetcherTests {
         "A gap is waited for as long as was asked, and a holder that comes in that time fills it",
         arguments: [true, false])
     func patience(comes: Bool) {
-        let bench = FetchBench(.live(first)) { $0.patience = .seconds(6) }
+        let bench = FetchBench(.live(first)) { $0.gapTimeout = .seconds(6) }
         bench.run(10)
         bench.run(5, isHeard: false)
         bench.run(50)
@@ -233,7 +233,7 @@ struct StreamFetcherTests {
 
     @Test("A past that no holder serves is given up with a notice, and the live packets go out")
     func unserved() {
-        let bench = FetchBench(.back(.seconds(10))) { ($0.isLate, $0.patience) = (true, .seconds(3)) }
+        let bench = FetchBench(.back(.seconds(10))) { ($0.isLate, $0.gapTimeout) = (true, .seconds(3)) }
         bench.highest += 2000
         bench.peers = [.init(held: FetchBench.all(), manner: .silent)]
         bench.run(150)
@@ -267,7 +267,7 @@ struct StreamFetcherTests {
     @Test("A follower that falls out of its holder's cache goes on at the newest packets")
     func follower() {
         let bench = FetchBench(.back(.zero)) {
-            ($0.hasStore, $0.isLate, $0.returnsToLive, $0.patience) = (false, true, true, .seconds(1))
+            ($0.hasStore, $0.isLate, $0.returnsToLive, $0.gapTimeout) = (false, true, true, .seconds(1))
         }
         bench.fetcher.isFollowing = true
         bench.highest += 100

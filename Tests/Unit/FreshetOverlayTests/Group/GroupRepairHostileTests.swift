@@ -24,7 +24,7 @@ import Testing
         var raw = span.mutableBytes
         var writer = CompoundWriter(&raw)
         writer.writeReceiverReport(ssrc: ssrc)
-        if ofSegment { writer.write(SegmentMark(senderSSRC: ssrc, patience: 100)) }
+        if ofSegment { writer.write(SegmentMark(senderSSRC: ssrc, retryTimeout: 100)) }
         writer.writeRequest(
             mediaSSRC: GroupBench.mediaSSRC,
             ranges: [

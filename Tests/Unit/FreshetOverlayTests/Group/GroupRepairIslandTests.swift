@@ -40,8 +40,8 @@ import Testing
         }
         bench.start()
         bench.run(to: .zero + .seconds(3))
-        var chance = PRNG(seed: seed ^ 0xABCD)
-        bench.isLost = { sequence, member in sequence > 1000 && isLost(sequence, member, &chance) }
+        var random = PRNG(seed: seed ^ 0xABCD)
+        bench.isLost = { sequence, member in sequence > 1000 && isLost(sequence, member, &random) }
         for sequence in 1000..<1000 + packets {
             bench.send(sequence)
             bench.run(to: bench.now + .milliseconds(2))
@@ -81,8 +81,8 @@ import Testing
 
     @Test func anIslandHealsItsOwnLosses() {
         let trip = Nanoseconds.milliseconds(2)
-        let outcome = Self.island(200, packets: 300 * Self.scale, seed: 7, localTrip: trip) { _, _, chance in
-            chance.chance(1, in: 100)
+        let outcome = Self.island(200, packets: 300 * Self.scale, seed: 7, localTrip: trip) { _, _, random in
+            random.chance(1, in: 100)
         }
         Self.describe("island of 200, 1 % each", outcome, localTrip: trip)
         #expect(outcome.healed == outcome.missing)
@@ -94,8 +94,8 @@ import Testing
     @Test func whoseLossesAreItsOwnAsksAtOnce() {
         // Thirty losses each: the first nine show that they are not shared.
         let trip = Nanoseconds.milliseconds(2)
-        let outcome = Self.island(40, packets: 3_000, seed: 7, localTrip: trip) { _, _, chance in
-            chance.chance(1, in: 100)
+        let outcome = Self.island(40, packets: 3_000, seed: 7, localTrip: trip) { _, _, random in
+            random.chance(1, in: 100)
         }
         Self.describe("island of 40, 1 % each", outcome, localTrip: trip)
         #expect(outcome.healed == outcome.missing)

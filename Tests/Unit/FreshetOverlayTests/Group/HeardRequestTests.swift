@@ -79,7 +79,7 @@ import Testing
         var bytes = span.mutableBytes
         var writer = CompoundWriter(&bytes)
         writer.writeReceiverReport(ssrc: 6)
-        writer.write(SegmentMark(senderSSRC: 6, patience: 5))
+        writer.write(SegmentMark(senderSSRC: 6, retryTimeout: 5))
         let length = writer.byteCount
         let marked = Array(storage[..<length]) + datagram
         #expect(Self.read(marked, isLocal: true) != nil)

@@ -82,12 +82,12 @@ import Testing
 
     @Test func onlyASecondRequestShowsThatNobodyAnswered() {
         var answers = PendingRetransmissions(capacity: 16)
-        let first = answers.isUnanswered(7, patience: holdOff, now: now)
-        let soon = answers.isUnanswered(7, patience: holdOff, now: now + .milliseconds(2))
-        let later = answers.isUnanswered(7, patience: holdOff, now: now + .milliseconds(12))
+        let first = answers.isUnanswered(7, retryTimeout: holdOff, now: now)
+        let soon = answers.isUnanswered(7, retryTimeout: holdOff, now: now + .milliseconds(2))
+        let later = answers.isUnanswered(7, retryTimeout: holdOff, now: now + .milliseconds(12))
         #expect(!first && !soon && later)
         _ = answers.noteRepair(7, now: now + .milliseconds(13))
-        let again = answers.isUnanswered(7, patience: holdOff, now: now + .milliseconds(30))
+        let again = answers.isUnanswered(7, retryTimeout: holdOff, now: now + .milliseconds(30))
         #expect(!again)
     }
 }

@@ -12,11 +12,11 @@ import Testing
     }
 
     private func landmarks() -> [Landmark] {
-        var chance = PRNG(seed: 9)
+        var random = PRNG(seed: 9)
         return (0..<12).map { index in
-            let x = Int32(chance.below(200_000)) - 100_000
-            let y = Int32(chance.below(100_000)) - 50_000
-            let height = Int32(2_000 + chance.below(9_000))
+            let x = Int32(random.below(200_000)) - 100_000
+            let y = Int32(random.below(100_000)) - 50_000
+            let height = Int32(2_000 + random.below(9_000))
             return Landmark(
                 address: address(index),
                 coordinate: NetworkCoordinate(x: x, y: y, height: height, errorPerMille: 50))

@@ -11,13 +11,13 @@ import Testing
     }
 
     private func chance(
-        _ up: Int64, _ down: Int64, _ change: (inout OutageSchedule.Chance) -> Void = { _ in }
-    ) -> OutageSchedule.Chance {
-        var chance = OutageSchedule.Chance()
-        chance.meanUp = .milliseconds(up)
-        chance.meanDown = .milliseconds(down)
-        change(&chance)
-        return chance
+        _ up: Int64, _ down: Int64, _ change: (inout OutageSchedule.RandomOutages) -> Void = { _ in }
+    ) -> OutageSchedule.RandomOutages {
+        var randomOutages = OutageSchedule.RandomOutages()
+        randomOutages.meanUp = .milliseconds(up)
+        randomOutages.meanDown = .milliseconds(down)
+        change(&randomOutages)
+        return randomOutages
     }
 
     @Test func `given outages begin and end when they are told to`() {
@@ -32,10 +32,10 @@ import Testing
     }
 
     @Test func `random outages have their means, and the same seed has the same moments`() {
-        let schedule = OutageSchedule(chance: chance(900, 100), seed: 3)
+        let schedule = OutageSchedule(randomOutages: chance(900, 100), seed: 3)
         let away = timeline(schedule, seconds: 400)
-        #expect(away == timeline(OutageSchedule(chance: chance(900, 100), seed: 3), seconds: 400))
-        #expect(away != timeline(OutageSchedule(chance: chance(900, 100), seed: 4), seconds: 400))
+        #expect(away == timeline(OutageSchedule(randomOutages: chance(900, 100), seed: 3), seconds: 400))
+        #expect(away != timeline(OutageSchedule(randomOutages: chance(900, 100), seed: 4), seconds: 400))
         let total = away.filter { $0 }.count
         let begins = zip(away, away.dropFirst()).filter { !$0 && $1 }.count
         #expect(abs(total - 40_000) < 6000)
@@ -43,8 +43,8 @@ import Testing
     }
 
     @Test func `the moments do not depend on when one looks`() {
-        var sparse = OutageSchedule(chance: chance(90, 10), seed: 5)
-        let dense = timeline(OutageSchedule(chance: chance(90, 10), seed: 5), seconds: 100)
+        var sparse = OutageSchedule(randomOutages: chance(90, 10), seed: 5)
+        let dense = timeline(OutageSchedule(randomOutages: chance(90, 10), seed: 5), seconds: 100)
         for index in stride(from: 0, to: dense.count, by: 777) {
             #expect(sparse.isAway(at: .milliseconds(Int64(index))) == dense[index])
         }
@@ -54,7 +54,7 @@ import Testing
         let lines = (0..<3).map { member in
             timeline(
                 OutageSchedule(
-                    chance: chance(300, 200) {
+                    randomOutages: chance(300, 200) {
                         $0.memberCount = 3
                         $0.member = member
                     }, seed: 6), seconds: 100)
@@ -65,7 +65,7 @@ import Testing
 
     @Test func `outages stay apart and their number is kept`() {
         var schedule = OutageSchedule(
-            chance: chance(50, 20) {
+            randomOutages: chance(50, 20) {
                 $0.leastUp = .milliseconds(40)
                 $0.count = 25
             }, seed: 7)

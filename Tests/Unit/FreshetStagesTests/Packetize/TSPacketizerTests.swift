@@ -88,7 +88,7 @@ import Testing
 }
 
 /// Bytes that are not whole packets, little room, and input that stays away.
-@Suite struct TSPacketizerRoomTests {
+@Suite struct TSPacketizerSpaceTests {
     @Test func strayBytesTravelInTheirPlace() {
         var random = PRNG(seed: 5)
         var stream = MadeStream(seed: 5)

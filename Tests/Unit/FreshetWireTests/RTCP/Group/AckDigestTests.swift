@@ -30,11 +30,11 @@ import Testing
     @Test func aDigestThatIsFullSaysSo() {
         var digest = AckDigest(senderSSRC: 7, mediaSSRC: 2, base: 0)
         for _ in 0..<AckDigest.bitLimit {
-            let hasRoom = digest.append(isMissing: true)
-            #expect(hasRoom)
+            let hasSpace = digest.append(isMissing: true)
+            #expect(hasSpace)
         }
-        let hasRoom = digest.append(isMissing: true)
-        #expect(!hasRoom)
+        let hasSpace = digest.append(isMissing: true)
+        #expect(!hasSpace)
     }
 
     @Test func digestsShorterThanTheirBitsAreNotRead() {

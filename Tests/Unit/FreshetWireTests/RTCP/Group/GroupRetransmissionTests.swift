@@ -7,9 +7,9 @@ import Testing
     private let layout = Wire(
         hex: "80C90001 00000007 91CC0007 00000007 46525332 0100000D 80210005 00000064 00000003 47000000")
 
-    private func write(_ packet: Wire, room: Int) -> Wire? {
+    private func write(_ packet: Wire, space: Int) -> Wire? {
         var length: Int?
-        let wire = Wire(byteCount: room) { bytes in
+        let wire = Wire(byteCount: space) { bytes in
             length = GroupRetransmission.write(packet.bytes.span.bytes, from: 7, into: &bytes)
         }
         return length.map { Wire(Array(wire.bytes[..<$0])) }
@@ -23,15 +23,15 @@ import Testing
     }
 
     @Test func vector() {
-        #expect(write(packet, room: 40) == layout)
-        #expect(write(packet, room: 39) == nil)
+        #expect(write(packet, space: 40) == layout)
+        #expect(write(packet, space: 39) == nil)
         #expect(read(layout) == packet)
     }
 
     @Test(arguments: [12, 13, 14, 15, 1328])
     func roundTrip(byteCount: Int) throws {
         let packet = Wire((0..<byteCount).map { UInt8(truncatingIfNeeded: $0) })
-        let datagram = try #require(write(packet, room: byteCount + GroupRetransmission.overheadByteCount))
+        let datagram = try #require(write(packet, space: byteCount + GroupRetransmission.overheadByteCount))
         #expect(read(datagram) == packet)
     }
 

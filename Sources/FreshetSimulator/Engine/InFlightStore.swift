@@ -36,7 +36,7 @@ struct Cargo: ~Copyable {
 }
 
 /// Everything that is under way, each at a numbered place. It grows.
-struct Hold: ~Copyable {
+struct InFlightStore: ~Copyable {
     private var storage: UnsafeMutablePointer<Cargo?>
     private var capacity: Int
     private var freePlaces: [Int32] = []

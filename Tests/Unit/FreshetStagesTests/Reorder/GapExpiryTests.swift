@@ -3,7 +3,7 @@ import FreshetStages
 import Testing
 
 /// A thread that was held up finds all at once what came meanwhile, by one socket after the other.
-@Suite struct GapPatienceTests {
+@Suite struct GapExpiryTests {
     /// Gives packets by `paths`, one after the other as far as there is room, at `now`, which is later than all of
     /// them came; then lets the stage go on.
     private func catchUp<Body: Stage & ~Copyable>(

@@ -4,12 +4,12 @@ import Testing
 
 @testable import FreshetOverlay
 
-@Suite struct MisfitNoticeTests {
+@Suite struct FormatMismatchNoticeTests {
     private let pool = PacketPool(slotCount: 1)
 
     /// What is said of ten packets of `bytes`, and how often.
     private func said(of bytes: [UInt8], wantsRTP: Bool) throws -> [String] {
-        var notice = MisfitNotice()
+        var notice = FormatMismatchNotice()
         guard var packet = pool.allocate() else { throw NotInTime() }
         packet.append(bytes.span.bytes)
         return (0..<10).compactMap { _ in notice.explain(packet, wantsRTP: wantsRTP) }

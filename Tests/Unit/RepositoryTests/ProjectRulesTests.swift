@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// The repository against its rules.
-struct HouseTests {
+struct ProjectRulesTests {
     private static let sources = Repository.files(below: "Sources", named: ".swift")
     private static let tests = Repository.files(below: "Tests", named: ".swift")
     private static let others =
@@ -21,11 +21,11 @@ struct HouseTests {
     @Test("Rooms import only what lies below them, and pure rooms touch nothing but their arguments")
     func rooms() throws {
         var findings: [Finding] = []
-        for path in HouseTests.sources where !path.hasPrefix("Sources/System/") {
-            let room = String(path.split(separator: "/")[1])
-            findings += RoomRules.findings(in: try swiftText(path), room: room)
+        for path in ProjectRulesTests.sources where !path.hasPrefix("Sources/System/") {
+            let module = String(path.split(separator: "/")[1])
+            findings += ModuleRules.findings(in: try swiftText(path), module: module)
         }
-        #expect(HouseTests.sources.count > 20)
+        #expect(ProjectRulesTests.sources.count > 20)
         expectNone(findings)
     }
 
@@ -35,13 +35,14 @@ struct HouseTests {
     @Test("Files, functions and lines are short")
     func sizes() throws {
         expectNone(
-            try (HouseTests.sources + HouseTests.tests + HouseTests.others)
+            try (ProjectRulesTests.sources + ProjectRulesTests.tests + ProjectRulesTests.others)
                 .flatMap { SizeRules.findings(in: try swiftText($0)) })
     }
 
     @Test("Every public declaration is documented")
     func documentation() throws {
-        expectNone(try HouseTests.sources.flatMap { DocumentationRules.findings(in: try swiftText($0)) })
+        expectNone(
+            try ProjectRulesTests.sources.flatMap { DocumentationRules.findings(in: try swiftText($0)) })
         #expect(
             try Repository.text(".swift-format").contains("\"AllPublicDeclarationsHaveDocumentation\": true"))
     }
@@ -61,17 +62,17 @@ struct HouseTests {
     func stages() throws {
         let page = try Repository.text("docs/reference/stages.md")
         expectNone(
-            try HouseTests.sources.flatMap {
+            try ProjectRulesTests.sources.flatMap {
                 StageRules.findings(path: $0, text: try Repository.text($0), documentation: page)
             })
     }
 
     @Test func `no code tells stages apart by their names`() throws {
-        let names = try HouseTests.sources.flatMap {
+        let names = try ProjectRulesTests.sources.flatMap {
             StageRules.listings(path: $0, text: try Repository.text($0))
         }.map(\.name)
         #expect(names.count > 40)
-        let users = HouseTests.sources.filter {
+        let users = ProjectRulesTests.sources.filter {
             $0.contains(#/^Sources/Freshet(Core|Stages|Engine|Service|Tools|Program)//#)
         }
         expectNone(try users.flatMap { try StageRules.nameComparisons(in: try swiftText($0), names: names) })
@@ -99,11 +100,12 @@ struct HouseTests {
 
     @Test("Every test file of a room mirrors a source file")
     func mirrors() {
-        let roomTests = HouseTests.tests.filter {
+        let moduleTests = ProjectRulesTests.tests.filter {
             $0.hasPrefix("Tests/Unit/Freshet") || $0.hasPrefix("Tests/Unit/freshet")
         }
         expectNone(
-            MirrorRules.findings(tests: roomTests, sources: HouseTests.sources + HouseTests.others))
+            TestFileRules.findings(
+                tests: moduleTests, sources: ProjectRulesTests.sources + ProjectRulesTests.others))
     }
 
     @Test("What the pages tell people to run and to read is there")

@@ -5,7 +5,7 @@ import Synchronization
 ///
 /// A virtual machine's host may take its processors away for a tenth of a second at a time. Who sends and receives in
 /// real time is then late through no fault of its own, and a latency of 60 ms is missed however good the code.
-public enum Standstills {
+public enum HostStalls {
     /// What counts as one. The load of the tests themselves delays somebody who has slept by less: the scheduler puts
     /// him before those who compute.
     private static let leastMilliseconds = 30

@@ -1,5 +1,5 @@
 /// Which room may see which, and what pure rooms must not do.
-enum RoomRules {
+enum ModuleRules {
     /// Freshet's own modules that each room may import. A room that is not here is a finding, so that a new one is
     /// placed by somebody who thought about it.
     static let mayImport: [String: Set<String>] = [
@@ -75,11 +75,12 @@ enum RoomRules {
     /// What every room must not import outside the edges and the command line.
     static let neverImported: Set<String> = ["Foundation", "FoundationEssentials", "Dispatch"]
 
-    /// Findings in one source file of `room`.
-    static func findings(in text: SwiftText, room: String) -> [Finding] {
-        guard let allowed = mayImport[room] else {
+    /// Findings in one source file of `module`.
+    static func findings(in text: SwiftText, module: String) -> [Finding] {
+        guard let allowed = mayImport[module] else {
             return [
-                Finding(path: text.path, line: 0, message: "room \(room) has no line in RoomRules.mayImport")
+                Finding(
+                    path: text.path, line: 0, message: "room \(module) has no line in RoomRules.mayImport")
             ]
         }
         var found: [Finding] = []
@@ -91,27 +92,30 @@ enum RoomRules {
                 if neverImported.contains(name) {
                     found.append(
                         Finding(path: text.path, line: index + 1, message: "\(name) stays out of Sources"))
-                } else if !allowed.contains(name), isOwn || pure.contains(room) {
+                } else if !allowed.contains(name), isOwn || pure.contains(module) {
                     found.append(
-                        Finding(path: text.path, line: index + 1, message: "\(room) must not import \(name)"))
+                        Finding(
+                            path: text.path, line: index + 1, message: "\(module) must not import \(name)"))
                 }
                 continue
             }
-            guard pure.contains(room) else { continue }
+            guard pure.contains(module) else { continue }
             for (place, word) in words.enumerated() where bannedWords.contains(word) {
                 // A name of one's own that is declared or reached through a value is not the banned thing.
                 if place > 0, [".", "func", "var", "let", "case"].contains(words[place - 1]) { continue }
                 if place + 1 < words.count, words[place + 1] == ":" { continue }
                 found.append(
                     Finding(
-                        path: text.path, line: index + 1, message: "\(word) has no place in pure room \(room)"
+                        path: text.path, line: index + 1,
+                        message: "\(word) has no place in pure room \(module)"
                     ))
             }
             for (place, word) in words.enumerated() where word == "random" || word == "shuffled" {
                 let isCalled = place + 1 < words.count && words[place + 1] == "("
                 if isCalled, place > 0, words[place - 1] == ".", !words.contains("using") {
                     found.append(
-                        Finding(path: text.path, line: index + 1, message: "chance without a seed in \(room)")
+                        Finding(
+                            path: text.path, line: index + 1, message: "chance without a seed in \(module)")
                     )
                 }
             }

@@ -7,7 +7,7 @@ import FreshetCore
 /// timer is late, was held up, and what fills the gap may lie in a socket: behind the batch at hand where that is full
 /// (one of two paths is read before the other), or come since the last look. So it waits for the first turn after the
 /// gap was due that everything has been read for. That costs no time to speak of: the turns follow at once.
-struct GapPatience {
+struct GapExpiry {
     /// Timers are late by no more on a machine that has time.
     private static let punctuality = Nanoseconds.milliseconds(2)
     /// Whoever cannot keep up with what comes does not wait for what will never be read.
@@ -30,7 +30,7 @@ struct GapPatience {
 
     /// True when nothing that arrived by `due` can still wait to be read, as far as one can know at `now`.
     func allows(_ due: Instant, now: Instant) -> Bool {
-        if now - due > GapPatience.limit { return true }
-        return !hasMore && (now - due <= GapPatience.punctuality || due <= turnBefore)
+        if now - due > GapExpiry.limit { return true }
+        return !hasMore && (now - due <= GapExpiry.punctuality || due <= turnBefore)
     }
 }

@@ -2,7 +2,7 @@ internal import FreshetCore
 internal import FreshetWire
 
 /// Says once what comes in place of a stream that could be received: mostly it is the right stream under the wrong scheme.
-package struct MisfitNotice {
+package struct FormatMismatchNotice {
     /// How other programs are told to speak RIST as Freshet does.
     package static let simpleProfile = "-p 0 for librist's tools, -rist_profile simple for FFmpeg"
 
@@ -21,29 +21,31 @@ package struct MisfitNotice {
     mutating func explain(_ packet: borrowing Packet, wantsRTP: Bool) -> String? {
         let bytes = packet.bytes
         // RTCP on the media's port is nobody's mistake (RFC 5761 §4).
-        if count >= MisfitNotice.limit || bytes.byteCount > 1 && (192...223).contains(bytes.uint8(at: 1)) {
+        if count >= FormatMismatchNotice.limit
+            || bytes.byteCount > 1 && (192...223).contains(bytes.uint8(at: 1))
+        {
             return nil
         }
         count += 1
-        isBare = isBare || MisfitNotice.isTransportStream(bytes, from: 0) || TSRealigner.isCut(bytes)
-        if count < MisfitNotice.limit { return nil }
+        isBare = isBare || FormatMismatchNotice.isTransportStream(bytes, from: 0) || TSRealigner.isCut(bytes)
+        if count < FormatMismatchNotice.limit { return nil }
         return name(bytes, wantsRTP: wantsRTP)
     }
 
     private func name(_ bytes: RawSpan, wantsRTP: Bool) -> String {
         if isBare && wantsRTP { return "a transport stream without RTP: take udp:// instead of rtp://" }
-        if MisfitNotice.isMainProfile(bytes) {
-            return "RIST's main profile: it must speak the simple one (\(MisfitNotice.simpleProfile))"
+        if FormatMismatchNotice.isMainProfile(bytes) {
+            return "RIST's main profile: it must speak the simple one (\(FormatMismatchNotice.simpleProfile))"
         }
         guard let header = RTPHeader(parsing: bytes) else {
             return "something that is no MPEG transport stream"
         }
         if wantsRTP, header.hasTransportStreamType,
-            MisfitNotice.isTransportStream(bytes, from: header.headerByteCount)
+            FormatMismatchNotice.isTransportStream(bytes, from: header.headerByteCount)
         {
             return "RTP packets whose sequence numbers form no stream"
         }
-        if !wantsRTP, MisfitNotice.isTransportStream(bytes, from: header.headerByteCount) {
+        if !wantsRTP, FormatMismatchNotice.isTransportStream(bytes, from: header.headerByteCount) {
             return "RTP: take rtp:// instead of udp://"
         }
         return "RTP of payload type \(header.payloadType) that holds no MPEG transport stream"
