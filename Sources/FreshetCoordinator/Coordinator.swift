@@ -164,7 +164,7 @@ public struct Coordinator: ~Copyable {
         if member == tree.source {
             childLimits.noteRate(report.delivery.kilobits, in: &tree)
             starvation.review(member, in: &tree)
-        } else if let inTime = Monitoring.noteStripes(report.places, of: member, in: &tree) {
+        } else if let inTime = Monitoring.noteStripes(report.stripeReports, of: member, in: &tree) {
             if inTime < tree.configuration.receiveThresholdPerMille {
                 failover.noteBadReport(report, from: member, in: &tree)
             } else {

@@ -17,7 +17,7 @@ enum Monitoring {
 
     /// Takes the parents that `member` names, and credits them with its reception.
     /// - Returns: The packets in time on its worst stripe, in thousandths; `nil` if there is nothing to judge.
-    static func noteStripes(_ reports: [PlaceReport], of member: Int, in tree: inout TreeModel) -> Int? {
+    static func noteStripes(_ reports: [StripeReport], of member: Int, in tree: inout TreeModel) -> Int? {
         var worst: Int32 = 1000
         var seen = StripeSet()
         for report in reports {
@@ -43,9 +43,9 @@ enum Monitoring {
     }
 
     /// The stripes of `report` on which too few packets came in time.
-    static func lossyStripes(of report: ReportMessage, in tree: borrowing TreeModel) -> [PlaceReport] {
+    static func lossyStripes(of report: ReportMessage, in tree: borrowing TreeModel) -> [StripeReport] {
         let (stripes, threshold) = (tree.stripes, tree.configuration.receiveThresholdPerMille)
-        return report.places.filter {
+        return report.stripeReports.filter {
             stripes.contains(Int($0.stripe)) && Int($0.receivedPerMille) < threshold
         }
     }

@@ -92,27 +92,27 @@ final class DatagramProxy {
         _ = socket.setSendBuffer(4 << 20)
         socket.reportTimestamps()
         try socket.bind(address, isShared: false)
-        let place = outlets.count
-        sockets.put(socket, at: place)
+        let slot = outlets.count
+        sockets.put(socket, at: slot)
         outlets.append(
             Outlet(
-                proxy: proxies.count - 1, target: target, client: nil, listener: place, lastUse: .zero))
+                proxy: proxies.count - 1, target: target, client: nil, listener: slot, lastUse: .zero))
     }
 
     /// The sockets there are now, each with its place.
     func visitSockets(_ body: (Int, Int32) throws(SystemCallError) -> Void) throws(SystemCallError) {
-        for place in outlets.indices where !sockets.isEmpty(place) {
-            try body(place, sockets.withElement(place) { $0.number } ?? -1)
+        for slot in outlets.indices where !sockets.isEmpty(slot) {
+            try body(slot, sockets.withElement(slot) { $0.number } ?? -1)
         }
     }
 
     // MARK: Datagrams
 
-    /// Takes what has come to the socket at `place`, but not more than 64 datagrams at once.
-    func receive(_ place: Int, now: Instant) {
-        guard let outlet = outlets[place] else { return }
+    /// Takes what has come to the socket at `slot`, but not more than 64 datagrams at once.
+    func receive(_ slot: Int, now: Instant) {
+        guard let outlet = outlets[slot] else { return }
         var count = 0
-        sockets.withElement(place) { socket in
+        sockets.withElement(slot) { socket in
             if case .success(let number) = reader.receive(socket, limit: 64, pool: links.pool) {
                 count = number
             }
@@ -124,22 +124,22 @@ final class DatagramProxy {
             if reader.isOversized { continue }
             let byteCount = packet.byteCount + (outlet.target.family == .ipv4 ? 28 : 48)
             if outlet.client == nil {
-                guard let exit = conversation(place, reader.sender, now) else { continue }
-                links.enter(packet, proxy.forward, byteCount: byteCount, place: exit, at: arrival)
+                guard let exit = conversation(slot, reader.sender, now) else { continue }
+                links.enter(packet, proxy.forward, byteCount: byteCount, destination: exit, at: arrival)
             } else if outlet.target.isMulticast || reader.sender.isSameHost(as: outlet.target) {
-                outlets[place]?.lastUse = now
-                links.enter(packet, proxy.back, byteCount: byteCount, place: place, at: arrival)
+                outlets[slot]?.lastUse = now
+                links.enter(packet, proxy.back, byteCount: byteCount, destination: slot, at: arrival)
             }
         }
     }
 
     /// Passes on a packet that has come out of a link.
     func exit(_ exit: EmulatedLinks.Exit, _ packet: consuming Packet, now: Instant) {
-        guard let outlet = outlets[exit.place], let client = outlet.client else { return }
+        guard let outlet = outlets[exit.destination], let client = outlet.client else { return }
         let isForward = proxies[outlet.proxy].forward == exit.link
-        let socketPlace = isForward ? exit.place : outlet.listener
+        let socketSlot = isForward ? exit.destination : outlet.listener
         let address = isForward ? outlet.target : client
-        let error = sockets.withElement(socketPlace) { $0.send(packet.bytes, to: address) }
+        let error = sockets.withElement(socketSlot) { $0.send(packet.bytes, to: address) }
         let isError = error.map { $0 != nil } ?? true
         let byteCount = packet.byteCount + (address.family == .ipv4 ? 28 : 48)
         links.noteExit(exit, byteCount: byteCount, isError: isError, now: now)
@@ -148,11 +148,11 @@ final class DatagramProxy {
     /// The place of the socket for what `client` sends to `listener`; `nil` when there are too many.
     private func conversation(_ listener: Int, _ client: SocketAddress, _ now: Instant) -> Int? {
         let key = Conversation(listener: listener, client: client)
-        if let place = conversations[key] {
-            outlets[place]?.lastUse = now
-            return place
+        if let slot = conversations[key] {
+            outlets[slot]?.lastUse = now
+            return slot
         }
-        guard let outlet = outlets[listener], let place = freePlace(now) else { return nil }
+        guard let outlet = outlets[listener], let slot = freeSlot(now) else { return nil }
         do {
             let socket = try UDPSocket(client.family)
             _ = socket.setReceiveBuffer(8 << 20)
@@ -165,24 +165,24 @@ final class DatagramProxy {
                     try socket.setMulticastInterface(interface)
                 }
             }
-            try onSocket(place, socket.number)
-            sockets.put(socket, at: place)
+            try onSocket(slot, socket.number)
+            sockets.put(socket, at: slot)
         } catch { return nil }
-        outlets[place] = Outlet(
+        outlets[slot] = Outlet(
             proxy: outlet.proxy, target: outlet.target, client: client, listener: listener, lastUse: now)
-        conversations[key] = place
-        return place
+        conversations[key] = slot
+        return slot
     }
 
-    private func freePlace(_ now: Instant) -> Int? {
+    private func freeSlot(_ now: Instant) -> Int? {
         if outlets.count < DatagramProxy.socketLimit {
             outlets.append(nil)
             return outlets.count - 1
         }
         var oldest: Int?
-        for place in outlets.indices {
-            guard let outlet = outlets[place], outlet.client != nil else { continue }
-            if oldest.map({ outlet.lastUse < outlets[$0]?.lastUse ?? now }) ?? true { oldest = place }
+        for slot in outlets.indices {
+            guard let outlet = outlets[slot], outlet.client != nil else { continue }
+            if oldest.map({ outlet.lastUse < outlets[$0]?.lastUse ?? now }) ?? true { oldest = slot }
         }
         guard let oldest, let outlet = outlets[oldest], let client = outlet.client,
             now - outlet.lastUse > DatagramProxy.idleTimeout

@@ -60,7 +60,7 @@ final class EmulatedLinks {
     /// A packet that has come out.
     struct Exit {
         var link: Int
-        var place: Int
+        var destination: Int
         var departure: Instant
     }
 
@@ -97,8 +97,9 @@ final class EmulatedLinks {
     func tally(_ link: Int) -> LinkTally { links[link].tally }
     func cutCount(_ link: Int) -> Int { links[link].model.cutCount }
 
-    /// Puts `packet`, which counts as `byteCount` bytes, on a link; it comes out for `place`.
-    func enter(_ packet: consuming Packet, _ link: Int, byteCount: Int, place: Int, at instant: Instant) {
+    /// Puts `packet`, which counts as `byteCount` bytes, on a link; it comes out for `destination`.
+    func enter(_ packet: consuming Packet, _ link: Int, byteCount: Int, destination: Int, at instant: Instant)
+    {
         // The kernel's stamps of two sockets may be a little out of order.
         let entry = max(instant, links[link].lastEntry)
         links[link].lastEntry = entry
@@ -120,7 +121,7 @@ final class EmulatedLinks {
                 links[link].tally.lostToOverflow += 1
                 return
             }
-            let tag = UInt64(link) << 32 | UInt64(place)
+            let tag = UInt64(link) << 32 | UInt64(destination)
             if let copyDeparture {
                 links[link].tally.copies += 1
                 queue.insert(packet.share(), departure: copyDeparture, tag: tag)
@@ -145,7 +146,7 @@ final class EmulatedLinks {
         guard let departure = queue.nextDeparture, departure <= now, let tag = queue.nextTag else {
             return nil
         }
-        return Exit(link: Int(tag >> 32), place: Int(tag & 0xFFFF_FFFF), departure: departure)
+        return Exit(link: Int(tag >> 32), destination: Int(tag & 0xFFFF_FFFF), departure: departure)
     }
 
     /// The packet of ``nextExit(by:)``.

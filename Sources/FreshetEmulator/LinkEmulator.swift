@@ -36,11 +36,11 @@ public final class LinkEmulator {
     }
 
     private func watchSockets() throws(SystemCallError) {
-        try proxy.visitSockets { place, number throws(SystemCallError) in
-            try poller.add(number, tag: LinkEmulator.socketTag | UInt64(place))
+        try proxy.visitSockets { destination, number throws(SystemCallError) in
+            try poller.add(number, tag: LinkEmulator.socketTag | UInt64(destination))
         }
-        proxy.onSocket = { [unowned self] place, number throws(SystemCallError) in
-            try poller.add(number, tag: LinkEmulator.socketTag | UInt64(place))
+        proxy.onSocket = { [unowned self] destination, number throws(SystemCallError) in
+            try poller.add(number, tag: LinkEmulator.socketTag | UInt64(destination))
         }
     }
 

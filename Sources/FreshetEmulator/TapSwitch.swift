@@ -65,7 +65,7 @@ final class TapSwitch {
                 }
             } else {
                 let byteCount = packet.byteCount - TapSwitch.headerByteCount
-                links.enter(packet, ports[port].up, byteCount: byteCount, place: port, at: now)
+                links.enter(packet, ports[port].up, byteCount: byteCount, destination: port, at: now)
             }
         }
     }
@@ -83,14 +83,14 @@ final class TapSwitch {
         let byteCount = packet.byteCount - TapSwitch.headerByteCount
         guard portOfLink[exit.link] == nil else {
             links.noteExit(exit, byteCount: byteCount, isError: false, now: exit.departure)
-            forward(packet, from: exit.place) { target, frame in
+            forward(packet, from: exit.destination) { target, frame in
                 links.enter(
-                    frame.share(), ports[target].down, byteCount: byteCount, place: target,
+                    frame.share(), ports[target].down, byteCount: byteCount, destination: target,
                     at: exit.departure)
             }
             return
         }
-        let error = devices.withElement(exit.place) { $0.write(packet) }
+        let error = devices.withElement(exit.destination) { $0.write(packet) }
         let isError = error.map { $0 != nil } ?? true
         links.noteExit(exit, byteCount: byteCount, isError: isError, now: now)
     }

@@ -5,7 +5,7 @@ import Glibc
 ///
 /// All text leaves the program here, and passes through `SafeText`: no secret and no control character gets out.
 enum Terminal {
-    /// The only escape sequences that are written, beside those of ``LineEditor``.
+    /// The only escape sequences that are written, beside those of ``SegmentEditor``.
     enum Erase: String {
         case nothing = ""
         case line = "\r\u{1B}[K"

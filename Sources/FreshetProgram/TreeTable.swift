@@ -21,7 +21,7 @@ struct TreeTable {
             Column(title: "ROLE", priority: 5, cell: role),
             Column(title: "STATE", priority: 20, cell: state),
             Column(title: "QUALITY", priority: 19, isOptional: true) { string($0["rendition"]) },
-            Column(title: "DEPTH", priority: 2) { isSource($0) ? "0" : number(place($0)?["depth"]) },
+            Column(title: "DEPTH", priority: 2) { isSource($0) ? "0" : number(stripeReport($0)?["depth"]) },
             Column(title: "MBIT/S", priority: 18) { megabits($0["rate"]) },
             Column(title: "IN TIME", priority: 17, cell: inTime),
             Column(title: "LOST", priority: 15) { number($0["lost"]) },
@@ -188,7 +188,7 @@ struct TreeTable {
         var children: [Int64: [JSONValue]] = [:]
         var pending: [(member: JSONValue, indent: Int)] = []
         for member in members.reversed() {
-            if let parent = integer(place(member)?["parent"]), known.contains(parent) {
+            if let parent = integer(stripeReport(member)?["parent"]), known.contains(parent) {
                 children[parent, default: []].append(member)
             } else {
                 pending.append((member, 0))
@@ -250,7 +250,7 @@ struct TreeTable {
     private static func isSource(_ member: JSONValue) -> Bool { member["role"] == .string("source") }
 
     /// Its place in the first stripe.
-    private static func place(_ member: JSONValue) -> JSONValue? {
+    private static func stripeReport(_ member: JSONValue) -> JSONValue? {
         if case .array(let places)? = member["places"] { return places.first }
         return nil
     }

@@ -40,16 +40,16 @@ struct SymbolRing: ~Copyable {
     }
 
     /// The place of `sequence`.
-    func place(_ sequence: Int64) -> Int { Int(truncatingIfNeeded: sequence) & (capacity &- 1) }
+    func slot(_ sequence: Int64) -> Int { Int(truncatingIfNeeded: sequence) & (capacity &- 1) }
 
     /// True when the symbol of `sequence` is here.
-    func contains(_ sequence: Int64) -> Bool { sequences[place(sequence)] == sequence }
+    func contains(_ sequence: Int64) -> Bool { sequences[slot(sequence)] == sequence }
 
     /// The bytes of the symbol of `sequence`, zeros behind it; only while it is here.
-    func symbol(_ sequence: Int64) -> UnsafeMutablePointer<UInt8> { bytes + place(sequence) * stride }
+    func symbol(_ sequence: Int64) -> UnsafeMutablePointer<UInt8> { bytes + slot(sequence) * stride }
 
     /// Bytes of the symbol of `sequence`, its padding aside; only while it is here.
-    func byteCount(_ sequence: Int64) -> Int { lengths[place(sequence)] }
+    func byteCount(_ sequence: Int64) -> Int { lengths[slot(sequence)] }
 
     /// Takes `packet`, the whole RTP packet, as the symbol of `sequence`; false when it is too long.
     ///
@@ -70,19 +70,19 @@ struct SymbolRing: ~Copyable {
     /// The place of `sequence`, marked as filled with `byteCount` bytes that the caller writes now; zeros
     /// behind them.
     mutating func claim(_ sequence: Int64, byteCount: Int) -> UnsafeMutablePointer<UInt8> {
-        let place = place(sequence)
-        let target = bytes + place * stride
-        if lengths[place] > byteCount {
-            (target + byteCount).update(repeating: 0, count: lengths[place] &- byteCount)
+        let slot = slot(sequence)
+        let target = bytes + slot * stride
+        if lengths[slot] > byteCount {
+            (target + byteCount).update(repeating: 0, count: lengths[slot] &- byteCount)
         }
-        sequences[place] = sequence
-        lengths[place] = byteCount
+        sequences[slot] = sequence
+        lengths[slot] = byteCount
         return target
     }
 
     /// Forgets the symbol of `sequence`.
     mutating func remove(_ sequence: Int64) {
-        if contains(sequence) { sequences[place(sequence)] = .min }
+        if contains(sequence) { sequences[slot(sequence)] = .min }
     }
 
     /// Forgets all.

@@ -143,7 +143,7 @@ enum SourceSlots {
         setLimit(min(limit, max(needed, baseCount(of: source, in: tree))), of: source, in: &tree)
         guard let congested = overloadedChildren(of: source, 0, in: tree) else { return nil }
         let lostPerMille = congested.reduce(0) {
-            $0 + 1000 - Int(tree.members[$1].health.poorPlaces.first?.receivedPerMille ?? 1000)
+            $0 + 1000 - Int(tree.members[$1].health.poorStripes.first?.receivedPerMille ?? 1000)
         }
         return (used - 1 - lostPerMille / 1000) * tree.forest.stripeCount
     }

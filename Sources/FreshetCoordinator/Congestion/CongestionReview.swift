@@ -41,7 +41,7 @@ struct CongestionReview {
         }
         let lossy = Monitoring.lossyStripes(of: report, in: tree)
         let wasCongested = tree.members[member].health.isCongested
-        tree.members[member].health.note(report, poorPlaces: lossy, now: now)
+        tree.members[member].health.note(report, poorStripes: lossy, now: now)
         let health = tree.members[member].health
         if wasCongested, !health.isCongested { Self.noteRecovery(of: member, &swaps, in: &tree) }
         for stripe in lossy where health.isCongested || health.poorReportCount >= 2 {
@@ -50,7 +50,7 @@ struct CongestionReview {
                 !SiteCongestion.explainsLoss(of: member, Int(stripe.stripe), in: tree)
             else { continue }
             tree.members[parent].health.noteLossyChild(
-                .init(member: id, place: stripe, at: now), since: now - Self.evidenceInterval)
+                .init(member: id, stripeReport: stripe, at: now), since: now - Self.evidenceInterval)
         }
         // Another parent has not helped, and all members below an entry share its loss.
         if !health.isCongested, health.poorReportCount > 3, Self.hasWellParents(member, in: tree) {
@@ -82,7 +82,7 @@ struct CongestionReview {
 
     /// True if a child's `report` shows that the limit of `parent` is still too high. That cannot wait until the child's
     /// excuse ends, because its circuit breaker would trip first.
-    private static func outlastsLimit(_ report: PlaceReport, of parent: Int, in tree: borrowing TreeModel)
+    private static func outlastsLimit(_ report: StripeReport, of parent: Int, in tree: borrowing TreeModel)
         -> Bool
     {
         guard let limit = tree.members[parent].health.uplinkLimit else { return false }
@@ -119,7 +119,7 @@ struct CongestionReview {
         let health = tree.members[member].health
         guard health.isAvoided, tree.now - health.congestedSince >= reviewDelay else { return }
         var links: [(stripe: Int, parent: Int)] = []
-        for report in health.poorPlaces {
+        for report in health.poorStripes {
             // If the parent loses packets too, the fault is further up.
             guard let parent = tree.members.index(of: report.parent), tree.members[parent].health.isWell
             else { continue }
@@ -157,20 +157,20 @@ struct CongestionReview {
         }
         var (wellCount, starvedCount, carriedPerMille) = (0, 0, 0)
         for report in reports {
-            let stripe = Int(report.place.stripe)
+            let stripe = Int(report.stripeReport.stripe)
             // A child for which no other parent was found is still served here.
             guard let child = tree.members.index(of: report.member),
                 (tree.forest.parent(child, stripe) ?? parent) == parent
             else { continue }
             tree.acceptParent(child, stripe, parent)
-            carriedPerMille += Int(report.place.receivedPerMille)
+            carriedPerMille += Int(report.stripeReport.receivedPerMille)
         }
         for stripe in tree.stripes {
             for child in tree.forest.children(parent, stripe) {
                 if tree.isStarving(child, stripe) {
                     starvedCount += 1
-                } else if !tree.members[child].health.poorPlaces.contains(where: { Int($0.stripe) == stripe })
-                {
+                } else if !tree.members[child].health.poorStripes.contains(where: { Int($0.stripe) == stripe }
+                ) {
                     wellCount += 1
                 }
             }

@@ -27,7 +27,7 @@ struct Joining {
         // Neighbours know a member's number, so a join without the proof is a new member's.
         if request.message.resuming != .none, !tree.tokenIssuer.isResuming(request.message) {
             request.message.resuming = .none
-            request.message.places = []
+            request.message.stripeReports = []
         }
         let join = request.message
         if let reason = Self.refusal(of: join, in: tree) {
@@ -35,7 +35,7 @@ struct Joining {
         }
         if takeover.holds(request, in: &tree) { return }
         // A member that comes back without parents has left the tree, whether or not its `leave` has arrived.
-        if join.places.isEmpty, join.role != .source, let old = tree.members.index(of: join.resuming) {
+        if join.stripeReports.isEmpty, join.role != .source, let old = tree.members.index(of: join.resuming) {
             departures.evict(old, in: &tree)
         }
         let formerAddress = tree.members.index(of: join.resuming).map { tree.members[$0].endpoint.address }
@@ -47,8 +47,8 @@ struct Joining {
         if awaitsNextRun { return }
         if join.role == .source {
             installSource(member, join, &departures, in: &tree)
-        } else if join.resuming != .none, join.places.count == tree.forest.stripeCount {
-            if rebuild.restore(member, join.places, in: &tree) { start.noteRunningTree() }
+        } else if join.resuming != .none, join.stripeReports.count == tree.forest.stripeCount {
+            if rebuild.restore(member, join.stripeReports, in: &tree) { start.noteRunningTree() }
         } else {
             start.add(member, in: &tree)
         }

@@ -13,7 +13,7 @@ struct TreeRebuild {
     static func extend(in tree: inout TreeModel) { tree.rebuildDeadline = tree.now + quietInterval }
 
     /// `member` is back, and names its parents; false if it has none.
-    mutating func restore(_ member: Int, _ reports: [PlaceReport], in tree: inout TreeModel) -> Bool {
+    mutating func restore(_ member: Int, _ reports: [StripeReport], in tree: inout TreeModel) -> Bool {
         // If only this member was away, it waits for nobody.
         let isAlone = tree.source != nil && !tree.isRebuilding
         if !isAlone { Self.extend(in: &tree) }

@@ -6,7 +6,7 @@ struct MemberHealth: Sendable {
     /// A child that loses packets on one stripe.
     struct LossyChild: Sendable {
         var member: MemberID
-        var place: PlaceReport
+        var stripeReport: StripeReport
         var at: Instant
     }
 
@@ -25,7 +25,7 @@ struct MemberHealth: Sendable {
     /// Until then its congestion is put down to a cause above it that is gone.
     private(set) var excusedUntil = Instant.zero
     /// The stripes on which too few packets came, by its last report; and how many such reports it sent in a row.
-    private(set) var poorPlaces: [PlaceReport] = []
+    private(set) var poorStripes: [StripeReport] = []
     private(set) var poorReportCount = 0
     private var goodReportCount = 0
     /// Its children that have lost packets lately.
@@ -39,19 +39,19 @@ struct MemberHealth: Sendable {
     var relieved: (member: MemberID, at: Instant)?
 
     /// It receives the stream.
-    var isWell: Bool { !isCongested && poorPlaces.isEmpty }
+    var isWell: Bool { !isCongested && poorStripes.isEmpty }
     /// Its link has carried the stream at some time.
     var wasWell: Bool { goodReportCount >= 2 }
     /// The most slots that it may have.
     var slotCeiling: Int { isWithdrawn ? 0 : uplinkLimit?.slots ?? .max }
 
     /// Its own report came.
-    mutating func note(_ report: ReportMessage, poorPlaces poor: [PlaceReport], now: Instant) {
+    mutating func note(_ report: ReportMessage, poorStripes poor: [StripeReport], now: Instant) {
         if report.congestion.isCongested, !isCongested { congestedSince = now }
         isCongested = report.congestion.isCongested
         isUplinkFull = report.congestion.isUplinkFull
         isAvoided = isCongested && excusedUntil <= now
-        poorPlaces = poor
+        poorStripes = poor
         poorReportCount = poor.isEmpty ? 0 : poorReportCount + 1
         if isWell, report.delivery.kilobits > 0 { goodReportCount += 1 }
     }
@@ -77,7 +77,7 @@ struct MemberHealth: Sendable {
     /// A child's report came. Those from before `since` are forgotten.
     mutating func noteLossyChild(_ child: LossyChild, since: Instant) {
         lossyChildren.removeAll {
-            $0.at < since || $0.member == child.member && $0.place.stripe == child.place.stripe
+            $0.at < since || $0.member == child.member && $0.stripeReport.stripe == child.stripeReport.stripe
         }
         if lossyChildren.count < MemberHealth.lossyChildLimit { lossyChildren.append(child) }
     }

@@ -5,7 +5,7 @@ import FreshetWire
 /// those with a free place, and per stripe and depth those with no more than a place kept for backups, and the leaves that
 /// another could take the place of.
 ///
-/// Putting in and taking out are O(1): a member knows where it is (`Place.bucket`, `Place.bucketPlace`), and
+/// Putting in and taking out are O(1): a member knows where it is (`Place.bucket`, `Place.bucketIndex`), and
 /// the last one of the bucket takes its place.
 struct Buckets {
     /// Cells of 40 ms, 8 by 8, around the origin of the coordinates.

@@ -2,7 +2,7 @@ import FreshetCore
 import FreshetWire
 
 /// Where one member is in one stripe's tree.
-struct Place {
+struct Position {
     /// Index of the parent; -1 for none.
     var parent: Int32 = -1
     /// The children are a list through these, so that nothing is allocated per child.
@@ -15,7 +15,7 @@ struct Place {
     var backup1: Int32 = -1
     /// The bucket it is found in, and where in it; -1 for none.
     var bucket: Int32 = -1
-    var bucketPlace: Int32 = -1
+    var bucketIndex: Int32 = -1
     /// Predicted way from the source, microseconds.
     var delay: Int32 = 0
     /// Members between it and the source, the source counted; `Forest.detached` when there is no way up.
@@ -37,39 +37,39 @@ struct Forest {
     /// The depth of a member whose branch does not reach the source.
     static let detached = UInt8.max
     let stripeCount: Int
-    private(set) var places: [Place] = []
+    private(set) var positions: [Position] = []
 
     init(stripeCount: Int) { self.stripeCount = stripeCount }
 
     /// Makes room for member `index`.
     mutating func grow(to index: Int) {
-        while places.count < (index + 1) * stripeCount { places.append(Place()) }
+        while positions.count < (index + 1) * stripeCount { positions.append(Position()) }
     }
 
     @inline(__always) private func slot(_ member: Int, _ stripe: Int) -> Int {
         member &* stripeCount &+ stripe
     }
 
-    subscript(member: Int, stripe: Int) -> Place {
-        get { places[slot(member, stripe)] }
-        set { places[slot(member, stripe)] = newValue }
+    subscript(member: Int, stripe: Int) -> Position {
+        get { positions[slot(member, stripe)] }
+        set { positions[slot(member, stripe)] = newValue }
     }
 
     /// Marks `member` as the source of every stripe.
     mutating func plant(_ member: Int) {
         for stripe in 0..<stripeCount {
-            places[slot(member, stripe)].depth = 0
-            places[slot(member, stripe)].delay = 0
+            positions[slot(member, stripe)].depth = 0
+            positions[slot(member, stripe)].delay = 0
         }
     }
 
     func parent(_ member: Int, _ stripe: Int) -> Int? {
-        let parent = places[slot(member, stripe)].parent
+        let parent = positions[slot(member, stripe)].parent
         return parent < 0 ? nil : Int(parent)
     }
 
     func isAttached(_ member: Int, _ stripe: Int) -> Bool {
-        places[slot(member, stripe)].depth != Forest.detached
+        positions[slot(member, stripe)].depth != Forest.detached
     }
 
     /// True when `ancestor` is `member` or above it. Bounded by the number of stripes' greatest legal depth.
@@ -78,7 +78,7 @@ struct Forest {
         var steps = 0
         while current >= 0, steps <= 2 * AncestorPath.countLimit {
             if current == Int32(ancestor) { return true }
-            current = places[slot(Int(current), stripe)].parent
+            current = positions[slot(Int(current), stripe)].parent
             steps += 1
         }
         // Deeper than any tree may be: take it for a loop.
@@ -94,10 +94,10 @@ struct Forest {
     /// The children of `member` on `stripe`.
     func children(_ member: Int, _ stripe: Int) -> [Int] {
         var found: [Int] = []
-        var child = places[slot(member, stripe)].firstChild
+        var child = positions[slot(member, stripe)].firstChild
         while child >= 0 {
             found.append(Int(child))
-            child = places[slot(Int(child), stripe)].nextSibling
+            child = positions[slot(Int(child), stripe)].nextSibling
         }
         return found
     }
@@ -105,46 +105,46 @@ struct Forest {
     /// Puts `member` below `parent`; it must have no parent, and not be above it. Depths below are the
     /// caller's to renew.
     mutating func link(_ member: Int, below parent: Int, _ stripe: Int) {
-        let place = slot(member, stripe)
+        let position = slot(member, stripe)
         let above = slot(parent, stripe)
-        precondition(places[place].parent < 0 && member != parent)
-        places[place].parent = Int32(parent)
-        let next = places[above].firstChild
-        places[place].nextSibling = next
-        places[place].previousSibling = -1
-        if next >= 0 { places[slot(Int(next), stripe)].previousSibling = Int32(member) }
-        places[above].firstChild = Int32(member)
-        places[above].childCount += 1
+        precondition(positions[position].parent < 0 && member != parent)
+        positions[position].parent = Int32(parent)
+        let next = positions[above].firstChild
+        positions[position].nextSibling = next
+        positions[position].previousSibling = -1
+        if next >= 0 { positions[slot(Int(next), stripe)].previousSibling = Int32(member) }
+        positions[above].firstChild = Int32(member)
+        positions[above].childCount += 1
     }
 
     /// Takes `member` away from its parent; its own branch stays below it.
     mutating func unlink(_ member: Int, _ stripe: Int) {
-        let place = slot(member, stripe)
-        let parent = places[place].parent
+        let position = slot(member, stripe)
+        let parent = positions[position].parent
         guard parent >= 0 else { return }
-        let next = places[place].nextSibling
-        let previous = places[place].previousSibling
-        if next >= 0 { places[slot(Int(next), stripe)].previousSibling = previous }
+        let next = positions[position].nextSibling
+        let previous = positions[position].previousSibling
+        if next >= 0 { positions[slot(Int(next), stripe)].previousSibling = previous }
         if previous >= 0 {
-            places[slot(Int(previous), stripe)].nextSibling = next
+            positions[slot(Int(previous), stripe)].nextSibling = next
         } else {
-            places[slot(Int(parent), stripe)].firstChild = next
+            positions[slot(Int(parent), stripe)].firstChild = next
         }
-        places[slot(Int(parent), stripe)].childCount -= 1
-        places[place].parent = -1
-        places[place].nextSibling = -1
-        places[place].previousSibling = -1
+        positions[slot(Int(parent), stripe)].childCount -= 1
+        positions[position].parent = -1
+        positions[position].nextSibling = -1
+        positions[position].previousSibling = -1
     }
 
     /// The members of `member`'s branch, it first, every parent before its children.
     func branch(of member: Int, _ stripe: Int) -> [Int] {
         var found = [member]
         var index = 0
-        while index < found.count, found.count <= places.count {
-            var child = places[slot(found[index], stripe)].firstChild
+        while index < found.count, found.count <= positions.count {
+            var child = positions[slot(found[index], stripe)].firstChild
             while child >= 0 {
                 found.append(Int(child))
-                child = places[slot(Int(child), stripe)].nextSibling
+                child = positions[slot(Int(child), stripe)].nextSibling
             }
             index += 1
         }

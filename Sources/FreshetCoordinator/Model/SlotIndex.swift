@@ -21,13 +21,13 @@ struct SlotIndex {
 
     /// Moves `member` to the bucket `key`; -1 is none.
     mutating func file(_ member: Int, _ stripe: Int, under key: Int, _ forest: inout Forest) {
-        let (old, position) = (Int(forest[member, stripe].bucket), forest[member, stripe].bucketPlace)
+        let (old, position) = (Int(forest[member, stripe].bucket), forest[member, stripe].bucketIndex)
         if old == key { return }
         if old >= 0, let moved = buckets.remove(at: Int(position), from: old) {
-            forest[moved, stripe].bucketPlace = position
+            forest[moved, stripe].bucketIndex = position
         }
         forest[member, stripe].bucket = Int32(key)
-        if key >= 0 { forest[member, stripe].bucketPlace = Int32(buckets.add(member, to: key)) }
+        if key >= 0 { forest[member, stripe].bucketIndex = Int32(buckets.add(member, to: key)) }
     }
 
     mutating func note(_ member: Int, hasSpare: Bool) {

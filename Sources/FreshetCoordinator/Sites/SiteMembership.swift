@@ -90,13 +90,13 @@ enum SiteMembership {
 
     /// Judges the link by which `member` receives within its site, or ends its separation.
     static func note(_ report: ReportMessage, from member: Int, in tree: inout TreeModel) {
-        tree.members[member].site.isSubscribed = report.places.allSatisfy { $0.parent != .none }
+        tree.members[member].site.isSubscribed = report.stripeReports.allSatisfy { $0.parent != .none }
         if let separation = tree.members[member].site.separation, separation.until <= tree.now {
             return admit(member, in: &tree)
         }
         guard let site = tree.site(of: member) else { return }
         if tree.entry(above: member, 0) == member { tree.sites.requestReview(of: site, now: tree.now) }
-        guard let place = report.places.first,
+        guard let place = report.stripeReports.first,
             let parent = tree.members.index(of: place.parent), tree.members.shareSite(parent, member)
         else { return }
         if report.delivery.kilobits > 0 { tree.members[member].site.failingSince = nil }

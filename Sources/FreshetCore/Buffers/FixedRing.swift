@@ -66,13 +66,13 @@ public struct FixedRing<Element: ~Copyable>: ~Copyable {
     @inlinable public subscript(offset: Int) -> Element {
         _read {
             precondition(offset >= 0 && offset < elementCount)
-            let place = storage + wrapped(head &+ offset)
-            yield place.pointee
+            let slot = storage + wrapped(head &+ offset)
+            yield slot.pointee
         }
         _modify {
             precondition(offset >= 0 && offset < elementCount)
-            let place = storage + wrapped(head &+ offset)
-            yield &place.pointee
+            let slot = storage + wrapped(head &+ offset)
+            yield &slot.pointee
         }
     }
 

@@ -5,27 +5,27 @@ open class AnyStage {
     public let descriptor: StageDescriptor
     /// In a place of its own: a stored property of a class is checked for exclusive access each time another
     /// module touches it, and here only the loop's own thread ever does.
-    @usableFromInline final let contextPlace: UnsafeMutablePointer<StageContext>
+    @usableFromInline final let contextPointer: UnsafeMutablePointer<StageContext>
 
     @usableFromInline init(descriptor: StageDescriptor, context: consuming StageContext) {
         self.descriptor = descriptor
-        contextPlace = .allocate(capacity: 1)
-        contextPlace.initialize(to: context)
+        contextPointer = .allocate(capacity: 1)
+        contextPointer.initialize(to: context)
     }
 
     deinit {
-        contextPlace.deinitialize(count: 1)
-        contextPlace.deallocate()
+        contextPointer.deinitialize(count: 1)
+        contextPointer.deallocate()
     }
 
     /// The stage's context; its `now` is set by the loop before each turn.
     @inlinable public final var context: StageContext {
-        _read { yield contextPlace.pointee }
-        _modify { yield &contextPlace.pointee }
+        _read { yield contextPointer.pointee }
+        _modify { yield &contextPointer.pointee }
     }
 
     /// The source has given everything.
-    @inlinable public final var isSourceFinished: Bool { contextPlace.pointee.isSourceFinished }
+    @inlinable public final var isSourceFinished: Bool { contextPointer.pointee.isSourceFinished }
 
     /// See ``Stage/start(context:)``.
     open func start() throws(StageError) {}
@@ -63,27 +63,27 @@ public final class StageBox<Body: Stage & ~Copyable>: AnyStage {
     }
 
     @inlinable public override func start() throws(StageError) {
-        try body.start(context: &contextPlace.pointee)
+        try body.start(context: &contextPointer.pointee)
     }
     @inlinable public override func run(
         _ input: inout PacketBatch, into output: inout PacketBatch, deadline: Instant?
     ) throws(StageError) -> Instant? {
-        if let deadline, deadline <= contextPlace.pointee.now {
-            try body.advance(into: &output, context: &contextPlace.pointee)
+        if let deadline, deadline <= contextPointer.pointee.now {
+            try body.advance(into: &output, context: &contextPointer.pointee)
         }
-        if !output.isFull { try body.process(&input, into: &output, context: &contextPlace.pointee) }
+        if !output.isFull { try body.process(&input, into: &output, context: &contextPointer.pointee) }
         return body.nextDeadline
     }
     @inlinable public override func process(
         _ input: inout PacketBatch, into output: inout PacketBatch
     ) throws(StageError) {
-        try body.process(&input, into: &output, context: &contextPlace.pointee)
+        try body.process(&input, into: &output, context: &contextPointer.pointee)
     }
     @inlinable public override func advance(into output: inout PacketBatch) throws(StageError) {
-        try body.advance(into: &output, context: &contextPlace.pointee)
+        try body.advance(into: &output, context: &contextPointer.pointee)
     }
     @inlinable public override func finish(into output: inout PacketBatch) throws(StageError) -> Bool {
-        try body.finish(into: &output, context: &contextPlace.pointee)
+        try body.finish(into: &output, context: &contextPointer.pointee)
     }
     @inlinable public override var nextDeadline: Instant? { body.nextDeadline }
     @available(*, deprecated, message: "the engine ignores it")

@@ -13,7 +13,7 @@ struct EngineBuilder {
     /// The branch that is being built: see ``StageReport/branch``.
     private var branch: [Int] = []
     /// The network loop's lines, and its pool.
-    private var mainLines: [Line] = []
+    private var mainSegments: [PipelineSegment] = []
     private let mainPool: PacketPool
     /// The slots of all pools and rings: packets go from thread to thread without a copy.
     private let family = SlotFamily()
@@ -51,27 +51,28 @@ struct EngineBuilder {
     mutating func loops() throws(PipelineError) -> [Loop] {
         try build(stages, inlet: nil)
         var loops = exchange(&blockingLoops, with: [])
-        let lines = exchange(&mainLines, with: [])
-        hasNetworkLoop = !lines.isEmpty
-        if hasNetworkLoop { loops.insert(try loop(mainPool, lines, isShared: environment != nil), at: 0) }
+        let segments = exchange(&mainSegments, with: [])
+        hasNetworkLoop = !segments.isEmpty
+        if hasNetworkLoop { loops.insert(try loop(mainPool, segments, isShared: environment != nil), at: 0) }
         return loops
     }
 
     /// A further branch of `stages` for the channel that runs: its lines for the network loop, and its own loops.
     mutating func branch(of stages: [ChannelStage], from queue: TeeBranch) throws(PipelineError) -> (
-        lines: [Line], loops: [Loop]
+        segments: [PipelineSegment], loops: [Loop]
     ) {
         channelStages = stages[...]
         branch = [0]
         try buildBranch(stages.map(\.planned), from: queue)
-        return (exchange(&mainLines, with: []), exchange(&blockingLoops, with: []))
+        return (exchange(&mainSegments, with: []), exchange(&blockingLoops, with: []))
     }
 
-    private func loop(_ pool: PacketPool, _ lines: [Line], isShared: Bool = false) throws(PipelineError)
+    private func loop(_ pool: PacketPool, _ segments: [PipelineSegment], isShared: Bool = false)
+        throws(PipelineError)
         -> Loop
     {
         do {
-            return try Loop(pool: pool, lines: lines, controlWakeup: controlWakeup, isShared: isShared)
+            return try Loop(pool: pool, segments: segments, controlWakeup: controlWakeup, isShared: isShared)
         } catch {
             throw PipelineError(.failure, error.description)
         }
@@ -86,13 +87,16 @@ struct EngineBuilder {
         return context
     }
 
-    private func step(_ stage: AnyStage, at location: SourceLocation?, keepsTime: Bool = false) -> LineStep {
+    private func step(_ stage: AnyStage, at location: SourceLocation?, keepsTime: Bool = false) -> SegmentStep
+    {
         let capacity = keepsTime ? options.timedBatchCapacity : options.batchCapacity
-        return LineStep(stage, at: location, in: branch, batchCapacity: capacity)
+        return SegmentStep(stage, at: location, in: branch, batchCapacity: capacity)
     }
 
-    private mutating func step(_ link: LineStep.Link, _ pool: PacketPool, at location: SourceLocation? = nil)
-        -> LineStep
+    private mutating func step(
+        _ link: SegmentStep.Link, _ pool: PacketPool, at location: SourceLocation? = nil
+    )
+        -> SegmentStep
     {
         let step = step(link.stage(context: context(pool)), at: location)
         step.link = link
@@ -101,24 +105,25 @@ struct EngineBuilder {
     }
 
     /// Builds `stages` into lines, cut where blocking stages begin or end; `inlet` stands in front of them.
-    private mutating func build(_ stages: [PlannedStage], inlet: LineStep.Link?) throws(PipelineError) {
+    private mutating func build(_ stages: [PlannedStage], inlet: SegmentStep.Link?) throws(PipelineError) {
         var inlet = inlet
         var rest = stages[...]
         while let first = rest.first {
             let isBlocking = blocks(first)
-            var segment = rest.prefix { isBlocking == blocks($0) }
+            var segmentStages = rest.prefix { isBlocking == blocks($0) }
             if isBlocking, inlet == nil, first.kind.waiting(first.arguments) == .long {
                 // A recorder has timers, which must run while a silent source waits.
-                let count = segment.dropFirst().prefix { $0.kind.descriptor.batchInterval == .zero }.count
-                segment = segment.prefix(1 + count)
+                let count = segmentStages.dropFirst().prefix { $0.kind.descriptor.batchInterval == .zero }
+                    .count
+                segmentStages = segmentStages.prefix(1 + count)
             }
-            rest = rest.dropFirst(segment.count)
+            rest = rest.dropFirst(segmentStages.count)
             let pool = isBlocking ? blockingPool() : mainPool
-            var steps: [LineStep] = []
+            var steps: [SegmentStep] = []
             let hasOwnSource = inlet == nil
             if let inlet { steps.append(step(inlet, pool)) }
             inlet = nil
-            for stage in segment { steps.append(try make(stage, pool)) }
+            for stage in segmentStages { steps.append(try make(stage, pool)) }
             if hasOwnSource, let advice = PortAdvice.forSamples(stages.dropFirst()) {
                 steps[0].stage.context.refusesSamples = true
                 steps[0].stage.context.samplesAdvice = advice
@@ -130,18 +135,19 @@ struct EngineBuilder {
                 steps.append(step(.ringOutlet(ring, batchInterval: interval), pool))
                 inlet = .ringInlet(ring)
             }
-            let line = Line(linking: steps, hasOwnSource: hasOwnSource, isBranch: !branch.isEmpty)
+            let segment = PipelineSegment(
+                linking: steps, hasOwnSource: hasOwnSource, isBranch: !branch.isEmpty)
             if isBlocking {
-                blockingLoops.append(try loop(pool, [line]))
+                blockingLoops.append(try loop(pool, [segment]))
             } else {
-                mainLines.append(line)
+                mainSegments.append(segment)
             }
         }
     }
 
     /// The source of `steps` may gather packets when the thread behind them does so for `batchInterval` and nothing
     /// between is in a hurry: a turn of the loop for each packet costs more than reading it.
-    private func letGather(_ steps: [LineStep], _ batchInterval: Nanoseconds) {
+    private func letGather(_ steps: [SegmentStep], _ batchInterval: Nanoseconds) {
         guard let source = steps.first, steps.dropFirst().allSatisfy({ $0.descriptor.mayRunLate })
         else {
             return
@@ -186,7 +192,8 @@ struct EngineBuilder {
         }
     }
 
-    private mutating func make(_ planned: PlannedStage, _ pool: PacketPool) throws(PipelineError) -> LineStep
+    private mutating func make(_ planned: PlannedStage, _ pool: PacketPool) throws(PipelineError)
+        -> SegmentStep
     {
         if planned.has(.hasBranches) { return try makeTee(planned, pool) }
         let channelStage = channelStages.popFirst()
@@ -196,7 +203,7 @@ struct EngineBuilder {
     }
 
     private mutating func make(_ planned: PlannedStage, health: StageHealth?, _ pool: PacketPool)
-        throws(PipelineError) -> LineStep
+        throws(PipelineError) -> SegmentStep
     {
         let keepsTime = planned.kind.keepsTime(planned.arguments)
         if let health, let environment {
@@ -216,7 +223,7 @@ struct EngineBuilder {
     /// A tee and the lines of its branches, which all begin on the tee's own thread; a branch that blocks
     /// goes on in its own.
     private mutating func makeTee(_ planned: PlannedStage, _ pool: PacketPool) throws(PipelineError)
-        -> LineStep
+        -> SegmentStep
     {
         let policy: BranchPolicy =
             switch planned.arguments.text("policy") {
@@ -246,7 +253,7 @@ struct EngineBuilder {
             step(.branchInlet(queue), mainPool),
             step(.ringOutlet(ring, batchInterval: first.kind.descriptor.batchInterval), mainPool),
         ]
-        mainLines.append(Line(linking: steps, hasOwnSource: false, isBranch: true))
+        mainSegments.append(PipelineSegment(linking: steps, hasOwnSource: false, isBranch: true))
         try build(stages, inlet: .ringInlet(ring))
     }
 }

@@ -15,13 +15,13 @@ final class Loop: Napper, @unchecked Sendable {
     private static let publishSlack = Nanoseconds.milliseconds(70)
 
     let report: LoopReport
-    @exclusivity(unchecked) private(set) var lines: [Line]
+    @exclusivity(unchecked) private(set) var segments: [PipelineSegment]
     /// The lines once more, as each turn walks over them.
-    @exclusivity(unchecked) private var table: ObjectTable<Line>
-    @exclusivity(unchecked) private var steps: [LineStep]
+    @exclusivity(unchecked) private var table: ObjectTable<PipelineSegment>
+    @exclusivity(unchecked) private var steps: [SegmentStep]
     @exclusivity(unchecked) private var descriptors = StepDescriptors()
     /// The lines of stages that were removed, until they have finished.
-    @exclusivity(unchecked) private var retiring: [Line] = []
+    @exclusivity(unchecked) private var retiring: [PipelineSegment] = []
     private let tasks = Mutex<[@Sendable (Loop) -> Void]>([])
     private let hasTasks = Atomic(false)
     // Unchecked exclusivity here and below: touched by the loop's own thread only.
@@ -47,21 +47,21 @@ final class Loop: Napper, @unchecked Sendable {
     /// Declared last, so that it goes last: stages may hold packets until they go themselves.
     let pool: PacketPool
 
-    init(pool: PacketPool, lines: [Line], controlWakeup: Wakeup, isShared: Bool = false)
+    init(pool: PacketPool, segments: [PipelineSegment], controlWakeup: Wakeup, isShared: Bool = false)
         throws(SystemCallError)
     {
         self.pool = pool
-        self.lines = lines
-        table = ObjectTable(lines)
+        self.segments = segments
+        table = ObjectTable(segments)
         self.controlWakeup = controlWakeup
-        steps = lines.flatMap(\.steps)
+        steps = segments.flatMap(\.steps)
         report = LoopReport(steps)
         if !isShared { poller = try Poller() }
         stopWakeup = isShared ? nil : try Wakeup()
         super.init()
         if isShared {
             for step in steps { step.stage.context.interfaceChangeCount = 0 }
-        } else if lines.count == 1 {
+        } else if segments.count == 1 {
             // Nobody else waits for a turn while a stage of the only line sleeps.
             for step in steps { step.stage.context.napper = .passUnretained(self) }
         }
@@ -71,7 +71,7 @@ final class Loop: Napper, @unchecked Sendable {
     func start() {
         do {
             let now = MonotonicClock.now
-            for line in lines { try line.start(now: now) }
+            for segment in segments { try segment.start(now: now) }
         } catch { return abandon(because: error) }
         guard let stopWakeup else { return }
         watchDescriptors(and: stopWakeup.number) { [unowned self] (number, tag) throws(SystemCallError) in
@@ -82,7 +82,7 @@ final class Loop: Napper, @unchecked Sendable {
     /// Ends the loop before it has run.
     func abandon(because error: PipelineError) {
         ownFailure = error
-        for line in lines { line.abandon() }
+        for segment in segments { segment.abandon() }
         publish(now: MonotonicClock.now, isDone: true)
     }
 
@@ -111,7 +111,7 @@ final class Loop: Napper, @unchecked Sendable {
     func requestStop(isRestarting: Bool = false) {
         perform { loop in
             loop.hasStopped = true
-            for line in loop.lines { line.stop(isRestarting: isRestarting) }
+            for segment in loop.segments { segment.stop(isRestarting: isRestarting) }
         }
     }
 
@@ -141,14 +141,14 @@ final class Loop: Napper, @unchecked Sendable {
     }
 
     /// Goes on with the lines of `editor`. For a task.
-    func adopt(_ editor: LineEditor) {
+    func adopt(_ editor: SegmentEditor) {
         retiring += editor.retiring
-        replaceLines(by: editor.lines + editor.retiring)
+        replaceSegments(by: editor.segments + editor.retiring)
     }
 
-    private func replaceLines(by next: [Line]) {
+    private func replaceSegments(by next: [PipelineSegment]) {
         publish(now: MonotonicClock.now, isDone: false)
-        lines = next
+        segments = next
         table = ObjectTable(next)
         steps = next.flatMap(\.steps)
         for step in steps { step.supervisor?.collect(into: &step.stage.context) }
@@ -163,7 +163,7 @@ final class Loop: Napper, @unchecked Sendable {
         if ended.isEmpty { return }
         let stages = retiring.filter(\.isDone).flatMap(\.steps).compactMap(\.channelStage)
         retiring.removeAll(where: \.isDone)
-        replaceLines(by: lines.filter { !ended.contains(ObjectIdentifier($0)) })
+        replaceSegments(by: segments.filter { !ended.contains(ObjectIdentifier($0)) })
         for stage in stages { stage.isReleased.store(true, ordering: .releasing) }
         controlWakeup.signal()
     }
@@ -173,11 +173,11 @@ final class Loop: Napper, @unchecked Sendable {
 
     /// True when every line is done. Any thread.
     var isFinished: Bool { finished.load(ordering: .acquiring) }
-    /// True when the whole pipeline must end because of this loop: see ``Line/mustEndAll``. Any thread.
+    /// True when the whole pipeline must end because of this loop: see ``PipelineSegment/mustEndAll``. Any thread.
     var mustEndAll: Bool { fatal.load(ordering: .acquiring) }
     /// Why the first line that failed did; to be asked when the loop has finished.
     var failure: PipelineError? {
-        let failures = lines.compactMap(\.failure)
+        let failures = segments.compactMap(\.failure)
         return ownFailure ?? failures.first { $0.location != nil } ?? failures.first
     }
 
@@ -204,7 +204,7 @@ final class Loop: Napper, @unchecked Sendable {
         } else if !mustRunAgain || mustLook {
             wait(until: mustRunAgain ? .zero : limit)
         }
-        runLines()
+        runSegments()
     }
 
     /// When the next turn is due if nothing comes.
@@ -212,7 +212,7 @@ final class Loop: Napper, @unchecked Sendable {
 
     /// Does what is due without waiting.
     @inline(__always)
-    func runLines() {
+    func runSegments() {
         if isTaskDue { runTasks() }
         let now = MonotonicClock.now
         mustRunAgain = false
@@ -308,15 +308,15 @@ final class Loop: Napper, @unchecked Sendable {
         for step in steps { step.supervisor?.collect(into: &step.stage.context) }
         let isUrgent = steps.contains { $0.stage.context.needsLowDelay }
         for step in steps { step.stage.context.isUrgent = isUrgent }
-        let isStopRequested = lines.contains { !$0.isBranch && $0.isStopRequested }
-        let isFatal = ownFailure != nil || lines.contains { $0.mustEndAll }
+        let isStopRequested = segments.contains { !$0.isBranch && $0.isStopRequested }
+        let isFatal = ownFailure != nil || segments.contains { $0.mustEndAll }
         let hasNews =
             isStopRequested || isFatal || steps.contains { !$0.stage.context.events.isEmpty }
         nextPublish = now + Loop.publishInterval
         isUnpublished = false
         report.publish(steps)
         if isStopRequested { stopWanted.store(true, ordering: .releasing) }
-        if lines.contains(where: { $0.hasOwnSource && !$0.isBranch && $0.isEnding }) {
+        if segments.contains(where: { $0.hasOwnSource && !$0.isBranch && $0.isEnding }) {
             sourceEnded.store(true, ordering: .releasing)
         }
         if isFatal { fatal.store(true, ordering: .releasing) }

@@ -15,7 +15,7 @@ public struct StageReport: Sendable {
     var problem: String?
     /// What its pipeline is playing.
     var position: PlayoutPosition?
-    /// That of its ``LineStep``.
+    /// That of its ``SegmentStep``.
     var id = 0
     /// Those of its descriptor.
     var traits: StageTraits = []
@@ -43,10 +43,10 @@ final class LoopReport: Sendable {
     /// How many events may wait; more are lost.
     private static let eventLimit = 1000
 
-    init(_ steps: [LineStep]) { replaceSteps(by: steps) }
+    init(_ steps: [SegmentStep]) { replaceSteps(by: steps) }
 
     /// Called by the loop when it has other steps.
-    func replaceSteps(by steps: [LineStep]) {
+    func replaceSteps(by steps: [SegmentStep]) {
         let stages = steps.map {
             StageReport(
                 name: $0.descriptor.name, branch: $0.branch, counters: $0.stage.context.counters,
@@ -57,18 +57,18 @@ final class LoopReport: Sendable {
     }
 
     /// Called by the loop with the steps that the report was made for: copies the counters and moves the events.
-    func publish(_ steps: [LineStep]) {
+    func publish(_ steps: [SegmentStep]) {
         board.withLock { board in
             for (index, step) in steps.enumerated() {
                 board.stages[index].counters = step.stage.context.counters
                 board.stages[index].health = step.stage.context.health
                 board.stages[index].problem = step.stage.context.problem
                 while !step.stage.context.statusLines.isEmpty {
-                    let line = step.stage.context.statusLines.removeFirst()
+                    let segment = step.stage.context.statusLines.removeFirst()
                     guard board.events.count < LoopReport.eventLimit else { continue }
                     board.events.append(
                         StageEventReport(
-                            stage: board.stages[index].name, event: .notice(line), isStatus: true))
+                            stage: board.stages[index].name, event: .notice(segment), isStatus: true))
                 }
                 while let event = step.stage.context.events.popFirst() {
                     if board.events.count < LoopReport.eventLimit {

@@ -17,16 +17,16 @@ internal import Synchronization
 /// acquiring load may be an LDAPR, which can pass the earlier store, and the wake-up would be lost.
 final class ParcelRing: @unchecked Sendable {
     private final class Storage {
-        let places: UnsafeMutablePointer<Parcel>
+        let slots: UnsafeMutablePointer<Parcel>
         /// Has the empty slots of the first round; the producer's.
         let reserve: PacketPool
 
         init(capacity: Int, family: SlotFamily) {
-            places = .allocate(capacity: capacity)
+            slots = .allocate(capacity: capacity)
             reserve = PacketPool(slotCount: capacity, family: family)
         }
 
-        deinit { places.deallocate() }
+        deinit { slots.deallocate() }
     }
 
     /// How many packets fit; a power of two.
@@ -34,7 +34,7 @@ final class ParcelRing: @unchecked Sendable {
     /// How many packets with attachments may wait: a coded frame may be a megabyte.
     let attachmentLimit = 64
     private let storage: Storage
-    private let places: UnsafeMutablePointer<Parcel>
+    private let slots: UnsafeMutablePointer<Parcel>
 
     private let head = Atomic<Int>(0)
     private let tail = Atomic<Int>(0)
@@ -53,7 +53,7 @@ final class ParcelRing: @unchecked Sendable {
         precondition(capacity.nonzeroBitCount == 1)
         self.capacity = capacity
         storage = Storage(capacity: capacity, family: family)
-        places = storage.places
+        slots = storage.slots
         dataWakeup = try Wakeup()
         spaceWakeup = try Wakeup()
     }
@@ -62,7 +62,7 @@ final class ParcelRing: @unchecked Sendable {
     init(reusing drained: ParcelRing) throws(SystemCallError) {
         capacity = drained.capacity
         storage = drained.storage
-        places = storage.places
+        slots = storage.slots
         dataWakeup = try Wakeup()
         spaceWakeup = try Wakeup()
         head.store(drained.pushedCount, ordering: .relaxed)
@@ -71,11 +71,11 @@ final class ParcelRing: @unchecked Sendable {
 
     deinit {
         for index in head.load(ordering: .acquiring)..<tail.load(ordering: .acquiring) {
-            place(index).pointee.discardAttachment()
+            slot(index).pointee.discardAttachment()
         }
     }
 
-    private func place(_ index: Int) -> UnsafeMutablePointer<Parcel> { places + (index & (capacity - 1)) }
+    private func slot(_ index: Int) -> UnsafeMutablePointer<Parcel> { slots + (index & (capacity - 1)) }
 
     /// Packets waiting now.
     var count: Int {
@@ -99,16 +99,16 @@ final class ParcelRing: @unchecked Sendable {
     func push(_ packet: consuming Packet, of pool: PacketPool) {
         let index = tail.load(ordering: .relaxed)
         precondition(index - head.load(ordering: .acquiring) < capacity)
-        let place = place(index)
+        let slot = slot(index)
         // Memory is touched when a place is first used.
         if index < capacity {
             guard let empty = storage.reserve.withdraw() else {
                 preconditionFailure("a place without a slot")
             }
-            place.initialize(to: empty)
+            slot.initialize(to: empty)
         }
-        pool.trade(packet, for: &place.pointee)
-        if place.pointee.hasAttachment { attachmentCount.add(1, ordering: .acquiringAndReleasing) }
+        pool.trade(packet, for: &slot.pointee)
+        if slot.pointee.hasAttachment { attachmentCount.add(1, ordering: .acquiringAndReleasing) }
         tail.store(index + 1, ordering: .sequentiallyConsistent)
     }
 
@@ -148,7 +148,7 @@ final class ParcelRing: @unchecked Sendable {
     /// Makes the next packet one of `pool`; `nil` when the ring or the pool is empty.
     func pop(into pool: PacketPool) -> Packet? {
         let index = head.load(ordering: .relaxed)
-        guard index < tail.load(ordering: .acquiring), let packet = pool.trade(for: &place(index).pointee)
+        guard index < tail.load(ordering: .acquiring), let packet = pool.trade(for: &slot(index).pointee)
         else {
             return nil
         }

@@ -43,7 +43,7 @@ package final class SharedLoop: @unchecked Sendable {
         @inline(never)
         fileprivate func turn() -> Instant? {
             guard let loop, !loop.isFinished else { return nil }
-            loop.runLines()
+            loop.runSegments()
             if loop.isFinished { return nil }
             guard let due = loop.nextDeadline?.nanoseconds, due < .max - slack else { return .distantFuture }
             return Instant(nanoseconds: due + (slack - due % slack) % slack)

@@ -11,10 +11,10 @@ struct StepDescriptors {
     /// Adds a descriptor with a tag to the poller.
     var add: (Int32, UInt32) throws(SystemCallError) -> Void = { _, _ in }
     /// The steps by their tags.
-    private var tagged: [LineStep?] = []
+    private var tagged: [SegmentStep?] = []
 
     /// Watches those of `steps` that are new, also when their stages are made again, and forgets all others.
-    mutating func watch(_ steps: [LineStep]) throws(StageError) {
+    mutating func watch(_ steps: [SegmentStep]) throws(StageError) {
         let wanted = Set(steps.map(\.id))
         tagged = tagged.map { step in step.flatMap { wanted.contains($0.id) ? $0 : nil } }
         let known = Set(tagged.compactMap { $0?.id })

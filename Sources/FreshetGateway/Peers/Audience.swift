@@ -14,7 +14,7 @@ package final class Audience: Sendable {
 
     private struct Page {
         let address: SocketAddress
-        let place: SharedSite.Page
+        let location: SharedSite.Page
         /// The name under which it is counted.
         let site: String
         let hasLocalGateway: Bool
@@ -46,16 +46,16 @@ package final class Audience: Sendable {
     /// Its sites and pages now.
     package var report: AudienceReport {
         let (pages, totals) = state.withLock { ($0.pages, $0.totals) }
-        let ids = Dictionary(uniqueKeysWithValues: pages.map { ($1.place, $0) })
+        let ids = Dictionary(uniqueKeysWithValues: pages.map { ($1.location, $0) })
         // Each site is read at one moment, because the loops go on changing its tree.
-        let positions = Dictionary(grouping: pages, by: { ObjectIdentifier($0.value.place.site) }).values
+        let positions = Dictionary(grouping: pages, by: { ObjectIdentifier($0.value.location.site) }).values
             .flatMap { members in
-                members[0].value.place.site.withNode { node in
-                    members.map { ($0, $1, node.position(of: $1.place.id)) }
+                members[0].value.location.site.withNode { node in
+                    members.map { ($0, $1, node.position(of: $1.location.id)) }
                 }
             }
         let reported = positions.map { id, page, position in
-            let site = page.place.site
+            let site = page.location.site
             return AudienceReport.Page(
                 id: id, site: page.site, missesGateway: page.hasLocalGateway && position.state != .local,
                 lacksPermission: page.report?.lacksPermission == true, address: page.address.host,
@@ -81,8 +81,10 @@ package final class Audience: Sendable {
         state.withLock { MonotonicClock.now < $0.fullSites[site.id]?.expiry ?? .zero }
     }
 
-    /// Adds the page at `address` and `place`, and returns its number. It keeps a `former` one.
-    func add(_ former: Int?, at address: SocketAddress, place: SharedSite.Page, site: SiteTable.Site) -> Int {
+    /// Adds the page at `address` and `location`, and returns its number. It keeps a `former` one.
+    func add(_ former: Int?, at address: SocketAddress, location: SharedSite.Page, site: SiteTable.Site)
+        -> Int
+    {
         state.withLock { state in
             let isCounted = state.totals.count < Audience.siteLimit || state.totals[site.name] != nil
             let name = isCounted || !site.subnets.isEmpty ? site.name : SiteID.otherLabel
@@ -90,7 +92,7 @@ package final class Audience: Sendable {
             if former == nil { state.lastID += 1 }
             let id = former ?? state.lastID
             state.pages[id] = Page(
-                address: address, place: place, site: name, hasLocalGateway: site.gateway != nil)
+                address: address, location: location, site: name, hasLocalGateway: site.gateway != nil)
             return id
         }
     }
@@ -151,7 +153,7 @@ package final class Audience: Sendable {
     func noteForgery(by parent: SharedSite.Page, reportedBy id: Int) {
         state.withLock { state in
             guard let child = state.pages[id],
-                let accused = state.pages.values.first(where: { $0.place == parent })
+                let accused = state.pages.values.first(where: { $0.location == parent })
             else { return }
             state.totals[child.site]?.forgeries += 1
             board.notices.post(

@@ -26,7 +26,7 @@ final class AudienceMember {
     private let audience: Audience
     private let address: SocketAddress
     private var id: Int?
-    private var place: SharedSite.Page?
+    private var location: SharedSite.Page?
     private var settings: PeerSettings?
     private var site = SiteTable.Site(name: "")
     private var terms: Terms?
@@ -57,7 +57,7 @@ final class AudienceMember {
 
     /// Handles `request`. Returns false when the page sends too many.
     func handle(_ request: PeerRequest, at now: Instant) -> Bool {
-        defer { _ = place?.site.advance(to: now) }
+        defer { _ = location?.site.advance(to: now) }
         switch request {
         case .signal, .received:
             return withNode(at: now) { $0.handle(request, from: $1, at: $2) } == true
@@ -65,12 +65,12 @@ final class AudienceMember {
         default: guard requests.take(at: now) else { return false }
         }
         if case .share(let next) = request { share = next }
-        guard let id, let place else { return true }
+        guard let id, let location else { return true }
         if case .report(let report) = request { audience.add(report, of: id) }
         if case .failed(.forged, let link) = request,
-            let parent = place.site.withNode({ $0.parent(on: link, of: place.id) })
+            let parent = location.site.withNode({ $0.parent(on: link, of: location.id) })
         {
-            audience.noteForgery(by: SharedSite.Page(site: place.site, id: parent), reportedBy: id)
+            audience.noteForgery(by: SharedSite.Page(site: location.site, id: parent), reportedBy: id)
         }
         withNode(at: now) { $0.handle(request, from: $1, at: $2) }
         return true
@@ -84,14 +84,14 @@ final class AudienceMember {
         if exchange(&keyRenewalCount, with: renewalCount) != renewalCount || next != settings {
             adopt(next, at: now)
         }
-        if place == nil { joinSite(of: next.registry, at: now) }
+        if location == nil { joinSite(of: next.registry, at: now) }
         let byteCount = exchange(&sentByteCount, with: 0)
-        guard let id, let place else {
+        guard let id, let location else {
             return offers.contains { $0.rendition == selection.wanted } ? selection.wanted : .source
         }
-        let (rendition, uplink) = place.site.withNode(at: now) { node, now in
+        let (rendition, uplink) = location.site.withNode(at: now) { node, now in
             node.setLimit(bitsPerSecond: site.uplink)
-            return (node.select(selection, offers: offers, for: place.id, at: now), node.uplinkState)
+            return (node.select(selection, offers: offers, for: location.id, at: now), node.uplinkState)
         }
         audience.count(byteCount, of: rendition, sentTo: id)
         let isWaiting = uplink == .full && withNode { $0.position(of: $1).state } == .waiting
@@ -106,16 +106,16 @@ final class AudienceMember {
 
     /// Which chunks the page may be sent; `nil` for none.
     var grant: FeedGrant? {
-        guard let place else { return .unlimited }
-        return place.site.grant(of: place.id, waits: feedRequest != .parked)
+        guard let location else { return .unlimited }
+        return location.site.grant(of: location.id, waits: feedRequest != .parked)
     }
 
     /// Whether the page may have the replay that has this `demand`.
     func grant(for demand: ReplayDemand, at now: Instant) -> ReplayGrant {
-        guard let place else { return .granted(byteLimit: .max) }
+        guard let location else { return .granted(byteLimit: .max) }
         withNode(at: now) { $0.noteReplay(demand, of: $1, at: $2) }
-        _ = place.site.advance(to: now)
-        return place.site.replayGrant(of: place.id)
+        _ = location.site.advance(to: now)
+        return location.site.replayGrant(of: location.id)
     }
 
     /// The page needs no replay any more.
@@ -140,26 +140,26 @@ final class AudienceMember {
 
     /// The next message for the page.
     func nextMessage(at now: Instant) -> WebSocketMessage? {
-        if outbox.isEmpty, let place, !audience.isClosing.load(ordering: .relaxed) {
-            collect(from: place, at: now)
+        if outbox.isEmpty, let location, !audience.isClosing.load(ordering: .relaxed) {
+            collect(from: location, at: now)
         }
         return outbox.popFirst()
     }
 
     @discardableResult
     private func withNode<Result: Sendable>(_ body: (SiteNode, SiteNode.PageID) -> Result) -> Result? {
-        place.map { place in place.site.withNode { body($0, place.id) } }
+        location.map { location in location.site.withNode { body($0, location.id) } }
     }
 
     @discardableResult
     private func withNode<Result: Sendable>(
         at now: Instant, _ body: (SiteNode, SiteNode.PageID, Instant) -> Result
     ) -> Result? {
-        place.map { place in place.site.withNode(at: now) { body($0, place.id, $1) } }
+        location.map { location in location.site.withNode(at: now) { body($0, location.id, $1) } }
     }
 
-    private func collect(from place: SharedSite.Page, at now: Instant) {
-        guard let news = place.site.advance(to: now, collecting: place.id) else { return }
+    private func collect(from location: SharedSite.Page, at now: Instant) {
+        guard let news = location.site.advance(to: now, collecting: location.id) else { return }
         outbox = (Array(outbox) + news.messages.map(BrowserMessage.peer))[...]
         paddingByteCount = min(paddingByteCount + news.paddingByteCount, Self.paddingByteLimit)
     }
@@ -174,19 +174,19 @@ final class AudienceMember {
                 address: address.peerAddress,
                 mayShare: terms.key != nil, at: now)
         }
-        let place = SharedSite.Page(site: shared, id: number)
-        self.place = place
+        let location = SharedSite.Page(site: shared, id: number)
+        self.location = location
         shared.setSignal(signal, for: number)
-        id = audience.add(id, at: address, place: place, site: site)
+        id = audience.add(id, at: address, location: location, site: site)
         withNode { $0.note(feedRequest, of: $1) }
     }
 
     private func leaveSite(at now: Instant) {
         withNode(at: now) { $0.remove($1, at: $2) }
-        guard let place = place.take() else { return }
-        collect(from: place, at: now)
+        guard let location = location.take() else { return }
+        collect(from: location, at: now)
         paddingByteCount = 0
-        place.site.setSignal(nil, for: place.id)
+        location.site.setSignal(nil, for: location.id)
         settings?.registry.release(site.id)
     }
 

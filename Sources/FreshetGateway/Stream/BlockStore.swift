@@ -16,8 +16,8 @@ struct BlockStore: ~Copyable {
     private var allocatedCapacity: Int
     private var allocations: [UnsafeMutableRawPointer]
     /// Where each block is, by its number modulo the count.
-    private var places: [UnsafeMutableRawPointer]
-    private var freePlaces: [UnsafeMutableRawPointer]
+    private var slots: [UnsafeMutableRawPointer]
+    private var freeSlots: [UnsafeMutableRawPointer]
     /// The numbers of the blocks that have a place.
     private var held: Range<Int64> = 0..<0
 
@@ -33,8 +33,8 @@ struct BlockStore: ~Copyable {
             fatalError("out of memory")
         }
         allocations = [storage]
-        places = Array(repeating: storage, count: count)
-        freePlaces = (0..<count).reversed().map { storage + $0 * size }
+        slots = Array(repeating: storage, count: count)
+        freeSlots = (0..<count).reversed().map { storage + $0 * size }
     }
 
     deinit { for storage in allocations { free(storage) } }
@@ -50,12 +50,12 @@ struct BlockStore: ~Copyable {
         capacity = min(wanted, allocatedCapacity)
         let count = (wanted - capacity + size - 1) / size
         guard count > 0, let storage = BlockStore.allocate(count * size) else { return }
-        var moved = Array(repeating: storage, count: places.count + count)
-        for block in held { moved[Int(block % Int64(moved.count))] = places[index(of: block)] }
+        var moved = Array(repeating: storage, count: slots.count + count)
+        for block in held { moved[Int(block % Int64(moved.count))] = slots[index(of: block)] }
         allocations.append(storage)
-        places = moved
-        freePlaces = (0..<count).reversed().map { storage + $0 * size } + freePlaces
-        freePlaces.reserveCapacity(places.count)
+        slots = moved
+        freeSlots = (0..<count).reversed().map { storage + $0 * size } + freeSlots
+        freeSlots.reserveCapacity(slots.count)
         capacity += count * size
         allocatedCapacity = capacity
     }
@@ -63,7 +63,7 @@ struct BlockStore: ~Copyable {
     /// Gives the memory of the free blocks back to the system.
     func releaseFreeBlocks() {
         guard Int(blockSize) % BlockStore.pageSize == 0 else { return }
-        for place in freePlaces { madvise(place, Int(blockSize), MADV_DONTNEED) }
+        for slot in freeSlots { madvise(slot, Int(blockSize), MADV_DONTNEED) }
     }
 
     /// The oldest byte's position.
@@ -75,7 +75,7 @@ struct BlockStore: ~Copyable {
     /// Frees the blocks that lie wholly before `position`, which is not behind ``end``.
     mutating func discard(before position: Int64) {
         while !held.isEmpty, (held.lowerBound + 1) * blockSize <= position {
-            freePlaces.append(places[index(of: held.removeFirst())])
+            freeSlots.append(slots[index(of: held.removeFirst())])
         }
     }
 
@@ -85,7 +85,7 @@ struct BlockStore: ~Copyable {
         while !rest.isEmpty {
             if needsBlock(for: 1) {
                 discard(before: end - Int64(capacity))
-                places[index(of: held.upperBound)] = freePlaces.removeLast()
+                slots[index(of: held.upperBound)] = freeSlots.removeLast()
                 held = held.lowerBound..<held.upperBound + 1
             }
             let target = run(at: end, limit: rest.count)
@@ -105,13 +105,13 @@ struct BlockStore: ~Copyable {
         }
     }
 
-    private func index(of block: Int64) -> Int { Int(block % Int64(places.count)) }
+    private func index(of block: Int64) -> Int { Int(block % Int64(slots.count)) }
 
     /// The storage from `position` to the end of its block, and `limit` bytes at most.
     private func run(at position: Int64, limit: Int) -> UnsafeMutableRawBufferPointer {
         let (block, offset) = position.quotientAndRemainder(dividingBy: blockSize)
         return UnsafeMutableRawBufferPointer(
-            start: places[index(of: block)] + Int(offset),
+            start: slots[index(of: block)] + Int(offset),
             count: min(limit, Int(blockSize - offset)))
     }
 }

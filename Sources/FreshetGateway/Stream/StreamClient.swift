@@ -2,37 +2,37 @@ internal import FreshetCore
 package import FreshetNet
 internal import Synchronization
 
-/// Limits the clients of one or several streams. No single address gets all places: see ``SharedPlaces``.
+/// Limits the clients of one or several streams. No single address gets all places: see ``SharedSlots``.
 package final class ClientLimit: Sendable {
-    private let places: Mutex<SharedPlaces>
+    private let slots: Mutex<SharedSlots>
     private let noun: String
 
     /// Room for `limit` clients, which messages call `noun`.
     package init(_ limit: Int, of noun: String = "clients") {
         self.noun = noun
-        places = Mutex(SharedPlaces(limit: limit))
+        slots = Mutex(SharedSlots(limit: limit))
     }
 
     /// The most clients. A lower number disconnects nobody.
     package var limit: Int {
-        get { places.withLock { $0.limit } }
-        set { places.withLock { $0.limit = newValue } }
+        get { slots.withLock { $0.limit } }
+        set { slots.withLock { $0.limit = newValue } }
     }
 
     /// Why a client at `address` has no room; `nil` when it has.
     func refusal(of address: SocketAddress) -> String? {
-        places.withLock { places in
-            guard places.count < places.limit else {
-                return "the limit of \(places.limit) \(noun) is reached; try again later"
+        slots.withLock { slots in
+            guard slots.count < slots.limit else {
+                return "the limit of \(slots.limit) \(noun) is reached; try again later"
             }
             // A proxy on this host speaks for many.
-            if places.hasSpace(for: address) || address.isLoopback { return nil }
+            if slots.hasSpace(for: address) || address.isLoopback { return nil }
             return "too many \(noun) from your address; try again later"
         }
     }
 
-    func add(_ address: SocketAddress) { places.withLock { $0.take(for: address) } }
-    func remove(_ address: SocketAddress) { places.withLock { $0.giveBack(from: address) } }
+    func add(_ address: SocketAddress) { slots.withLock { $0.take(for: address) } }
+    func remove(_ address: SocketAddress) { slots.withLock { $0.giveBack(from: address) } }
 }
 
 /// Counts a client of a stream, also against its limits, while it lives.

@@ -218,7 +218,7 @@ package final class FailoverSwitch {
             ffmpeg.move(packet, in: base, by: offset, .microseconds)
             if format.tracks[frame.sample.track].isPlayed {
                 let stop = ffmpeg.calls.av_rescale_q(packet.pointee.pts, base, .microseconds) + frame.span
-                end = max(end, min(stop, time + TimestampLine.jumpLimit))
+                end = max(end, min(stop, time + MonotonicTimeline.jumpLimit))
                 last = (time, context.now)
             }
             if side == .backup {

@@ -25,7 +25,7 @@ struct TimedFrames {
     private(set) var format: MediaFormat?
     /// When the next frame is due; `nil` when none waits.
     private(set) var deadline: Instant?
-    private var timeline = Timeline(longestGap: TimestampLine.jumpLimit)
+    private var timeline = Timeline(longestGap: MonotonicTimeline.jumpLimit)
     private var waiting: Frame?
     private var anchor: (instant: Instant, time: Int64)?
     /// Tracks are interleaved, so their times go to and fro.

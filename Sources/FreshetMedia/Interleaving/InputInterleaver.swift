@@ -10,7 +10,7 @@ struct InputInterleaver {
     private static let fragmentMicroseconds: Int64 = 12_000_000
 
     private let timeout: Interleaver<TrackFrame>.Timeout
-    private var line: TimestampLine
+    private var timeline: MonotonicTimeline
     private var interleaver = Interleaver<TrackFrame>()
     /// How long the reader has waited since a track became overdue.
     private var waitedMicroseconds: Int64 = 0
@@ -20,7 +20,7 @@ struct InputInterleaver {
     init(streamCount: Int, mayJump: Bool, hasFragments: Bool = false) {
         let later = InputInterleaver.timeoutMicroseconds
         timeout = .init(first: hasFragments ? InputInterleaver.fragmentMicroseconds : later, later: later)
-        line = TimestampLine(trackCount: streamCount, mayJump: mayJump)
+        timeline = MonotonicTimeline(trackCount: streamCount, mayJump: mayJump)
     }
 
     /// Says whether other frames wait for those of `stream`. Video and audio are also awaited from their next frame on.
@@ -37,7 +37,7 @@ struct InputInterleaver {
             let isPlayed = frame.track.movesClock
             if isPlayed { setAwaited(true, stream: frame.stream) }
             interleaver.append(
-                frame, track: frame.stream, time: frame.time + line.shift(of: frame),
+                frame, track: frame.stream, time: frame.time + timeline.shift(of: frame),
                 byteCount: frame.sample.bytes.count, isPlayed: isPlayed)
         }
         var ready: [TrackFrame] = []

@@ -64,7 +64,7 @@ struct MainTracks {
         if stoppedMicroseconds >= MainTracks.graceMicroseconds { choose() }
     }
 
-    private func place(of track: MediaTrack) -> Int? {
+    private func slot(of track: MediaTrack) -> Int? {
         listing.pids.firstIndex(of: UInt16(truncatingIfNeeded: track.attributes.identifier))
     }
 
@@ -84,13 +84,13 @@ struct MainTracks {
         }
         let video =
             playing.first(where: \.track.isVideo)
-            ?? stopped.first { $0.track.isVideo && isInGrace && place(of: $0.track) != nil }
+            ?? stopped.first { $0.track.isVideo && isInGrace && slot(of: $0.track) != nil }
         let hasOrdinary = format.tracks.contains { $0.isAudio && $0.identity.role != .description }
         let candidates = playing.map(\.track).filter {
             $0.isAudio && !(hasOrdinary && $0.identity.role == .description)
         }
         let best = MainTracks.bestAudio(
-            among: candidates.sorted { place(of: $0) ?? .max < place(of: $1) ?? .max })
+            among: candidates.sorted { slot(of: $0) ?? .max < slot(of: $1) ?? .max })
         substitute = awaitsMainAudio ? best : nil
         var audio = substitute == nil ? best.map { MediaFormat.Entry(track: $0) } : nil
         if let paused = stopped.first(where: \.track.isAudio), isInGrace || best == nil {

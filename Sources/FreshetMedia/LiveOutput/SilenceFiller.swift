@@ -48,7 +48,7 @@ struct SilenceFiller {
         if abs(gap) < SilenceFiller.shortestPause { burstInterval.add(sinceAudio, at: frame.time) }
         if silentCount > 0, case let overlap = duration(of: silentCount) - gap,
             gap > -SilenceFiller.shortestPause,
-            overlap > frame.span / 2, overlap < TimestampLine.jumpLimit
+            overlap > frame.span / 2, overlap < MonotonicTimeline.jumpLimit
         {
             // The audio lags by more than it has done. The silence now waits until it has caught up.
             return []

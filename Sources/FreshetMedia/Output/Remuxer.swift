@@ -6,7 +6,7 @@ import Glibc
 /// Turns a line into the bytes of another container, without re-encoding: a transport stream (or any bytes
 /// that FFmpeg can take apart) on a thread of its own, samples at once.
 public final class Remuxer {
-    private enum Way {
+    private enum Mode {
         case undecided
         case samples
         case worker(RemuxWorker)
@@ -19,7 +19,7 @@ public final class Remuxer {
     private let output: BytePipe
     private let board = NoticeBoard()
     private let wakeup: Int32
-    private var way = Way.undecided
+    private var mode = Mode.undecided
     private var isFinished = false
 
     /// A remuxer to `options.formatName`, of the streams chosen by `streams`.
@@ -36,7 +36,7 @@ public final class Remuxer {
     deinit {
         output.abandon()
         // The worker must not signal a descriptor that may be another's by then.
-        if case .worker(let worker) = way { worker.end() }
+        if case .worker(let worker) = mode { worker.end() }
         close(wakeup)
     }
 
@@ -46,8 +46,8 @@ public final class Remuxer {
     /// Takes packets of `input`; leaves what it has no room for.
     public func take(_ input: inout PacketBatch, context: inout StageContext) throws(StageError) {
         while var packet = input.popFirst() {
-            if case .undecided = way { try decide(packet) }
-            switch way {
+            if case .undecided = mode { try decide(packet) }
+            switch mode {
             case .undecided: break
             case .samples:
                 if !muxer.unread.isEmpty {
@@ -73,7 +73,7 @@ public final class Remuxer {
         while !batch.isFull, var packet = context.allocate() {
             let space = UnsafeMutableRawBufferPointer(rebasing: packet.unsafeWritableBytes.prefix(1316))
             var count = 0
-            if case .samples = way {
+            if case .samples = mode {
                 count = min(space.count, muxer.unread.count)
                 space.copyMemory(from: UnsafeRawBufferPointer(rebasing: muxer.unread.prefix(count)))
                 muxer.removeFirst(count)
@@ -81,7 +81,7 @@ public final class Remuxer {
                 count = output.readAvailable(into: space)
             }
             if count == 0 {
-                if case .worker(let worker) = way { _ = try worker.hasEnded() }
+                if case .worker(let worker) = mode { _ = try worker.hasEnded() }
                 return false
             }
             packet.setByteCount(count)
@@ -95,7 +95,7 @@ public final class Remuxer {
     /// ms.
     public func finish(into batch: inout PacketBatch, context: inout StageContext) throws(StageError) -> Bool
     {
-        switch way {
+        switch mode {
         case .undecided: return true
         case .samples:
             if !isFinished {
@@ -111,10 +111,10 @@ public final class Remuxer {
 
     private func decide(_ first: borrowing Packet) throws(StageError) {
         if first.unsafeAttachment != nil {
-            way = .samples
+            mode = .samples
             return
         }
-        way = .worker(
+        mode = .worker(
             try RemuxWorker(
                 FFmpeg.load(), name: "the stream", isTransportStream: isTransportStream(first.bytes),
                 streams: options.streams, writer: PipeWriter(options, output, board)))

@@ -88,6 +88,6 @@ final class FrameLimit: FrameReader {
     /// When the input starts, whose first frame is `shown` then. A live source may state a wrong start.
     private func start(near shown: Int64) -> Int64 {
         let stated = format.medium.startMicroseconds
-        return abs(shown - stated) < TimestampLine.jumpLimit ? stated : shown
+        return abs(shown - stated) < MonotonicTimeline.jumpLimit ? stated : shown
     }
 }

@@ -130,6 +130,6 @@ final class FrameSeek: FrameReader {
         if frame.stream == video { return decodable.admits(frame) }
         guard let start, frame.shownTime + frame.span <= start else { return true }
         // A time that is further back is behind a jump of the clock.
-        return start - frame.shownTime > TimestampLine.jumpLimit
+        return start - frame.shownTime > MonotonicTimeline.jumpLimit
     }
 }

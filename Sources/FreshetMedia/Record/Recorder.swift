@@ -58,7 +58,7 @@ public final class Recorder {
         public init(path: String) { self.path = path }
     }
 
-    private enum Way {
+    private enum Mode {
         case undecided
         case stream(StreamRecording)
         case frames(FrameWriter, FFmpeg)
@@ -76,7 +76,7 @@ public final class Recorder {
     private let files: RecordingFiles
     private let catalog: RecordingCatalog
     // Unchecked exclusivity: touched by the stage's own thread only.
-    @exclusivity(unchecked) private var way = Way.undecided
+    @exclusivity(unchecked) private var mode = Mode.undecided
     @exclusivity(unchecked) private var selection: SampleSelection
     @exclusivity(unchecked) private var isComplete = false
     /// `nil` until the recorder is opened.
@@ -147,17 +147,17 @@ public final class Recorder {
 
     /// Takes packets of `input`; leaves what it has no room for.
     public func take(_ input: inout PacketBatch, context: inout StageContext) throws(StageError) {
-        if case .stream(let recording) = way { take(&input, to: recording, context: &context) }
+        if case .stream(let recording) = mode { take(&input, to: recording, context: &context) }
         while var packet = input.popFirst() {
             if isComplete { continue }
-            if case .undecided = way {
+            if case .undecided = mode {
                 try decide(packet)
                 durationTimer?.begin(now: context.now)
             }
-            if case .interruptedRemux(let writer) = way { try remux(to: writer, isTransportStream: true) }
+            if case .interruptedRemux(let writer) = mode { try remux(to: writer, isTransportStream: true) }
             let byteCount = packet.byteCount
             outage?.note(packet, now: context.now)
-            switch way {
+            switch mode {
             case .undecided, .interruptedRemux:
                 break
             case .stream(let recording):
@@ -206,7 +206,7 @@ public final class Recorder {
         try disk?.check()
         guard outage?.hasExpired(now: now) == true else { return }
         while try !completeFiles() {}
-        if case .remux(_, let writer) = way { way = .interruptedRemux(writer) }
+        if case .remux(_, let writer) = mode { mode = .interruptedRemux(writer) }
     }
 
     /// Completes the files; false when the worker needs more time: call again.
@@ -215,7 +215,7 @@ public final class Recorder {
         outage = nil
         guard try completeFiles(), hasDiskCaughtUp else { return false }
         try disk?.check()
-        if case .undecided = way { throw .failure("nothing came: \(options.path) was not written") }
+        if case .undecided = mode { throw .failure("nothing came: \(options.path) was not written") }
         guard disk?.hasBegun == true else { throw .failure("no frame came: \(options.path) was not written") }
         return true
     }
@@ -225,7 +225,7 @@ public final class Recorder {
 
     /// Writes what demuxer and encoders still hold, and completes the open files; false when the worker needs more time.
     private func completeFiles() throws(StageError) -> Bool {
-        switch way {
+        switch mode {
         case .undecided, .interruptedRemux: break
         case .stream(let recording): recording.finish()
         case .frames(let writer, _): try writer.finish()
@@ -275,7 +275,7 @@ public final class Recorder {
         if first.unsafeAttachment != nil {
             if options.writesSidecars { throw .usage("record: rewind needs MPEG-TS; put remux in front") }
             let ffmpeg = try FFmpeg.load()
-            way = .frames(writer(ffmpeg, to: disk), ffmpeg)
+            mode = .frames(writer(ffmpeg, to: disk), ffmpeg)
             return
         }
         if container.isTransportStream, options.streams.isEmpty, options.transcoding.mode != .all {
@@ -288,7 +288,7 @@ public final class Recorder {
                 plain.sidecars = SidecarRecorder(
                     for: index, writesSidecars: options.writesSidecars, rule: options.fileRule)
             }
-            way = .stream(StreamRecording(plain, disk: disk))
+            mode = .stream(StreamRecording(plain, disk: disk))
             return
         }
         try remux(to: writer(try FFmpeg.load(), to: disk), isTransportStream: isTransportStream(first.bytes))
@@ -300,7 +300,7 @@ public final class Recorder {
         let worker = try RemuxWorker(
             FFmpeg.load(), name: "the stream", isTransportStream: isTransportStream, streams: options.streams,
             writer: writer, board: outage == nil ? nil : board)
-        way = .remux(worker, writer)
+        mode = .remux(worker, writer)
     }
 
     private func writer(_ ffmpeg: FFmpeg, to disk: RecordingDisk) -> FrameWriter {

@@ -1,6 +1,6 @@
 import CFFmpeg
 
-/// Moves frames onto a ``TimestampLine`` that goes on across changes of the format.
+/// Moves frames onto a ``MonotonicTimeline`` that goes on across changes of the format.
 struct Timeline {
     /// Where a frame was put, in microseconds.
     struct Placement {
@@ -13,30 +13,30 @@ struct Timeline {
     /// A longer gap, in microseconds, is closed like a jump.
     let longestGap: Int64
     private var tracks: [MediaTrack] = []
-    private var line: TimestampLine?
+    private var timeline: MonotonicTimeline?
 
     init(longestGap: Int64 = .max) { self.longestGap = longestGap }
 
     /// True once such a gap was closed.
-    var hasClosedGap: Bool { line?.hasClosedGap == true }
+    var hasClosedGap: Bool { timeline?.hasClosedGap == true }
 
     /// The frames from here on are of `format`.
     mutating func begin(_ format: MediaFormat) {
         defer { tracks = format.tracks }
-        guard line != nil else {
-            line = TimestampLine(
+        guard timeline != nil else {
+            timeline = MonotonicTimeline(
                 trackCount: format.tracks.count, mayJump: format.medium.mayJump, longestGap: longestGap)
             return
         }
         let isNew = !format.tracks.contains { track in tracks.contains { $0 === track } }
-        line?.mayJump = format.medium.mayJump
-        line?.change(predecessors: format.predecessors(in: tracks), isNew: isNew)
+        timeline?.mayJump = format.medium.mayJump
+        timeline?.change(predecessors: format.predecessors(in: tracks), isNew: isNew)
     }
 
     /// Where `sample`, the next frame, belongs. Its times stay as they are.
     mutating func locate(_ sample: Sample) -> Placement {
         let frame = TrackFrame(sample: sample, stream: sample.track, track: tracks[sample.track])
-        let shift = line?.shift(of: frame) ?? 0
+        let shift = timeline?.shift(of: frame) ?? 0
         return Placement(decode: frame.time + shift, span: frame.span, shift: shift)
     }
 

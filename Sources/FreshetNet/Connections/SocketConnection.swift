@@ -74,7 +74,7 @@ final class SocketConnection {
     }
 
     /// Sends what can be sent at once before a close: `refusal` if the peer waits for an answer, and the end of TLS.
-    func giveWay(with refusal: HTTPAnswer, at now: Instant) {
+    func prepareForEviction(with refusal: HTTPAnswer, at now: Instant) {
         guard !transport.isHandshaking, !isBlocked else { return }
         http.abandonRequest()
         respond(with: refusal)

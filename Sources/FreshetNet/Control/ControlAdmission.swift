@@ -4,7 +4,7 @@ import FreshetCore
 struct ControlAdmission {
     private let limits: ControlServerLimits
     private var descriptors: DescriptorBudget
-    private var places = SharedPlaces(limit: 0)
+    private var slots = SharedSlots(limit: 0)
     private var refusedCount = 0
     private var lastRefusal = ""
     private var throttle = LogThrottle()
@@ -16,11 +16,11 @@ struct ControlAdmission {
 
     /// Takes a place for a connection of `peer`, which has the descriptor `number`. Returns false if there is none.
     mutating func admit(_ peer: SocketAddress, descriptor number: Int32, at now: Instant) -> Bool {
-        descriptors.update(connectionCount: places.count + 1, at: now)
-        descriptors.noteAccepted(number, connectionCount: places.count + 1)
-        places.limit = min(limits.connectionCount, descriptors.capacity)
+        descriptors.update(connectionCount: slots.count + 1, at: now)
+        descriptors.noteAccepted(number, connectionCount: slots.count + 1)
+        slots.limit = min(limits.connectionCount, descriptors.capacity)
         guard let limit = exceededLimit(for: peer) else {
-            places.take(for: peer)
+            slots.take(for: peer)
             return true
         }
         refusedCount += 1
@@ -29,7 +29,7 @@ struct ControlAdmission {
     }
 
     /// An admitted connection of `peer` has closed.
-    mutating func release(_ peer: SocketAddress) { places.giveBack(from: peer) }
+    mutating func release(_ peer: SocketAddress) { slots.giveBack(from: peer) }
 
     /// A line for the log about the refusals since the last one, when that is due.
     mutating func nextWarning(at now: Instant) -> String? {
@@ -42,13 +42,13 @@ struct ControlAdmission {
 
     private func exceededLimit(for peer: SocketAddress) -> String? {
         let perAddress = limits.connectionsPerAddress
-        if perAddress > 0, places.count(of: peer) >= perAddress {
+        if perAddress > 0, slots.count(of: peer) >= perAddress {
             return "the limit of \(perAddress) connections from one address"
         }
-        let isFull = places.count >= places.limit
-        guard isFull || perAddress == 0 && !places.hasSpace(for: peer) else { return nil }
-        let limit = "\(isFull ? "the limit" : "one address's share") of \(places.limit) connections"
-        return places.limit < limits.connectionCount
+        let isFull = slots.count >= slots.limit
+        guard isFull || perAddress == 0 && !slots.hasSpace(for: peer) else { return nil }
+        let limit = "\(isFull ? "the limit" : "one address's share") of \(slots.limit) connections"
+        return slots.limit < limits.connectionCount
             ? limit + "; raise the limit of open files with LimitNOFILE or ulimit -n" : limit
     }
 }

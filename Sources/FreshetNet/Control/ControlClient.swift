@@ -50,7 +50,7 @@ public final class ControlClient: Sendable {
         mailbox = ControlMailbox(wakeup)
         let settings = ControlDialer.Settings(pin: url.pin, localAddress: local, sendByteLimit: sendLimit)
         dialer = ControlDialer(
-            settings, targets: ControlTargets(url.places, isEager: isEager), filter: filter, seed: seed,
+            settings, targets: ControlTargets(url.endpoints, isEager: isEager), filter: filter, seed: seed,
             hub: used.hub, mailbox: mailbox)
         used.hub.wake(dialer)
     }
@@ -64,7 +64,7 @@ public final class ControlClient: Sendable {
     package var address: SocketAddress? { mailbox.address }
 
     /// The hosts that coordinators have named, beside those of the URL.
-    package var learnedPlaces: [ControlPlace] { mailbox.learnedPlaces }
+    package var learnedEndpoints: [ControlEndpoint] { mailbox.learnedEndpoints }
 
     /// Sends `text`; false when there is no connection or the queue is full.
     public func send(_ text: [UInt8]) -> Bool { mailbox.send(text) }

@@ -28,7 +28,7 @@ final class ControlDialer: ConnectionOwner, @unchecked Sendable {
     private var filter: (any ControlFilter)?
     private var random: PRNG
     /// Looks the names of the next round up, since the hub's thread serves other connections too.
-    private var lookup: BackgroundJob<[ControlPlace: [SocketAddress]]>?
+    private var lookup: BackgroundJob<[ControlEndpoint: [SocketAddress]]>?
     private var attempt: Attempt?
     private var hasBeenOpen = false
     private var retryAt = Instant.zero
@@ -68,12 +68,12 @@ final class ControlDialer: ConnectionOwner, @unchecked Sendable {
     }
 
     /// The addresses for the next attempt; `nil` until they are there, and then the dialer is woken.
-    private func resolve() -> [ControlPlace: [SocketAddress]]? {
-        let places = targets.placesToResolve
-        let find: @Sendable () -> [ControlPlace: [SocketAddress]] = {
-            Dictionary(places.map { ($0, $0.addresses()) }) { first, _ in first }
+    private func resolve() -> [ControlEndpoint: [SocketAddress]]? {
+        let endpoints = targets.endpointsToResolve
+        let find: @Sendable () -> [ControlEndpoint: [SocketAddress]] = {
+            Dictionary(endpoints.map { ($0, $0.addresses()) }) { first, _ in first }
         }
-        if places.allSatisfy({ SocketAddress($0.host, port: $0.port) != nil }) { return find() }
+        if endpoints.allSatisfy({ SocketAddress($0.host, port: $0.port) != nil }) { return find() }
         lookup = lookup ?? BackgroundJob(name: "freshet-lookup", find) { self.hub.wake(self) }
         guard let found = lookup?.result else { return nil }
         lookup = nil
@@ -92,7 +92,7 @@ final class ControlDialer: ConnectionOwner, @unchecked Sendable {
             silenceDeadline: targets.hasAlternative ? MonotonicClock.now + targets.attemptTimeout : nil)
         do {
             try hub.connect(
-                to: target.place, at: address, from: settings.localAddress, pin: settings.pin,
+                to: target.endpoint, at: address, from: settings.localAddress, pin: settings.pin,
                 session: session,
                 owner: self, on: loop)
         } catch { end(unreachable(error.message)) }
@@ -112,12 +112,12 @@ final class ControlDialer: ConnectionOwner, @unchecked Sendable {
         case .deliver, .discard: break
         case .deliverAndWatch(let others, let timeout):
             targets.learn(others)
-            mailbox.learnedPlaces = targets.learned
+            mailbox.learnedEndpoints = targets.learned
             attempt?.silenceTimeout = timeout
             hub.wake(self)
-        case .redirect(let place):
-            targets.redirect(to: place)
-            mailbox.learnedPlaces = targets.learned
+        case .redirect(let endpoint):
+            targets.redirect(to: endpoint)
+            mailbox.learnedEndpoints = targets.learned
             attempt?.isRedirecting = true
             return abandon("")
         case .abandon(let reason): return abandon(reason)
@@ -154,19 +154,19 @@ final class ControlDialer: ConnectionOwner, @unchecked Sendable {
             )
         case .untrusted:
             // Nearly always the certificate is the coordinator's own, and it will be no better in a second.
-            let reason = "\(place) has an untrusted certificate; use its full join URL, with pin=…"
+            let reason = "\(endpoint) has an untrusted certificate; use its full join URL, with pin=…"
             return hasBeenOpen ? .disconnected(reason: reason) : .refused(reason: reason)
         case .other(let reason): return unreachable(reason)
         case nil: return unreachable(connection.http.problem ?? "the connection could not be made")
         }
     }
 
-    private var place: String {
-        "the coordinator at \(targets.current.place.host) port \(targets.current.place.port)"
+    private var endpoint: String {
+        "the coordinator at \(targets.current.endpoint.host) port \(targets.current.endpoint.port)"
     }
 
     private func unreachable(_ reason: String) -> ControlEvent {
-        .disconnected(reason: "\(place) cannot be reached: \(reason)")
+        .disconnected(reason: "\(endpoint) cannot be reached: \(reason)")
     }
 
     private func end(_ event: ControlEvent) {

@@ -11,11 +11,11 @@ package enum ControlVerdict: Equatable, Sendable {
     /// Pass it on.
     case deliver
     /// Pass it on and remember these other hosts. From now on, leave this connection when it is silent for `timeout`.
-    case deliverAndWatch(others: [ControlPlace], timeout: Nanoseconds)
+    case deliverAndWatch(others: [ControlEndpoint], timeout: Nanoseconds)
     /// It only shows that the other side is alive.
     case discard
     /// Close, and connect to this place.
-    case redirect(ControlPlace)
+    case redirect(ControlEndpoint)
     /// Close for this reason, and try the next host.
     case abandon(String)
 }

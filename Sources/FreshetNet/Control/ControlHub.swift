@@ -21,9 +21,9 @@ final class ControlHub: @unchecked Sendable {
     /// Has `dialer` advanced soon. Any thread may call this.
     func wake(_ dialer: ControlDialer) { inbox.perform { self.advance(dialer, on: $0) } }
 
-    /// Begins a connection to `place` at `address`, from the address `local` if there is one.
+    /// Begins a connection to `endpoint` at `address`, from the address `local` if there is one.
     func connect(
-        to place: ControlPlace, at address: SocketAddress, from local: SocketAddress?, pin: [UInt8]?,
+        to endpoint: ControlEndpoint, at address: SocketAddress, from local: SocketAddress?, pin: [UInt8]?,
         session: ControlSession, owner: any ConnectionOwner, on loop: ConnectionLoop
     ) throws(ControlError) {
         let context = pin == nil ? try trustingContext() : pinning
@@ -34,9 +34,9 @@ final class ControlHub: @unchecked Sendable {
         for option in subprotocol.socketOptions { socket.set(option) }
         let key = Base64.encode([SystemRandom.next(), SystemRandom.next()].withUnsafeBytes(Array.init))
         let handshake = WebSocketHandshake(
-            host: place.description, path: "/control", subprotocol: subprotocol.rawValue, key: key)
+            host: endpoint.description, path: "/control", subprotocol: subprotocol.rawValue, key: key)
         loop.add(
-            Transport(socket, .client(context, host: place.host, pin: pin), buffers: loop.buffers),
+            Transport(socket, .client(context, host: endpoint.host, pin: pin), buffers: loop.buffers),
             HTTPConnection(
                 settings, opening: handshake, for: session, random: SystemRandom.next, at: MonotonicClock.now),
             owner: owner, subscriber: session)

@@ -9,7 +9,7 @@ final class ControlMailbox: Sendable {
         var session: ControlSession?
         var isClosed = false
         var address: SocketAddress?
-        var learnedPlaces: [ControlPlace] = []
+        var learnedEndpoints: [ControlEndpoint] = []
         /// Connections opened, and how many of them the owner has been told of.
         var openCount = 0
         var toldCount = 0
@@ -30,9 +30,9 @@ final class ControlMailbox: Sendable {
 
     var address: SocketAddress? { state.withLock { $0.address } }
 
-    var learnedPlaces: [ControlPlace] {
-        get { state.withLock { $0.learnedPlaces } }
-        set { state.withLock { $0.learnedPlaces = newValue } }
+    var learnedEndpoints: [ControlEndpoint] {
+        get { state.withLock { $0.learnedEndpoints } }
+        set { state.withLock { $0.learnedEndpoints = newValue } }
     }
 
     func send(_ text: [UInt8]) -> Bool {

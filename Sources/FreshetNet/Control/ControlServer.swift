@@ -17,7 +17,7 @@ public enum ControlServerEvent: Equatable, Sendable {
 public struct ControlServerLimits: Equatable, Sendable {
     /// Connections at once; more are turned away as they come.
     public var connectionCount = 16_384
-    /// Of these from one address. With 0, the addresses share them as ``SharedPlaces`` does, so that a whole office
+    /// Of these from one address. With 0, the addresses share them as ``SharedSlots`` does, so that a whole office
     /// behind one NAT is admitted and still leaves connections for others.
     public var connectionsPerAddress = 0
     /// Bytes of a message. Longer ones close their connection.

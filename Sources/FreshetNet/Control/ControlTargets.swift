@@ -7,7 +7,7 @@ internal import FreshetCore
 struct ControlTargets {
     /// One address of one host.
     struct Target: Equatable {
-        let place: ControlPlace
+        let endpoint: ControlEndpoint
         /// `nil` when the host's name does not resolve.
         let address: SocketAddress?
     }
@@ -17,24 +17,24 @@ struct ControlTargets {
     /// An eager client waits at most so long between its first so many rounds.
     private static let eager = (wait: Nanoseconds.milliseconds(500), roundCount: 240)
 
-    private let given: [ControlPlace]
+    private let given: [ControlEndpoint]
     private let isEager: Bool
     /// The hosts that coordinators have named.
-    private(set) var learned: [ControlPlace] = []
+    private(set) var learned: [ControlEndpoint] = []
     private var round: [Target] = []
     private var failedRoundCount = 0
     private var backOff = BackOff()
-    private var redirect: ControlPlace?
+    private var redirect: ControlEndpoint?
     private var isRedirected = false
     private var hasSeveralAddresses = false
     /// The target of the latest attempt.
     private(set) var current: Target
 
-    /// Targets at `places`. A client that `isEager` backs off only after two minutes.
-    init(_ places: [ControlPlace], isEager: Bool = false) {
-        given = places
+    /// Targets at `endpoints`. A client that `isEager` backs off only after two minutes.
+    init(_ endpoints: [ControlEndpoint], isEager: Bool = false) {
+        given = endpoints
         self.isEager = isEager
-        current = Target(place: places[0], address: nil)
+        current = Target(endpoint: endpoints[0], address: nil)
     }
 
     /// True when there is another target to turn to.
@@ -47,29 +47,33 @@ struct ControlTargets {
     var attemptTimeout: Nanoseconds { .seconds(3 * Int64(1 + min(failedRoundCount / 3, 3))) }
 
     /// Adds hosts that a coordinator has named.
-    mutating func learn(_ places: [ControlPlace]) {
-        for place in places where !given.contains(place) && !learned.contains(place) { learned.append(place) }
+    mutating func learn(_ endpoints: [ControlEndpoint]) {
+        for endpoint in endpoints where !given.contains(endpoint) && !learned.contains(endpoint) {
+            learned.append(endpoint)
+        }
         learned = learned.suffix(ControlTargets.learnedLimit)
     }
 
-    /// The next attempt goes to `place`.
-    mutating func redirect(to place: ControlPlace) {
-        redirect = place
-        learn([place])
+    /// The next attempt goes to `endpoint`.
+    mutating func redirect(to endpoint: ControlEndpoint) {
+        redirect = endpoint
+        learn([endpoint])
     }
 
     /// The hosts whose addresses the next attempt needs. Names are looked up again for each round.
-    var placesToResolve: [ControlPlace] { redirect.map { [$0] } ?? (round.isEmpty ? given + learned : []) }
+    var endpointsToResolve: [ControlEndpoint] {
+        redirect.map { [$0] } ?? (round.isEmpty ? given + learned : [])
+    }
 
-    /// Begins an attempt. `resolve` gives the addresses of the ``placesToResolve``.
-    mutating func next(resolve: (ControlPlace) -> [SocketAddress]) -> Target {
-        func targets(of place: ControlPlace) -> [Target] {
-            let found = resolve(place).map { Target(place: place, address: $0) }
-            return found.isEmpty ? [Target(place: place, address: nil)] : found
+    /// Begins an attempt. `resolve` gives the addresses of the ``endpointsToResolve``.
+    mutating func next(resolve: (ControlEndpoint) -> [SocketAddress]) -> Target {
+        func targets(of endpoint: ControlEndpoint) -> [Target] {
+            let found = resolve(endpoint).map { Target(endpoint: endpoint, address: $0) }
+            return found.isEmpty ? [Target(endpoint: endpoint, address: nil)] : found
         }
         isRedirected = redirect != nil
-        if let place = redirect {
-            let first = targets(of: place)
+        if let endpoint = redirect {
+            let first = targets(of: endpoint)
             round = first + round.filter { !first.contains($0) }
             redirect = nil
         } else if round.isEmpty {

@@ -20,10 +20,10 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
     /// `signer=`: the public key that the stream is signed with.
     package var signer: String?
     /// The hosts after the first, where the URL names several coordinators: `freshet://HOST:PORT,HOST:PORT/NAME`.
-    package var otherPlaces: [ControlPlace] = []
+    package var otherEndpoints: [ControlEndpoint] = []
 
     /// Hosts of one URL at most.
-    package static let placeLimit = 16
+    package static let endpointLimit = 16
     /// The port that is meant when none is given.
     public static let defaultPort: UInt16 = 7400
     /// Bytes of a name at most.
@@ -59,27 +59,27 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
         }
         let afterScheme = text.drop { $0 != "/" }.dropFirst(2)
         let hosts = afterScheme.prefix { $0 != "/" && $0 != "?" }
-        let places = hosts.split(
-            separator: ",", maxSplits: ControlURL.placeLimit, omittingEmptySubsequences: false)
-        guard places.count <= ControlURL.placeLimit else {
-            throw .usage("a join URL names at most \(ControlURL.placeLimit) hosts")
+        let endpoints = hosts.split(
+            separator: ",", maxSplits: ControlURL.endpointLimit, omittingEmptySubsequences: false)
+        guard endpoints.count <= ControlURL.endpointLimit else {
+            throw .usage("a join URL names at most \(ControlURL.endpointLimit) hosts")
         }
         var urls: [ControlURL] = []
-        for place in places {
+        for place in endpoints {
             let single =
                 text[..<hosts.startIndex] + place.drop(while: \.isWhitespace) + text[hosts.endIndex...]
             do { urls.append(try ControlURL(URLParts(String(single)))) } catch { throw .usage(error.message) }
         }
         self = urls[0]
-        otherPlaces = urls.dropFirst().flatMap(\.places)
+        otherEndpoints = urls.dropFirst().flatMap(\.endpoints)
     }
 
     /// All hosts, in the order given.
-    package var places: [ControlPlace] { [ControlPlace(host: host, port: port)] + otherPlaces }
+    package var endpoints: [ControlEndpoint] { [ControlEndpoint(host: host, port: port)] + otherEndpoints }
 
     /// An address of the first host whose name resolves. May wait for a name server.
     package func resolve() -> SocketAddress? {
-        places.lazy.compactMap { SocketAddress.resolve($0.host, port: $0.port) }.first
+        endpoints.lazy.compactMap { SocketAddress.resolve($0.host, port: $0.port) }.first
     }
 
     private init(_ parts: URLParts) throws(StageError) {
@@ -160,7 +160,7 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
 
     /// The URL.
     public var description: String {
-        let hosts = places.map(\.description).joined(separator: ",")
+        let hosts = endpoints.map(\.description).joined(separator: ",")
         var query: [String] = []
         if pin != nil { query.append("pin=\(pinText)") }
         if let signer { query.append("signer=\(signer)") }

@@ -27,14 +27,14 @@ final class ConnectionAdmission: Sendable {
 
     private struct State {
         var policy: HTTPServer.Policy
-        var places = ConnectionPlaces<Key>()
+        var slots = ConnectionSlots<Key>()
         var descriptors = DescriptorBudget()
         var loops: [(thread: ConnectionThread, connectionCount: Int)] = []
         var counts = ConnectionCounts()
 
         mutating func updateLimits() {
-            places.wanted = (policy.connectionLimit, policy.reserveCount)
-            places.descriptorCount = descriptors.capacity
+            slots.wanted = (policy.connectionLimit, policy.reserveCount)
+            slots.descriptorCount = descriptors.capacity
         }
     }
 
@@ -52,14 +52,14 @@ final class ConnectionAdmission: Sendable {
     var counts: ConnectionCounts {
         state.withLock { state in
             state.updateLimits()
-            state.counts.openCount = state.places.openCount
-            state.counts.connectionLimit = state.places.placeCount
+            state.counts.openCount = state.slots.openCount
+            state.counts.connectionLimit = state.slots.slotCount
             return state.counts
         }
     }
 
     /// True when another connection may be accepted.
-    var canAccept: Bool { withPlaces { $0.canAccept } }
+    var canAccept: Bool { withSlots { $0.canAccept } }
 
     /// Makes `count` loops. A connection that the first accepts meanwhile waits for the others.
     func start(_ count: Int, by make: (Int) throws(SystemCallError) -> ConnectionThread)
@@ -71,11 +71,11 @@ final class ConnectionAdmission: Sendable {
     }
 
     /// Runs `body` with the places, whose limits are up to date.
-    func withPlaces<Result: Sendable>(_ body: (inout ConnectionPlaces<Key>) -> Result) -> Result {
+    func withSlots<Result: Sendable>(_ body: (inout ConnectionSlots<Key>) -> Result) -> Result {
         state.withLock { state in
-            state.descriptors.update(connectionCount: state.places.openCount, at: MonotonicClock.now)
+            state.descriptors.update(connectionCount: state.slots.openCount, at: MonotonicClock.now)
             state.updateLimits()
-            return body(&state.places)
+            return body(&state.slots)
         }
     }
 
@@ -85,8 +85,8 @@ final class ConnectionAdmission: Sendable {
             let loads = state.loops.map { ($0.thread.isOverloaded ? 1 : 0, $0.connectionCount) }
             guard let index = loads.indices.min(by: { loads[$0] < loads[$1] }) else { return nil }
             state.loops[index].connectionCount += 1
-            state.places.openCount += 1
-            state.descriptors.noteAccepted(socket.number, connectionCount: state.places.openCount)
+            state.slots.openCount += 1
+            state.descriptors.noteAccepted(socket.number, connectionCount: state.slots.openCount)
             return Lease(loopIndex: index, inbox: state.loops[index].thread.inbox, admission: self)
         }
     }
@@ -100,7 +100,7 @@ final class ConnectionAdmission: Sendable {
 
     func noteEviction() {
         state.withLock { state in
-            let limit = state.places.limit
+            let limit = state.slots.limit
             state.counts.evicted[limit, default: 0] += 1
             state.counts.lastLimit = limit
         }
@@ -118,7 +118,7 @@ final class ConnectionAdmission: Sendable {
     private func release(loopIndex: Int) {
         state.withLock { state in
             state.loops[loopIndex].connectionCount -= 1
-            state.places.openCount -= 1
+            state.slots.openCount -= 1
         }
     }
 }

@@ -7,7 +7,7 @@ package import FreshetCore
 package final class HTTPServer: Sendable {
     /// What may change while it runs. Open connections stay as they are.
     package struct Policy: Sendable {
-        /// The most connections in use, which their addresses share (``ConnectionPlaces``). More get status 503.
+        /// The most connections in use, which their addresses share (``ConnectionSlots``). More get status 503.
         package var connectionLimit: Int
         /// Further connections: those that are new, are being refused, or ask for health, metrics or the API.
         package var reserveCount = 1024
@@ -86,7 +86,7 @@ package final class HTTPServer: Sendable {
                 let policy = admission.policy
                 let now = MonotonicClock.now
                 var settings = HTTPConnection.Settings()
-                settings.allowsLongIdle = { admission.withPlaces(\.allowsLongIdle) }
+                settings.allowsLongIdle = { admission.withSlots(\.allowsLongIdle) }
                 if policy.identity != nil { settings.handshakeTimeout = policy.handshakeTimeout }
                 let connection = loop.add(
                     Transport(socket, .server(policy.identity), buffers: loop.buffers, budget: budget),

@@ -30,14 +30,14 @@ final class ServedClient: ConnectionOwner {
     var isInReserve: Bool { if case .reserve = standing { true } else { false } }
 
     func received(_ message: HTTPMessage, on connection: SocketConnection) {
-        leavePlace(of: connection)
+        leaveSlot(of: connection)
         let peer = connection.transport.socket.peer
         let proxies = admission.policy.proxies
         guard
             let request = HTTPRequest(
                 message, from: peer, isSecure: connection.transport.isSecure, proxies: proxies)
         else { return respond(with: .sentence(400, "the path contains a zero byte"), on: connection) }
-        if let limit = takePlace(for: proxies.contains(peer) ? nil : peer), !router.mayUseReserve(request) {
+        if let limit = takeSlot(for: proxies.contains(peer) ? nil : peer), !router.mayUseReserve(request) {
             admission.noteRefusal(at: limit)
             return respond(with: Self.refusal(at: limit), on: connection)
         }
@@ -55,12 +55,12 @@ final class ServedClient: ConnectionOwner {
     }
 
     func answered(_ connection: SocketConnection) {
-        leavePlace(of: connection, staysIdle: connection.http.isPersistent)
+        leaveSlot(of: connection, staysIdle: connection.http.isPersistent)
     }
 
     func closed(_ connection: SocketConnection) {
         job?.cancel()
-        leavePlace(of: connection)
+        leaveSlot(of: connection)
         if connection.transport.isHandshaking { noteFailedHandshake(of: connection) }
     }
 
@@ -69,7 +69,7 @@ final class ServedClient: ConnectionOwner {
         guard connection.waitsForPeer, !connection.transport.socket.hasInput else { return false }
         isEvicted = true
         admission.noteEviction()
-        connection.giveWay(with: Self.refusal(at: .connections), at: MonotonicClock.now)
+        connection.prepareForEviction(with: Self.refusal(at: .connections), at: MonotonicClock.now)
         loop.remove(connection)
         return true
     }
@@ -85,43 +85,43 @@ final class ServedClient: ConnectionOwner {
         if case .webSocket = answer.body {
             connection.transport.socket.set(.unsentLimit(Self.webSocketUnsentLimit))
         }
-        if isInReserve || !admission.withPlaces(\.allowsIdle) { connection.http.endAfterResponse() }
+        if isInReserve || !admission.withSlots(\.allowsIdle) { connection.http.endAfterResponse() }
         connection.respond(with: answer)
     }
 
     /// Returns the limit that leaves no place for `address`.
-    private func takePlace(for address: SocketAddress?) -> ConnectionCounts.Limit? {
-        switch admission.withPlaces({ $0.take(for: address) }) {
+    private func takeSlot(for address: SocketAddress?) -> ConnectionCounts.Limit? {
+        switch admission.withSlots({ $0.take(for: address) }) {
         case .refusal(let limit): return limit
-        case .place(let evicted):
+        case .slot(let evicted):
             standing = .busy(address)
             guard let evicted else { return nil }
             admission.threads[evicted.loopIndex].inbox.perform { loop in
                 guard let connection = loop.connections[evicted.id] else { return }
-                (connection.owner as? ServedClient)?.loseIdlePlace(connection, on: loop)
+                (connection.owner as? ServedClient)?.loseIdleSlot(connection, on: loop)
             }
             return nil
         }
     }
 
-    private func loseIdlePlace(_ connection: SocketConnection, on loop: ConnectionLoop) {
+    private func loseIdleSlot(_ connection: SocketConnection, on loop: ConnectionLoop) {
         // It may have had another request meanwhile.
         guard case .idle = standing else { return }
-        leavePlace(of: connection)
+        leaveSlot(of: connection)
         _ = evict(connection, from: loop)
     }
 
-    private func leavePlace(of connection: SocketConnection, staysIdle: Bool = false) {
+    private func leaveSlot(of connection: SocketConnection, staysIdle: Bool = false) {
         let key = ConnectionAdmission.Key(loopIndex: lease.loopIndex, id: connection.id)
         switch standing {
         case .reserve: return
         case .idle:
-            admission.withPlaces { $0.endIdle(key) }
+            admission.withSlots { $0.endIdle(key) }
             standing = .reserve
         case .busy(let address):
-            admission.withPlaces { places in
-                places.giveBack(from: address)
-                if staysIdle { places.beginIdle(key) }
+            admission.withSlots { slots in
+                slots.giveBack(from: address)
+                if staysIdle { slots.beginIdle(key) }
             }
             standing = staysIdle ? .idle : .reserve
         }

@@ -21,9 +21,9 @@ public struct DatagramReader: ~Copyable {
     /// Places from here on were never filled.
     private var filledEnd = 0
     /// How many bytes each place was given for its message.
-    private var placeByteCounts: [Int]
+    private var bufferByteCounts: [Int]
     /// Bytes of a slot given to a message; the datagram size of the last joined piece, once there was one.
-    private var placeByteCount = Int.max
+    private var bufferByteCount = Int.max
     private var messageCount = 0
     private var messageIndex = 0
     /// How far into a joined piece we are.
@@ -54,7 +54,7 @@ public struct DatagramReader: ~Copyable {
         receiver = clinux_receiver_make(memory, Int32(capacity), spill, DatagramReader.spillByteCount)
         arrivals = clinux_receiver_arrivals(receiver)
         packets = FixedSlots(capacity: max(1, capacity))
-        placeByteCounts = [Int](repeating: 0, count: capacity)
+        bufferByteCounts = [Int](repeating: 0, count: capacity)
     }
 
     deinit {
@@ -107,22 +107,22 @@ public struct DatagramReader: ~Copyable {
     private mutating func fill(_ wanted: Int, _ pool: PacketPool) -> Int {
         openEnd = max(openEnd, messageCount)
         for index in 0..<min(wanted, openEnd) where packets.isEmpty(index) {
-            if !place(index, pool) { return index }
+            if !attachBuffer(index, pool) { return index }
         }
         if wanted >= openEnd { openEnd = 0 }
         while filledEnd < wanted {
-            if !place(filledEnd, pool) { return filledEnd }
+            if !attachBuffer(filledEnd, pool) { return filledEnd }
             filledEnd += 1
         }
         return wanted
     }
 
-    private mutating func place(_ index: Int, _ pool: PacketPool) -> Bool {
+    private mutating func attachBuffer(_ index: Int, _ pool: PacketPool) -> Bool {
         guard let packet = pool.allocate() else { return false }
         let bytes = packet.unsafeWritableBytes
-        let byteCount = min(bytes.count, placeByteCount)
+        let byteCount = min(bytes.count, bufferByteCount)
         clinux_receiver_place(receiver, Int32(truncatingIfNeeded: index), bytes.baseAddress, byteCount)
-        placeByteCounts[index] = byteCount
+        bufferByteCounts[index] = byteCount
         packets.put(packet, at: index)
         return true
     }
@@ -137,7 +137,7 @@ public struct DatagramReader: ~Copyable {
         let segment = Int(arrivals[index].segment_byte_count)
         currentIndex = index
         isTooLong = false
-        if (segment == 0 || segment >= byteCount) && byteCount <= placeByteCounts[index] {
+        if (segment == 0 || segment >= byteCount) && byteCount <= bufferByteCounts[index] {
             messageIndex = index &+ 1
             guard var packet = packets.take(index) else { preconditionFailure("a message without a packet") }
             packet.setByteCount(byteCount)
@@ -151,7 +151,7 @@ public struct DatagramReader: ~Copyable {
     private mutating func nextOfJoined(
         _ index: Int, _ byteCount: Int, _ segment: Int, _ pool: PacketPool
     ) -> Packet? {
-        let placed = placeByteCounts[index]
+        let placed = bufferByteCounts[index]
         let start = segmentOffset
         let count = min(segment, byteCount &- start)
         let isLast = start &+ count >= byteCount
@@ -172,7 +172,7 @@ public struct DatagramReader: ~Copyable {
             tooLong = start..<start &+ count
         }
         advance(by: count, isLast: isLast)
-        if isLast && segment < byteCount && segment != placeByteCount { adapt(to: segment) }
+        if isLast && segment < byteCount && segment != bufferByteCount { adapt(to: segment) }
         return packet
     }
 
@@ -203,12 +203,12 @@ public struct DatagramReader: ~Copyable {
     /// Joined pieces of datagrams of `segment` bytes come: from now on a place is exactly that long, so that
     /// a piece's first datagram need not be copied.
     private mutating func adapt(to segment: Int) {
-        placeByteCount = segment
+        bufferByteCount = segment
         for index in 0..<capacity where index >= messageCount {
             let base = packets.withElement(index) { $0.unsafeWritableBytes.baseAddress }
             guard let base else { continue }
-            placeByteCounts[index] = min(placeByteCounts[index], segment)
-            clinux_receiver_place(receiver, Int32(truncatingIfNeeded: index), base, placeByteCounts[index])
+            bufferByteCounts[index] = min(bufferByteCounts[index], segment)
+            clinux_receiver_place(receiver, Int32(truncatingIfNeeded: index), base, bufferByteCounts[index])
         }
     }
 
@@ -227,7 +227,8 @@ public struct DatagramReader: ~Copyable {
         storage.withUnsafeMutableBytes {
             guard let base = $0.baseAddress else { return }
             copy(
-                tooLong.lowerBound, tooLong.count, from: currentIndex, placeByteCounts[currentIndex], to: base
+                tooLong.lowerBound, tooLong.count, from: currentIndex, bufferByteCounts[currentIndex],
+                to: base
             )
         }
         let span = storage.span

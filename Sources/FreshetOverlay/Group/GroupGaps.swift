@@ -145,11 +145,11 @@ public struct GroupGaps: ~Copyable {
     /// The place of the hole `sequence`; `nil` when that packet is not missing.
     public func index(of sequence: Int64) -> Int? {
         if openCount == 0 { return nil }
-        let place = firstIndex(from: sequence)
-        guard place < ring.count, ring[place].sequence == sequence, ring[place].phase != .closed else {
+        let slot = firstIndex(from: sequence)
+        guard slot < ring.count, ring[slot].sequence == sequence, ring[slot].phase != .closed else {
             return nil
         }
-        return place
+        return slot
     }
 
     /// The place of the first hole at or after `sequence`; ``count`` when there is none.

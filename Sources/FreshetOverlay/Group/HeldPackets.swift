@@ -36,7 +36,7 @@ public struct HeldPackets: ~Copyable {
         self.duration = duration
     }
 
-    private func place(_ sequence: Int64) -> Int { Int(sequence & mask) }
+    private func slot(_ sequence: Int64) -> Int { Int(sequence & mask) }
 
     /// Keeps a share of `packet`; old ones go. Packets without a sequence number, or from before all that is
     /// kept, are passed over.
@@ -63,7 +63,7 @@ public struct HeldPackets: ~Copyable {
 
     private func prefetchOldest() {
         for sequence in oldest..<oldest &+ HeldPackets.expiryStride {
-            _ = slots.withElement(place(sequence)) { $0.prefetch() }
+            _ = slots.withElement(slot(sequence)) { $0.prefetch() }
         }
     }
 
@@ -75,8 +75,8 @@ public struct HeldPackets: ~Copyable {
         releaseOwn(below: first)
         while oldest < newest {
             if runs.contains(oldest) { return }
-            if isInOwnSlot(oldest) && now - times[place(oldest)] <= duration { return }
-            _ = slots.take(place(oldest))
+            if isInOwnSlot(oldest) && now - times[slot(oldest)] <= duration { return }
+            _ = slots.take(slot(oldest))
             oldest &+= 1
         }
     }
@@ -103,8 +103,8 @@ public struct HeldPackets: ~Copyable {
 
     @inline(__always)
     private mutating func keep(_ packet: consuming Packet, _ sequence: Int64, at now: Instant) {
-        slots.put(packet, at: place(sequence))
-        times[place(sequence)] = now
+        slots.put(packet, at: slot(sequence))
+        times[slot(sequence)] = now
         firstOwn = min(firstOwn, sequence)
         lastOwn = max(lastOwn, sequence)
     }
@@ -117,7 +117,7 @@ public struct HeldPackets: ~Copyable {
                 firstOwn = last &+ 1
                 continue
             }
-            if isInOwnSlot(firstOwn) { _ = slots.take(place(firstOwn)) }
+            if isInOwnSlot(firstOwn) { _ = slots.take(slot(firstOwn)) }
             firstOwn &+= 1
         }
         if firstOwn > lastOwn {
@@ -136,7 +136,7 @@ public struct HeldPackets: ~Copyable {
     }
 
     private func isInOwnSlot(_ sequence: Int64) -> Bool {
-        slots.withElement(place(sequence)) { $0.info.extendedSequence == sequence } ?? false
+        slots.withElement(slot(sequence)) { $0.info.extendedSequence == sequence } ?? false
     }
 
     /// Lets go of everything.
@@ -165,7 +165,7 @@ public struct HeldPackets: ~Copyable {
         guard contains(sequence), var copy = pool.allocate() else { return nil }
         let isWhole: Bool?
         if isInOwnSlot(sequence) {
-            isWhole = slots.withElement(place(sequence)) { copy.fill(from: $0) }
+            isWhole = slots.withElement(slot(sequence)) { copy.fill(from: $0) }
         } else {
             isWhole = sharedCache?.withPacket(sequence) { copy.fill(from: $0) }
         }

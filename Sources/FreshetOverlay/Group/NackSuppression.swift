@@ -10,7 +10,7 @@ struct NackSuppression {
 
     /// The slot of `peer` in the promise table; `nil`, and counted, while the peer is ignored.
     mutating func admit(_ peer: Peer, in session: inout GroupSession, now: Instant) -> UInt8? {
-        let slot = promises.place(of: peer, now: now)
+        let slot = promises.slot(of: peer, now: now)
         if slot == nil { session.counts.ignored &+= 1 }
         return slot
     }

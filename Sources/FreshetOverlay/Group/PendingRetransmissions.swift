@@ -37,7 +37,7 @@ public struct PendingRetransmissions: ~Copyable {
         mask = Int64(size &- 1)
     }
 
-    private func place(_ sequence: Int64) -> Int { Int(sequence & mask) }
+    private func slot(_ sequence: Int64) -> Int { Int(sequence & mask) }
 
     /// Somebody asks for `sequence`: it will be answered at `due` unless somebody else does. False when that
     /// needs nothing new: it is pending already, was answered within `holdOff`, or the place is taken. With
@@ -50,7 +50,7 @@ public struct PendingRetransmissions: ~Copyable {
         due: Instant, holdOff: Nanoseconds,
         now: Instant
     ) -> Bool {
-        let index = place(sequence)
+        let index = slot(sequence)
         if entries[index].sequence == sequence {
             if entries[index].isPending {
                 if entries[index].requestCount < .max { entries[index].requestCount &+= 1 }
@@ -76,7 +76,7 @@ public struct PendingRetransmissions: ~Copyable {
     /// second one and the first was `retryTimeout` ago without a repair, so that nobody seems to. Only a request
     /// shows that: a repair that is not heard may have been lost on the way to this holder alone.
     public mutating func isUnanswered(_ sequence: Int64, retryTimeout: Nanoseconds, now: Instant) -> Bool {
-        let index = place(sequence)
+        let index = slot(sequence)
         if entries[index].isPending { return entries[index].sequence == sequence }
         if entries[index].sequence == sequence, entries[index].requestCount > 0 {
             return now - entries[index].heard >= retryTimeout
@@ -88,14 +88,14 @@ public struct PendingRetransmissions: ~Copyable {
     }
 
     /// True when the place of the packets whose numbers end in `sequence` has an answer pending.
-    mutating func isPending(endingIn sequence: UInt16) -> Bool { entries[place(Int64(sequence))].isPending }
+    mutating func isPending(endingIn sequence: UInt16) -> Bool { entries[slot(Int64(sequence))].isPending }
 
     /// A repair of `sequence` was heard: nothing is left to answer. Gives the time since the request when
     /// that was the only one, which tells how long answers take.
     public mutating func noteRepair(_ sequence: Int64, port: RetransmissionPort = .media, now: Instant)
         -> Nanoseconds?
     {
-        let index = place(sequence)
+        let index = slot(sequence)
         guard entries[index].sequence == sequence else {
             // A repair that nobody here was asked for: later requests for it are late all the same.
             if !entries[index].isPending {
@@ -115,7 +115,7 @@ public struct PendingRetransmissions: ~Copyable {
 
     /// Somebody announced to take care of `sequence`: a pending answer waits until `due`.
     public mutating func postpone(_ sequence: Int64, until due: Instant) {
-        let index = place(sequence)
+        let index = slot(sequence)
         guard entries[index].sequence == sequence, entries[index].isPending else { return }
         if due > entries[index].due { entries[index].due = due }
     }
@@ -137,7 +137,7 @@ public struct PendingRetransmissions: ~Copyable {
     /// The next answer to give, and where it is to go.
     public mutating func next() -> (sequence: Int64, destination: Destination, port: RetransmissionPort)? {
         while let sequence = ready.popFirst() {
-            let entry = entries[place(sequence)]
+            let entry = entries[slot(sequence)]
             guard entry.sequence == sequence, entry.isPending, entry.isReady else { continue }
             if let peer = entry.onlyRequester { return (sequence, .peer(peer), entry.port) }
             return (sequence, entry.scope == .group ? .group : .segment, entry.port)
@@ -150,7 +150,7 @@ public struct PendingRetransmissions: ~Copyable {
 
     /// The answer `sequence` was given, or cannot be.
     public mutating func finish(_ sequence: Int64, now: Instant) {
-        let index = place(sequence)
+        let index = slot(sequence)
         guard entries[index].sequence == sequence else { return }
         entries[index].isPending = false
         entries[index].isReady = false

@@ -26,7 +26,7 @@ public struct PromiseTable: Sendable {
     public init() {}
 
     /// The place of `peer`, given to it now if it had none; `nil` while the peer is ignored.
-    public mutating func place(of peer: Peer, now: Instant) -> UInt8? {
+    public mutating func slot(of peer: Peer, now: Instant) -> UInt8? {
         for index in 0..<8 where entries.span[index].isUsed && entries.span[index].peer == peer {
             return now < entries.span[index].ignoredUntil ? nil : UInt8(index)
         }
@@ -51,16 +51,16 @@ public struct PromiseTable: Sendable {
         return false
     }
 
-    /// The repair that the peer at `place` promised came.
-    public mutating func keep(_ place: UInt8) {
-        guard place < 8 else { return }
-        if entries[Int(place)].blame > 0 { entries[Int(place)].blame &-= 1 }
+    /// The repair that the peer at `slot` promised came.
+    public mutating func keep(_ slot: UInt8) {
+        guard slot < 8 else { return }
+        if entries[Int(slot)].blame > 0 { entries[Int(slot)].blame &-= 1 }
     }
 
-    /// The repair that the peer at `place` promised did not come.
-    public mutating func breakPromise(_ place: UInt8, now: Instant) {
-        guard place < 8 else { return }
-        let index = Int(place)
+    /// The repair that the peer at `slot` promised did not come.
+    public mutating func breakPromise(_ slot: UInt8, now: Instant) {
+        guard slot < 8 else { return }
+        let index = Int(slot)
         entries[index].blame = min(entries[index].blame &+ 1, PromiseTable.blameLimit)
         guard entries[index].blame >= PromiseTable.blameLimit else { return }
         entries[index].ignoredUntil = now + PromiseTable.ignoreTime

@@ -57,7 +57,7 @@ public struct RequesterTable: Sendable {
 
     /// `peer` asks for a packet; false when it asked for too many.
     public mutating func allow(_ peer: Peer) -> Bool {
-        let index = place(of: peer)
+        let index = slot(of: peer)
         var entry = at(index)
         let drained = (mediaCount &- entry.seenAt) &* perMille
         entry.seenAt = mediaCount
@@ -68,7 +68,7 @@ public struct RequesterTable: Sendable {
         return isAllowed
     }
 
-    private mutating func place(of peer: Peer) -> Int {
+    private mutating func slot(of peer: Peer) -> Int {
         var emptiest = 0
         var least = Int64.max
         for index in 0..<16 {

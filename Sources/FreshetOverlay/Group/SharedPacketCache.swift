@@ -20,8 +20,8 @@ public final class SharedPacketCache {
 
     /// Keeps `packet`, in place of the one `capacity` before it. It must have a sequence number.
     public func put(_ packet: consuming Packet) {
-        let place = Int(packet.info.extendedSequence & mask)
-        slots.put(packet, at: place)
+        let slot = Int(packet.info.extendedSequence & mask)
+        slots.put(packet, at: slot)
     }
 
     /// True when packet `sequence` is on the shelf.

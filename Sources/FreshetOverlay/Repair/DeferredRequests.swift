@@ -7,7 +7,7 @@ struct DeferredRequests {
     struct Request {
         var sequence: Int64
         /// The peer's index in the sender's table.
-        var place: Int
+        var peerIndex: Int
         /// When an answer is of no more use.
         var deadline: Instant
     }
@@ -19,13 +19,13 @@ struct DeferredRequests {
 
     var isEmpty: Bool { requests.isEmpty }
 
-    /// The peer at `place` wants packet `sequence` until `deadline`.
-    mutating func add(_ sequence: Int64, for place: Int, until deadline: Instant, now: Instant) {
-        requests.removeAll { $0.deadline < now || $0.sequence == sequence && $0.place == place }
+    /// The peer at `peerIndex` wants packet `sequence` until `deadline`.
+    mutating func add(_ sequence: Int64, for peerIndex: Int, until deadline: Instant, now: Instant) {
+        requests.removeAll { $0.deadline < now || $0.sequence == sequence && $0.peerIndex == peerIndex }
         guard requests.count < DeferredRequests.totalLimit,
-            requests.count(where: { $0.place == place }) < DeferredRequests.peerLimit
+            requests.count(where: { $0.peerIndex == peerIndex }) < DeferredRequests.peerLimit
         else { return }
-        requests.append(Request(sequence: sequence, place: place, deadline: deadline))
+        requests.append(Request(sequence: sequence, peerIndex: peerIndex, deadline: deadline))
     }
 
     /// Takes out one request for packet `sequence` that is still of use.
@@ -34,8 +34,8 @@ struct DeferredRequests {
         return requests.firstIndex { $0.sequence == sequence }.map { requests.remove(at: $0) }
     }
 
-    /// The peer at `place` is gone.
-    mutating func forget(_ place: Int) { requests.removeAll { $0.place == place } }
+    /// The peer at `peerIndex` is gone.
+    mutating func forget(_ peerIndex: Int) { requests.removeAll { $0.peerIndex == peerIndex } }
 
     mutating func removeAll() { requests.removeAll(keepingCapacity: true) }
 }

@@ -32,9 +32,9 @@ struct EchoExchange: Sendable {
 
     /// An answer came. One to no request of ours, or one that was answered before, says nothing.
     mutating func note(_ response: RoundTripEcho, now: Instant) {
-        for place in 0..<16 where stamps[place] == response.stamp && response.stamp != 0 {
-            stamps[place] = 0
-            let span = now - sentAt[place]
+        for slot in 0..<16 where stamps[slot] == response.stamp && response.stamp != 0 {
+            stamps[slot] = 0
+            let span = now - sentAt[slot]
             // The other side's own delay cannot be more than all of it.
             let delay = min(Nanoseconds.microseconds(Int64(response.delayMicroseconds)), span)
             let trip = span - delay

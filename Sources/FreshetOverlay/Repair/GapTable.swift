@@ -127,8 +127,8 @@ public struct GapTable: Sendable {
 
     /// The place of the hole with the number `sequence`; `nil` when it is no hole.
     public func find(_ sequence: Int64) -> Int? {
-        let place = index(from: sequence)
-        return place < count && self[place].sequence == sequence ? place : nil
+        let slot = index(from: sequence)
+        return slot < count && self[slot].sequence == sequence ? slot : nil
     }
 
     /// Hole `index` is filled.
@@ -152,8 +152,8 @@ public struct GapTable: Sendable {
         return first
     }
 
-    /// Where the oldest hole lies, to have it fetched.
-    var front: (place: ArrayPlace<Gap>, index: Int) { (ArrayPlace(storage), head) }
+    /// Where the oldest gap lies, to have it fetched.
+    var front: (storage: ArrayPlace<Gap>, index: Int) { (ArrayPlace(storage), head) }
 
     /// Forgets all.
     public mutating func removeAll() {

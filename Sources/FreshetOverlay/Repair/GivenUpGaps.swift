@@ -16,9 +16,9 @@ struct GivenUpGaps: Sendable {
 
     /// A repair of `sequence` came at `arrival`: how long after its hole was noticed, where that is remembered.
     mutating func take(_ sequence: Int64, at arrival: Instant) -> Nanoseconds? {
-        for place in 0..<64 where sequences[place] == sequence {
-            sequences[place] = .min
-            return arrival - noticed[place]
+        for slot in 0..<64 where sequences[slot] == sequence {
+            sequences[slot] = .min
+            return arrival - noticed[slot]
         }
         return nil
     }

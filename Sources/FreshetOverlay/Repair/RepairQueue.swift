@@ -44,15 +44,15 @@ struct RepairQueue: Sendable {
     /// Adds `repair`; traps when full.
     mutating func push(_ repair: QueuedRepair) {
         precondition(!isFull)
-        var place = count
+        var peerIndex = count
         count += 1
-        while place > 0 {
-            let parent = (place - 1) / 2
+        while peerIndex > 0 {
+            let parent = (peerIndex - 1) / 2
             guard repair.precedes(heap[parent]) else { break }
-            heap[place] = heap[parent]
-            place = parent
+            heap[peerIndex] = heap[parent]
+            peerIndex = parent
         }
-        heap[place] = repair
+        heap[peerIndex] = repair
     }
 
     /// Takes the first out.
@@ -60,16 +60,16 @@ struct RepairQueue: Sendable {
         precondition(count > 0)
         count -= 1
         let last = heap[count]
-        var place = 0
+        var peerIndex = 0
         while true {
-            var child = 2 * place + 1
+            var child = 2 * peerIndex + 1
             if child >= count { break }
             if child + 1 < count, heap[child + 1].precedes(heap[child]) { child += 1 }
             guard heap[child].precedes(last) else { break }
-            heap[place] = heap[child]
-            place = child
+            heap[peerIndex] = heap[child]
+            peerIndex = child
         }
-        heap[place] = last
+        heap[peerIndex] = last
     }
 
     /// Forgets all.

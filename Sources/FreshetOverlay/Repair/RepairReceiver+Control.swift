@@ -55,7 +55,7 @@ extension RepairReceiver {
         let known = echo.roundTrip.smoothed ?? assumed
         let tick = Nanoseconds(min(max(known.count / 16, 1_000_000), 5_000_000))
         let margin = max(known / 32, .microseconds(500))
-        let underWay = echo.roundTrip.soonest(assumed).count / max(meanInterval, 1000)
+        let inFlight = echo.roundTrip.soonest(assumed).count / max(meanInterval, 1000)
         return RepairPolicy.Link(
             // Of an unknown way no second round is hoped for that only a short one has room for.
             soonest: echo.roundTrip.soonest(min(assumed, latency / 2)),
@@ -63,7 +63,7 @@ extension RepairReceiver {
             latest: echo.roundTrip.latest(margin: margin + tick / 4, assumed), latency: latency, tick: tick,
             loss: loss.partsPerMillion, burst: loss.burst, interval: Nanoseconds(meanInterval),
             retransmitsOnce: isFreshetPeer,
-            hasFEC: isFreshetPeer && configuration.acceptsFEC && underWay < RepairReceiver.fecReach,
+            hasFEC: isFreshetPeer && configuration.acceptsFEC && inFlight < RepairReceiver.fecReach,
             isRelayed: configuration.isRelayed)
     }
 

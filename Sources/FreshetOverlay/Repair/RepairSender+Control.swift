@@ -12,33 +12,33 @@ extension RepairSender {
         now: Instant
     ) {
         guard var packets = CompoundPacket(parsing: control, allowsReducedSize: true) else { return }
-        let place = place(of: peer, now)
-        peers[place].isParked = isParked
-        peers[place].pacer.packetInterval = pacingInterval.map { min($0, Nanoseconds(meanInterval)) }
+        let peerIndex = peerIndex(of: peer, now)
+        peers[peerIndex].isParked = isParked
+        peers[peerIndex].pacer.packetInterval = pacingInterval.map { min($0, Nanoseconds(meanInterval)) }
         while let packet = packets.next() {
             if let request = RepairRequest(packet) {
-                take(request, packet, place, now)
+                take(request, packet, peerIndex, now)
             } else if let request = RetransmissionRequest(packet) {
-                take(request, packet, place, now)
+                take(request, packet, peerIndex, now)
             } else if let echo = RoundTripEcho(packet) {
-                take(echo, place, now)
+                take(echo, peerIndex, now)
             }
         }
     }
 
     /// Where `peer` stands in the table; it is put there when it is new.
-    mutating func place(of peer: Peer, _ now: Instant) -> Int {
-        if let place = roll.firstIndex(of: peer) {
-            peers[place].lastHeard = now
-            return place
+    mutating func peerIndex(of peer: Peer, _ now: Instant) -> Int {
+        if let peerIndex = roll.firstIndex(of: peer) {
+            peers[peerIndex].lastHeard = now
+            return peerIndex
         }
-        let place = peers.count < configuration.maximumPeers ? peers.count : stalestPlace
-        seat(peer, at: place, heard: now)
-        return place
+        let peerIndex = peers.count < configuration.maximumPeers ? peers.count : stalestIndex
+        seat(peer, at: peerIndex, heard: now)
+        return peerIndex
     }
 
     /// Of those for whom nothing waits, who was not heard for longest.
-    private var stalestPlace: Int {
+    private var stalestIndex: Int {
         var stalest = 0
         for index in peers.indices where peers[index].queuedCount == 0 {
             if peers[index].lastHeard < peers[stalest].lastHeard || peers[stalest].queuedCount > 0 {
@@ -48,73 +48,73 @@ extension RepairSender {
         return stalest
     }
 
-    /// `peer`, of which nothing is known, has `place` from now on: somebody's, or the next new one.
-    mutating func seat(_ peer: Peer, at place: Int, heard: Instant) {
+    /// `peer`, of which nothing is known, has `peerIndex` from now on: somebody's, or the next new one.
+    mutating func seat(_ peer: Peer, at peerIndex: Int, heard: Instant) {
         var new = RepairPeer(now: heard, mediaBytes: statistics.mediaBytes, floor: configuration.budgetFloor)
-        guard place < peers.count else {
+        guard peerIndex < peers.count else {
             roll.append(peer)
             return peers.append(new)
         }
-        new.queuedCount = peers[place].queuedCount
-        deferred.forget(place)
-        roll[place] = peer
-        peers[place] = new
+        new.queuedCount = peers[peerIndex].queuedCount
+        deferred.forget(peerIndex)
+        roll[peerIndex] = peer
+        peers[peerIndex] = new
         settlePeers()
     }
 
-    private mutating func take(_ echo: RoundTripEcho, _ place: Int, _ now: Instant) {
+    private mutating func take(_ echo: RoundTripEcho, _ peerIndex: Int, _ now: Instant) {
         if echo.isResponse {
-            peers[place].echo.note(echo, now: now)
+            peers[peerIndex].echo.note(echo, now: now)
         } else {
-            peers[place].owed = (echo.stamp, now)
+            peers[peerIndex].owed = (echo.stamp, now)
             isControlDue = true
         }
     }
 
     private mutating func take(
-        _ request: RepairRequest, _ packet: borrowing RTCPPacket, _ place: Int, _ now: Instant
+        _ request: RepairRequest, _ packet: borrowing RTCPPacket, _ peerIndex: Int, _ now: Instant
     ) {
         guard request.mediaSSRC == ssrc & ~1, let highest = history.highest else { return }
         statistics.requests += 1
-        if !peers[place].isFreshet || peers[place].wantsEcho {
-            peers[place].isFreshet = true
-            peers[place].wantsEcho = false
+        if !peers[peerIndex].isFreshet || peers[peerIndex].wantsEcho {
+            peers[peerIndex].isFreshet = true
+            peers[peerIndex].wantsEcho = false
             settlePeers()
         }
         if request.roundTrip > 0 {
-            peers[place].toldRoundTrip = RepairRequest.span(tenths: request.roundTrip)
+            peers[peerIndex].toldRoundTrip = RepairRequest.span(tenths: request.roundTrip)
         }
         // A receiver that joined late may count from another multiple of 2^16.
         // Multicast may reach a parked peer sooner than this sender.
-        let newest = highest &+ (peers[place].isParked ? Int64(history.capacity) : 0)
+        let newest = highest &+ (peers[peerIndex].isParked ? Int64(history.capacity) : 0)
         let isNear = request.base <= newest && request.base > highest &- 1 << 15
         let base = isNear ? request.base : history.extend(UInt16(truncatingIfNeeded: request.base)) ?? highest
         let spacing = RepairRequest.span(tenths: request.spacing)
         for index in 0..<min(packet.repairEntryCount, RepairRequest.entryLimit) {
             guard let entry = packet.repairEntry(at: index) else { return }
-            take(entry, base: base, spacing, place, now)
+            take(entry, base: base, spacing, peerIndex, now)
         }
     }
 
     private mutating func take(
-        _ entry: RepairEntry, base: Int64, _ spacing: Nanoseconds, _ place: Int, _ now: Instant
+        _ entry: RepairEntry, base: Int64, _ spacing: Nanoseconds, _ peerIndex: Int, _ now: Instant
     ) {
         var sequence = base &+ Int64(entry.offset)
         var mask = UInt32(entry.lostMask) << 1 | 1
         let window = RepairRequest.span(tenths: entry.window)
-        let holdOff = RoundHoldOff(roundTrip: peers[place].toldRoundTrip, window: window)
+        let holdOff = RoundHoldOff(roundTrip: peers[peerIndex].toldRoundTrip, window: window)
         while mask != 0 {
-            if mask & 1 != 0, peers[place].isParked, !history.contains(sequence) {
-                if peers[place].takeToken(now) {
-                    deferred.add(sequence, for: place, until: now + window, now: now)
+            if mask & 1 != 0, peers[peerIndex].isParked, !history.contains(sequence) {
+                if peers[peerIndex].takeToken(now) {
+                    deferred.add(sequence, for: peerIndex, until: now + window, now: now)
                 }
-            } else if mask & 1 != 0, mayRequest(sequence, place, now) {
-                let peer = roll[place].number
-                if !isUnderWay(sequence, place, now),
+            } else if mask & 1 != 0, mayRequest(sequence, peerIndex, now) {
+                let peer = roll[peerIndex].number
+                if !isInFlight(sequence, peerIndex, now),
                     retransmissions.take(
                         sequence, peer: peer, round: Int32(entry.round), holdOff: holdOff, now: now)
                 {
-                    retransmit(sequence, entry, spacing, window, place, now)
+                    retransmit(sequence, entry, spacing, window, peerIndex, now)
                 } else {
                     statistics.repeated += 1
                 }
@@ -125,26 +125,27 @@ extension RepairSender {
     }
 
     private mutating func retransmit(
-        _ sequence: Int64, _ entry: RepairEntry, _ spacing: Nanoseconds, _ window: Nanoseconds, _ place: Int,
+        _ sequence: Int64, _ entry: RepairEntry, _ spacing: Nanoseconds, _ window: Nanoseconds,
+        _ peerIndex: Int,
         _ now: Instant
     ) {
-        if sequence < peers[place].skip.before, now < peers[place].skip.deadline { return }
-        peers[place].noteMissed(packetCount: packetCount, now: now)
-        let roundTrip = peers[place].toldRoundTrip
-        peers[place].pacer.noteRequest(sequence, roundTrip: roundTrip, now: now)
+        if sequence < peers[peerIndex].skip.before, now < peers[peerIndex].skip.deadline { return }
+        peers[peerIndex].noteMissed(packetCount: packetCount, now: now)
+        let roundTrip = peers[peerIndex].toldRoundTrip
+        peers[peerIndex].pacer.noteRequest(sequence, roundTrip: roundTrip, now: now)
         let copies = wholeCopies(entry.quarterCopies)
         guard entry.allowsFEC, copies > 1, fec != nil else {
             // The last leaves a little before it would be too late: where losses come in bursts, others leave with it.
             let widest = copies > 1 ? (window - window / 8) / Int64(copies - 1) : .zero
-            enqueue(sequence, copies, min(spacing, widest), due: now, end: now + window, place)
+            enqueue(sequence, copies, min(spacing, widest), due: now, end: now + window, peerIndex)
             return
         }
         // One copy at once; the rest as parity, late enough to serve what will be missed until then.
-        enqueue(sequence, 1, .zero, due: now, end: now + window, place)
-        fec?.want(sequence, peer: roll[place].number, until: now + window, now: now)
+        enqueue(sequence, 1, .zero, due: now, end: now + window, peerIndex)
+        fec?.want(sequence, peer: roll[peerIndex].number, until: now + window, now: now)
         for step in 1..<copies {
             let due = now + Nanoseconds(window.count * Int64(step) / Int64(copies))
-            enqueue(QueuedRepair.fec, 1, .zero, due: due, end: now + window, place)
+            enqueue(QueuedRepair.fec, 1, .zero, due: due, end: now + window, peerIndex)
         }
     }
 
@@ -152,15 +153,15 @@ extension RepairSender {
     @inline(never)
     mutating func retransmitDeferred(_ sequence: Int64, _ now: Instant) {
         while let request = deferred.take(sequence, now: now) {
-            enqueue(sequence, 1, .zero, due: now, end: request.deadline, request.place)
+            enqueue(sequence, 1, .zero, due: now, end: request.deadline, request.peerIndex)
         }
     }
 
     /// True when this relay got the packet late itself and sent it on so short a while ago that the peer cannot have
     /// missed it: it asked before.
-    private func isUnderWay(_ sequence: Int64, _ place: Int, _ now: Instant) -> Bool {
-        guard !peers[place].isParked, let sent = history.lateSince(sequence) else { return false }
-        let told = peers[place].toldRoundTrip
+    private func isInFlight(_ sequence: Int64, _ peerIndex: Int, _ now: Instant) -> Bool {
+        guard !peers[peerIndex].isParked, let sent = history.lateSince(sequence) else { return false }
+        let told = peers[peerIndex].toldRoundTrip
         // A little more: the last request may have left just before the packet came.
         let trip = told == .zero ? RepairSender.unknownRoundTrip : told + told / 8
         return now - sent < trip + .milliseconds(5)
@@ -176,12 +177,12 @@ extension RepairSender {
     }
 
     private mutating func take(
-        _ request: RetransmissionRequest, _ packet: borrowing RTCPPacket, _ place: Int, _ now: Instant
+        _ request: RetransmissionRequest, _ packet: borrowing RTCPPacket, _ peerIndex: Int, _ now: Instant
     ) {
         guard request.mediaSSRC == ssrc & ~1 || request.mediaSSRC == 0, history.highest != nil else { return }
         statistics.requests += 1
-        if !peers[place].isFreshet, !peers[place].wantsEcho {
-            peers[place].wantsEcho = true
+        if !peers[peerIndex].isFreshet, !peers[peerIndex].wantsEcho {
+            peers[peerIndex].wantsEcho = true
             isControlDue = true
             settlePeers()
         }
@@ -189,13 +190,13 @@ extension RepairSender {
         for index in 0..<request.entryCount where left > 0 {
             if request.form == .range {
                 guard let range = packet.nackRange(at: index) else { return }
-                take(range, place, now, &left)
+                take(range, peerIndex, now, &left)
             } else {
                 guard let entry = packet.nackEntry(at: index), let first = history.extend(entry.packetID)
                 else {
                     return
                 }
-                take(first, mask: UInt32(entry.lostMask) << 1 | 1, place, now)
+                take(first, mask: UInt32(entry.lostMask) << 1 | 1, peerIndex, now)
             }
         }
     }
@@ -203,46 +204,46 @@ extension RepairSender {
     /// Numbers that one datagram may ask for: a few bytes can name very many.
     private static let namedLimit = 4_096
 
-    private mutating func take(_ range: NACKRange, _ place: Int, _ now: Instant, _ left: inout Int) {
+    private mutating func take(_ range: NACKRange, _ peerIndex: Int, _ now: Instant, _ left: inout Int) {
         guard let first = history.extend(range.first), let highest = history.highest else { return }
         // What lies beyond the newest packet is not looked at one by one.
         let last = min(first &+ Int64(range.additionalCount), highest)
         statistics.unknown += Int(first &+ Int64(range.additionalCount) &- last)
         var sequence = max(first, highest &- Int64(history.capacity))
         while sequence <= last, left > 0 {
-            retransmitOnce(sequence, place, now)
+            retransmitOnce(sequence, peerIndex, now)
             sequence &+= 1
             left -= 1
         }
     }
 
-    private mutating func take(_ first: Int64, mask: UInt32, _ place: Int, _ now: Instant) {
+    private mutating func take(_ first: Int64, mask: UInt32, _ peerIndex: Int, _ now: Instant) {
         var sequence = first
         var mask = mask
         while mask != 0 {
-            if mask & 1 != 0 { retransmitOnce(sequence, place, now) }
+            if mask & 1 != 0 { retransmitOnce(sequence, peerIndex, now) }
             mask >>= 1
             sequence &+= 1
         }
     }
 
-    private mutating func retransmitOnce(_ sequence: Int64, _ place: Int, _ now: Instant) {
-        guard mayRequest(sequence, place, now) else { return }
-        let holdOff = peers[place].holdOff
-        guard retransmissions.take(sequence, peer: roll[place].number, holdOff: holdOff, now: now) else {
+    private mutating func retransmitOnce(_ sequence: Int64, _ peerIndex: Int, _ now: Instant) {
+        guard mayRequest(sequence, peerIndex, now) else { return }
+        let holdOff = peers[peerIndex].holdOff
+        guard retransmissions.take(sequence, peer: roll[peerIndex].number, holdOff: holdOff, now: now) else {
             statistics.repeated += 1
             return
         }
-        peers[place].noteMissed(packetCount: packetCount, now: now)
-        let copies = peers[place].takeCopies(packetCount: packetCount)
+        peers[peerIndex].noteMissed(packetCount: packetCount, now: now)
+        let copies = peers[peerIndex].takeCopies(packetCount: packetCount)
         let spacing = Nanoseconds(min(max(meanInterval * 2, 1_000_000), 10_000_000))
-        enqueue(sequence, copies, spacing, due: now, end: now + .milliseconds(500), place)
+        enqueue(sequence, copies, spacing, due: now, end: now + .milliseconds(500), peerIndex)
     }
 
     /// True when the packet is there to be asked for and the peer within its allowance.
-    private mutating func mayRequest(_ sequence: Int64, _ place: Int, _ now: Instant) -> Bool {
+    private mutating func mayRequest(_ sequence: Int64, _ peerIndex: Int, _ now: Instant) -> Bool {
         statistics.requested += 1
-        guard peers[place].takeToken(now) else {
+        guard peers[peerIndex].takeToken(now) else {
             statistics.refused += 1
             return false
         }
@@ -257,19 +258,19 @@ extension RepairSender {
     }
 
     private mutating func enqueue(
-        _ sequence: Int64, _ copies: Int, _ spacing: Nanoseconds, due: Instant, end: Instant, _ place: Int
+        _ sequence: Int64, _ copies: Int, _ spacing: Nanoseconds, due: Instant, end: Instant, _ peerIndex: Int
     ) {
         // No peer may take all the places while another has need of one.
         let share = peers.count > 1 ? queue.capacity / 2 : queue.capacity
-        guard !queue.isFull, peers[place].queuedCount < share else {
+        guard !queue.isFull, peers[peerIndex].queuedCount < share else {
             statistics.refused += 1
             return
         }
         queue.push(
             QueuedRepair(
-                due: due, end: end, sequence: sequence, spacing: spacing, peer: Int32(place),
+                due: due, end: end, sequence: sequence, spacing: spacing, peer: Int32(peerIndex),
                 copies: Int32(copies)))
-        peers[place].queuedCount += 1
+        peers[peerIndex].queuedCount += 1
     }
 
     // MARK: Control that goes out

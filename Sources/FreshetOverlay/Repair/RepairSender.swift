@@ -187,27 +187,30 @@ public struct RepairSender: ~Copyable {
     /// How often a packet was promised to `peer` again since the last call: what was lost on the way there. Requests that
     /// come twice, and those for what is missing here too, say nothing of that way.
     public mutating func takeMissedCount(of peer: Peer) -> Int {
-        guard let place = roll.firstIndex(of: peer) else { return 0 }
-        peers[place].takenMissedCount = exchange(&peers[place].missedCount, with: 0)
-        peers[place].takeCount &+= 1
-        return peers[place].takenMissedCount
+        guard let peerIndex = roll.firstIndex(of: peer) else { return 0 }
+        peers[peerIndex].takenMissedCount = exchange(&peers[peerIndex].missedCount, with: 0)
+        peers[peerIndex].takeCount &+= 1
+        return peers[peerIndex].takenMissedCount
     }
 
     /// The same packets in all, and what ``takeMissedCount(of:)`` last returned for a whole interval.
     func missedCounts(of peer: Peer) -> (total: Int, lastTaken: Int?) {
-        guard let place = roll.firstIndex(of: peer) else { return (0, nil) }
-        return (peers[place].missedTotal, peers[place].takeCount > 1 ? peers[place].takenMissedCount : nil)
+        guard let peerIndex = roll.firstIndex(of: peer) else { return (0, nil) }
+        return (
+            peers[peerIndex].missedTotal,
+            peers[peerIndex].takeCount > 1 ? peers[peerIndex].takenMissedCount : nil
+        )
     }
 
     /// `peer` goes on at packet `sequence`, after a gap that is longer than the history. Retransmitting a part of that gap
     /// would only fill the uplink.
     mutating func skipGap(before sequence: Int64, for peer: Peer, now: Instant) {
-        peers[place(of: peer, now)].skip = (sequence, now + Self.skipInterval)
+        peers[peerIndex(of: peer, now)].skip = (sequence, now + Self.skipInterval)
     }
 
     /// `peer` is gone: it is told nothing any more, and whoever has its number next begins anew.
     public mutating func forget(_ peer: Peer) {
-        if let place = roll.firstIndex(of: peer) { seat(peer, at: place, heard: .zero) }
+        if let peerIndex = roll.firstIndex(of: peer) { seat(peer, at: peerIndex, heard: .zero) }
     }
 
     // MARK: Time
@@ -249,17 +252,17 @@ public struct RepairSender: ~Copyable {
 
     private mutating func send(_ queued: QueuedRepair, _ pool: PacketPool, _ now: Instant) -> Repair? {
         var next = queued
-        let place = Int(next.peer)
+        let peerIndex = Int(next.peer)
         guard let byteCount = history.withPacket(next.sequence, { $0.byteCount }) else {
             statistics.expired += 1
             return nil
         }
-        guard peers[place].pacer.hasToken(now: now), spend(byteCount, place, now) else {
+        guard peers[peerIndex].pacer.hasToken(now: now), spend(byteCount, peerIndex, now) else {
             postpone(next, now)
             return nil
         }
         guard let packet = copy(next.sequence, pool) else { return nil }
-        peers[place].pacer.noteSent(next.sequence, now: now)
+        peers[peerIndex].pacer.noteSent(next.sequence, now: now)
         next.copies -= 1
         if next.copies > 0 {
             next.due = max(next.due + next.spacing, now)
@@ -267,18 +270,18 @@ public struct RepairSender: ~Copyable {
         }
         statistics.repairs += 1
         statistics.repairBytes += byteCount
-        return Repair(packet: packet, peer: roll[place], isFEC: false)
+        return Repair(packet: packet, peer: roll[peerIndex], isFEC: false)
     }
 
     private mutating func sendRepairSymbol(_ next: QueuedRepair, _ pool: PacketPool, _ now: Instant)
         -> Repair?
     {
-        let place = Int(next.peer)
-        let number = roll[place].number
+        let peerIndex = Int(next.peer)
+        let number = roll[peerIndex].number
         guard let window = fec?.window(of: number, now: now),
             let longest = history.withPacket(window.lowerBound, { $0.byteCount })
         else { return nil }
-        guard spend(longest + 30, place, now) else {
+        guard spend(longest + 30, peerIndex, now) else {
             postpone(next, now)
             return nil
         }
@@ -287,16 +290,16 @@ public struct RepairSender: ~Copyable {
         statistics.repairs += 1
         statistics.fec += 1
         statistics.repairBytes += packet.byteCount
-        return Repair(packet: packet, peer: roll[place], isFEC: true)
+        return Repair(packet: packet, peer: roll[peerIndex], isFEC: true)
     }
 
-    private mutating func spend(_ byteCount: Int, _ place: Int, _ now: Instant) -> Bool {
-        let most = peers[place].congestion.isLimited(now) ? PeerCongestion.budgetPercent : .max
+    private mutating func spend(_ byteCount: Int, _ peerIndex: Int, _ now: Instant) -> Bool {
+        let most = peers[peerIndex].congestion.isLimited(now) ? PeerCongestion.budgetPercent : .max
         let percent = min(configuration.budgetPercent, most)
         // A second of what is allowed may be saved up.
         let perSecond = 1_000_000_000 / max(meanInterval, 1000) * Int64(byteCount)
         let limit = max(configuration.budgetFloor, Int(perSecond) * percent / 100)
-        return peers[place].budget.spend(
+        return peers[peerIndex].budget.spend(
             byteCount, mediaBytes: statistics.mediaBytes, percent: percent, limit: limit)
     }
 

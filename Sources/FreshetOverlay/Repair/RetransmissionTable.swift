@@ -38,7 +38,7 @@ struct RetransmissionTable: Sendable {
     }
 
     /// Where the answer for this key stands, or may be put.
-    private func place(_ sequence: Int64, _ peer: UInt32) -> (index: Int, isFound: Bool) {
+    private func slot(_ sequence: Int64, _ peer: UInt32) -> (index: Int, isFound: Bool) {
         let first = Int(truncatingIfNeeded: sequence &+ Int64(peer) &* 0x9E37_79B1) & mask
         let second = first ^ 1
         if entries[first].sequence == sequence, entries[first].peer == peer { return (first, true) }
@@ -51,29 +51,29 @@ struct RetransmissionTable: Sendable {
     mutating func take(
         _ sequence: Int64, peer: UInt32, round: Int32, holdOff: RoundHoldOff, now: Instant
     ) -> Bool {
-        let place = place(sequence, peer)
-        if place.isFound {
-            let entry = entries[place.index]
+        let slot = slot(sequence, peer)
+        if slot.isFound {
+            let entry = entries[slot.index]
             if entry.round >= round || now < entry.at || holdOff.holds(since: now - entry.at) {
                 return false
             }
         }
-        entries[place.index] = Entry(sequence: sequence, peer: peer, round: round, at: now)
+        entries[slot.index] = Entry(sequence: sequence, peer: peer, round: round, at: now)
         return true
     }
 
     /// Notes an answer outside of rounds; false when one was given less than `holdOff` ago.
     mutating func take(_ sequence: Int64, peer: UInt32, holdOff: Nanoseconds, now: Instant) -> Bool {
-        let place = place(sequence, peer)
-        if place.isFound, now - entries[place.index].at < holdOff { return false }
-        entries[place.index] = Entry(sequence: sequence, peer: peer, round: -1, at: now)
+        let slot = slot(sequence, peer)
+        if slot.isFound, now - entries[slot.index].at < holdOff { return false }
+        entries[slot.index] = Entry(sequence: sequence, peer: peer, round: -1, at: now)
         return true
     }
 
     /// The answer has not left, and will not before `time`. Until then, no request for the same packet is taken.
     mutating func postpone(_ sequence: Int64, peer: UInt32, until time: Instant) {
-        let place = place(sequence, peer)
-        if place.isFound { entries[place.index].at = time }
+        let slot = slot(sequence, peer)
+        if slot.isFound { entries[slot.index].at = time }
     }
 
     /// Forgets all.

@@ -23,7 +23,7 @@ public struct WorstLoss: Sendable {
     /// The receiver `ssrc` lost `fraction` 256ths of what was sent since its last report (RFC 3550 §6.4.1).
     public mutating func note(ssrc: UInt32, fraction: UInt8, now: Instant) {
         let loss = Int(fraction) * 1_000_000 / 256
-        var place = 0
+        var slot = 0
         for index in reporters.indices {
             if reporters[index].ssrc == ssrc {
                 let step = loss - reporters[index].loss
@@ -31,13 +31,13 @@ public struct WorstLoss: Sendable {
                 reporters[index].heard = now
                 return
             }
-            if value(index, now) < value(place, now) { place = index }
+            if value(index, now) < value(slot, now) { slot = index }
         }
         let new = Reporter(ssrc: ssrc, loss: loss / 2, heard: now)
         if reporters.count < WorstLoss.capacity {
             reporters.append(new)
-        } else if value(place, now) < new.loss {
-            reporters[place] = new
+        } else if value(slot, now) < new.loss {
+            reporters[slot] = new
         }
     }
 

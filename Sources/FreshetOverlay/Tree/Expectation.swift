@@ -44,7 +44,7 @@ extension HopRepair {
         guard stripe < receivers.count else { return }
         let (gaps, entries) = (receivers[stripe].gaps.front, ArrayPlace(receivers[stripe].entries))
         receivers.prefetch(stripe, byteCount: Self.receiverByteCounts.gap)
-        gaps.place.prefetch(from: gaps.index, byteCount: 3 * MemoryLayout<Gap>.stride)
+        gaps.storage.prefetch(from: gaps.index, byteCount: 3 * MemoryLayout<Gap>.stride)
         entries.prefetch()
     }
 

@@ -21,10 +21,10 @@ struct ReceivedWindow: ~Copyable {
         } else {
             advance(to: sequence)
         }
-        let place = Int(sequence & mask)
-        let bit: UInt64 = 1 << UInt64(place & 63)
-        if words[place >> 6] & bit != 0 { return false }
-        words[place >> 6] |= bit
+        let slot = Int(sequence & mask)
+        let bit: UInt64 = 1 << UInt64(slot & 63)
+        if words[slot >> 6] & bit != 0 { return false }
+        words[slot >> 6] |= bit
         return true
     }
 
@@ -48,12 +48,12 @@ struct ReceivedWindow: ~Copyable {
         }
         var next = old &+ 1
         while next <= sequence {
-            let place = Int(next & mask)
-            if place & 63 == 0, sequence &- next >= 64 {
-                words[place >> 6] = 0
+            let slot = Int(next & mask)
+            if slot & 63 == 0, sequence &- next >= 64 {
+                words[slot >> 6] = 0
                 next &+= 64
             } else {
-                words[place >> 6] &= ~(1 << UInt64(place & 63))
+                words[slot >> 6] &= ~(1 << UInt64(slot & 63))
                 next &+= 1
             }
         }
@@ -72,7 +72,7 @@ struct ReceivedWindow: ~Copyable {
     /// True when `sequence` has come, as far as is remembered.
     func contains(_ sequence: Int64) -> Bool {
         guard let highest, sequence <= highest, highest &- sequence <= mask else { return false }
-        let place = Int(sequence & mask)
-        return words[place >> 6] >> UInt64(place & 63) & 1 == 1
+        let slot = Int(sequence & mask)
+        return words[slot >> 6] >> UInt64(slot & 63) & 1 == 1
     }
 }

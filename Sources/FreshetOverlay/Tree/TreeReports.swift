@@ -43,9 +43,9 @@ struct TreeReports {
     }
 
     /// The member's parent and depth on each stripe.
-    static func positions(in state: borrowing TreeNodeState) -> [PlaceReport] {
+    static func positions(in state: borrowing TreeNodeState) -> [StripeReport] {
         state.stripes.indices.map { stripe in
-            var position = PlaceReport()
+            var position = StripeReport()
             position.stripe = UInt8(stripe)
             position.parent = state.parent(of: stripe)
             position.depth = UInt8(state.stripes[stripe].ancestry.path.count)
@@ -64,10 +64,10 @@ struct TreeReports {
         deadline = state.now + interval
         guard state.outbox.isConnected, state.membership.isAdmitted else { return }
         var message = ReportMessage()
-        if !state.isSource { message.places = Self.positions(in: state) }
+        if !state.isSource { message.stripeReports = Self.positions(in: state) }
         if !state.isSource, let highest = state.received.window.highest {
             for stripe in 0..<state.stripeCount {
-                message.places[stripe].receivedPerMille =
+                message.stripeReports[stripe].receivedPerMille =
                     state.stripes[stripe].reception.endInterval(at: highest, stripeCount: state.stripeCount)
             }
         }

@@ -16,9 +16,9 @@ package final class EtcdCluster: Cluster {
         _ options: EtcdOptions, seat: ClusterSeat, coordinator: CoordinatorOptions,
         log: @escaping @Sendable (String) -> Void
     ) throws(ControlError) {
-        let place = ControlPlace(
+        let endpoint = ControlEndpoint(
             host: options.host.isEmpty ? seat.host : options.host, port: options.port ?? seat.port)
-        board = try ClusterBoard(address: place.description)
+        board = try ClusterBoard(address: endpoint.description)
         output = log
         // Safe to share: after `begin` only the thread uses the session.
         nonisolated(unsafe) let session = try EtcdSession(options, seat, coordinator, board, log: log)

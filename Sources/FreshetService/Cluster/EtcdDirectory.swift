@@ -75,7 +75,7 @@ final class EtcdDirectory {
         let entries = try etcd.entries(under: prefix)
         mismatch = nil
         for entry in entries where entry.lease != 0 {
-            if let name = name(in: entry.key, after: coordinatorKey("")), ControlPlace(name) != nil {
+            if let name = name(in: entry.key, after: coordinatorKey("")), ControlEndpoint(name) != nil {
                 found.coordinators.append(.init(address: name, lease: entry.lease))
                 if entry.value != settings, name != address { mismatch = (name, entry.value) }
             } else if let name = name(in: entry.key, after: streamKey("")) {

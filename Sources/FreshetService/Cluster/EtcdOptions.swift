@@ -59,11 +59,11 @@ package struct EtcdOptions: Sendable {
         if isTLS, scheme == "http" {
             throw .usage("\(option) must begin with https:// when a certificate is given for etcd")
         }
-        return ("\(scheme)://\(ControlPlace(host: parts.host, port: port))", parts.user)
+        return ("\(scheme)://\(ControlEndpoint(host: parts.host, port: port))", parts.user)
     }
 
     private static func advertised(_ text: String) throws(ControlError) -> (String, UInt16?) {
-        guard let place = ControlPlace(text), place.host != "*",
+        guard let place = ControlEndpoint(text), place.host != "*",
             SocketAddress(place.host, port: 0)?.isAny != true
         else {
             throw .usage("--advertise '\(text)': write the HOST:PORT by which viewers reach this coordinator")

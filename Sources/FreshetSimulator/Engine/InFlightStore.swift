@@ -39,7 +39,7 @@ struct Cargo: ~Copyable {
 struct InFlightStore: ~Copyable {
     private var storage: UnsafeMutablePointer<Cargo?>
     private var capacity: Int
-    private var freePlaces: [Int32] = []
+    private var freeSlots: [Int32] = []
     /// Pools outlive their packets.
     private let pools: [PacketPool]
 
@@ -49,7 +49,7 @@ struct InFlightStore: ~Copyable {
         self.capacity = max(capacity, 16)
         storage = .allocate(capacity: self.capacity)
         for index in 0..<self.capacity { (storage + index).initialize(to: nil) }
-        freePlaces = (0..<Int32(self.capacity)).reversed()
+        freeSlots = (0..<Int32(self.capacity)).reversed()
     }
 
     deinit {
@@ -59,8 +59,8 @@ struct InFlightStore: ~Copyable {
 
     /// Stows `cargo`; its place.
     mutating func put(_ cargo: consuming Cargo) -> Int32 {
-        if freePlaces.isEmpty { grow() }
-        let place = freePlaces.removeLast()
+        if freeSlots.isEmpty { grow() }
+        let place = freeSlots.removeLast()
         storage[Int(place)] = consume cargo
         return place
     }
@@ -70,7 +70,7 @@ struct InFlightStore: ~Copyable {
         guard let cargo = storage[Int(place)].take() else {
             preconditionFailure("a datagram arrives that was never sent")
         }
-        freePlaces.append(place)
+        freeSlots.append(place)
         return cargo
     }
 
@@ -86,7 +86,7 @@ struct InFlightStore: ~Copyable {
         for index in capacity..<capacity * 2 { (larger + index).initialize(to: nil) }
         storage.deallocate()
         storage = larger
-        freePlaces = (Int32(capacity)..<Int32(capacity * 2)).reversed()
+        freeSlots = (Int32(capacity)..<Int32(capacity * 2)).reversed()
         capacity *= 2
     }
 }

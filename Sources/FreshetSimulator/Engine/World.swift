@@ -14,7 +14,7 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
     var net: Topology
     var digest = Digest()
     var faults: FaultSchedule
-    var line: HostLine
+    var hostContext: HostContext
     var control: CoordinatorHost
     /// Bytes of a media packet that are counted and not carried.
     let elidedByteCount: Int
@@ -52,10 +52,10 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
             scenario, names: net.names, receiverCount: net.stations.count { $0.role == .receiver },
             segmentCount: net.segments.count,
             lastFault: Instant.zero + faults.lastEnd)
-        line = HostLine(
+        hostContext = HostContext(
             hostCount: net.stations.count, carriedByteCount: scenario.stream.carriedByteCount,
             checkers: checkers)
-        inFlight = InFlightStore(pools: [line.outbox.mediaPool, line.outbox.controlPool])
+        inFlight = InFlightStore(pools: [hostContext.outbox.mediaPool, hostContext.outbox.controlPool])
         blueprint = HostBlueprint(scenario, net, sweep: sweep, random: rootRandom.split(by: 4))
         nodes = .allocate(capacity: max(net.stations.count, 1))
         isThere = .allocate(capacity: max(net.stations.count, 1))
@@ -64,8 +64,8 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
         passings = .allocate(capacity: net.groups.count)
         for index in net.groups.indices {
             (logs + index).initialize(
-                to: PacketLog(pool: line.outbox.mediaPool, heldCount: blueprint.heldCount))
-            (passings + index).initialize(to: PassingLog(pool: line.outbox.controlPool))
+                to: PacketLog(pool: hostContext.outbox.mediaPool, heldCount: blueprint.heldCount))
+            (passings + index).initialize(to: PassingLog(pool: hostContext.outbox.controlPool))
         }
         begin()
     }
@@ -105,20 +105,20 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
         let end = end
         while let event = queue.popFirst(through: end) {
             now = event.time
-            line.checkers.now = now
+            hostContext.checkers.now = now
             handle(event)
-            if line.checkers.violation != nil { return }
+            if hostContext.checkers.violation != nil { return }
         }
         now = end
-        line.checkers.now = end
+        hostContext.checkers.now = end
         for node in net.stations.indices where net.stations[node].isPresent {
             catchUp(Int32(node))
             call(Int32(node)) { $0.finish(&$1) }
             // What is said now arrives after the end.
-            line.outbox.datagrams.removeAll()
+            hostContext.outbox.datagrams.removeAll()
         }
-        line.checkers.finish(counters: line.stage.counters)
-        digest.mix(UInt64(truncatingIfNeeded: line.checkers.totals.deliveredCount))
+        hostContext.checkers.finish(counters: hostContext.stage.counters)
+        digest.mix(UInt64(truncatingIfNeeded: hostContext.checkers.totals.deliveredCount))
     }
 
     private mutating func handle(_ event: Event<WorldEvent>) {
@@ -131,13 +131,13 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
             net.stations[Int(event.target)].calledAt = now
             net.stations[Int(event.target)].callCount = isAgain ? station.callCount + 1 : 0
             if station.callCount > 10_000 {
-                return line.checkers.fail(.rest, event.target, "wants to be called without end")
+                return hostContext.checkers.fail(.rest, event.target, "wants to be called without end")
             }
             touch(event.target) { $0.advance(&$1) }
         case .entersSegment: entersSegment(event.target, inFlight.take(event.cargo))
         case .entersCore: entersCore(event.target, inFlight.take(event.cargo))
         case .reachesSegment: reachesSegment(event.target, inFlight.take(event.cargo))
-        case .reachesLine: reachesLine(event.target, inFlight.take(event.cargo))
+        case .reachesLink: reachesLink(event.target, inFlight.take(event.cargo))
         case .reachesClass: reachesClass(event.target, inFlight.take(event.cargo))
         case .reachesMember: reachesMember(event.target, inFlight.take(event.cargo))
         case .connects: connects(event.target, life: event.cargo)
@@ -147,8 +147,8 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
         case .fault: breaks(Int(event.target))
         case .remedy: endFault(Int(event.target), extra: event.extra)
         case .inspection:
-            if let due = line.checkers.numberDue { sweep(behind: due) }
-            line.checkers.inspect()
+            if let due = hostContext.checkers.numberDue { sweep(behind: due) }
+            hostContext.checkers.inspect()
             queue.insert(.inspection, at: now + .seconds(1), target: 0)
         }
     }
@@ -160,7 +160,7 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
         destroy(index)
         setClock(of: index)
         (nodes + Int(index)).initialize(
-            to: Node(blueprint, host: index, life: net.stations[Int(index)].life, &line))
+            to: Node(blueprint, host: index, life: net.stations[Int(index)].life, &hostContext))
         isThere[Int(index)] = true
     }
 
@@ -172,39 +172,39 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
 
     @inline(__always)
     private mutating func setClock(of index: Int32) {
-        line.now = net.stations[Int(index)].clock.reading(at: now)
-        line.stage.now = line.now
+        hostContext.now = net.stations[Int(index)].clock.reading(at: now)
+        hostContext.stage.now = hostContext.now
     }
 
     /// Calls a node, without looking whether it was asleep.
     @inline(__always)
-    mutating func call(_ index: Int32, _ body: (inout Node, inout HostLine) -> Void) {
+    mutating func call(_ index: Int32, _ body: (inout Node, inout HostContext) -> Void) {
         if !isThere[Int(index)] { return }
         setClock(of: index)
-        body(&(nodes + Int(index)).pointee, &line)
+        body(&(nodes + Int(index)).pointee, &hostContext)
     }
 
     /// Tells a node something: first what it slept through; then what it sends goes on its way and its
     /// deadline is noted.
-    mutating func touch(_ index: Int32, _ body: (inout Node, inout HostLine) -> Void) {
+    mutating func touch(_ index: Int32, _ body: (inout Node, inout HostContext) -> Void) {
         catchUp(index)
         call(index, body)
         drain(index)
         guard isThere[Int(index)] else { return }
-        let standing = (nodes + Int(index)).pointee.standing(at: line.now)
+        let standing = (nodes + Int(index)).pointee.standing(at: hostContext.now)
         if let deadline = standing.deadline { schedule(index, deadline) }
         settle(index, standing)
     }
 
     /// Puts what a node gave on its way.
     mutating func drain(_ index: Int32) {
-        while let outgoing = line.outbox.datagrams.popFirst() { send(outgoing, from: index) }
-        while let (host, time) = line.outbox.wakeUps.popLast() {
+        while let outgoing = hostContext.outbox.datagrams.popFirst() { send(outgoing, from: index) }
+        while let (host, time) = hostContext.outbox.wakeUps.popLast() {
             schedule(host, net.stations[Int(host)].clock.reading(at: time))
         }
-        if line.outbox.messages.isEmpty { return }
-        for message in line.outbox.messages { post(.message(message), from: index) }
-        line.outbox.messages.removeAll()
+        if hostContext.outbox.messages.isEmpty { return }
+        for message in hostContext.outbox.messages { post(.message(message), from: index) }
+        hostContext.outbox.messages.removeAll()
     }
 
     /// Notes a node's next deadline.

@@ -103,9 +103,9 @@ extension Topology {
     func isConnected(_ a: Int32, _ b: Int32) -> Bool {
         a == b
             || (0..<paths.count).contains { path in
-                let places = [a, b].map { stations[Int($0)].attachments[path] }
-                guard places.allSatisfy({ $0 >= 0 }) else { return false }
-                let ends = places.map { attachments[Int($0)] }
+                let attachmentIndices = [a, b].map { stations[Int($0)].attachments[path] }
+                guard attachmentIndices.allSatisfy({ $0 >= 0 }) else { return false }
+                let ends = attachmentIndices.map { attachments[Int($0)] }
                 if ends.contains(where: { $0.isUpCut || $0.isDownCut }) { return false }
                 return ends[0].segment == ends[1].segment
                     || !ends.contains {

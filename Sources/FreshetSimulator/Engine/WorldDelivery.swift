@@ -19,7 +19,7 @@ extension World where Node: ~Copyable {
         let number = originalNumber(of: cargo)
         if let number {
             let count = losers.count { net.groups[group].isPresent[Int($0)] }
-            line.checkers.lost(number, for: count)
+            hostContext.checkers.lost(number, for: count)
             if net.groups[group].last >= 0, number != net.groups[group].last + 1 {
                 let next = net.groups[group].last + 1
                 net.groups[group].noteMissed(next..<max(next, number))
@@ -87,7 +87,7 @@ extension World where Node: ~Copyable {
                 bits &= bits - 1
                 let attachment = net.attachments[Int(first) + member]
                 if attachment.isDownCut {
-                    line.checkers.lost(number, for: 1)
+                    hostContext.checkers.lost(number, for: 1)
                     net.groups[group].noteMissed(number..<number + 1)
                 } else if net.groups[group].lostStamp[member] != stamp && attachment.node != cargo.sender {
                     deliver(cargo, to: first + Int32(member))
@@ -136,11 +136,11 @@ extension World where Node: ~Copyable {
     /// Looks at the next of those who are to be told. Ten thousand hosts are more than the caches hold: looked at one right
     /// after the other they are all fetched at once, while each for itself waits for all that it is told.
     private mutating func glance(from start: Int, _ members: MemberGroup) {
-        let places = start..<min(start + Self.glanceCount, told.count)
-        for place in places { glances &+= (nodes + node(place, members)).pointee.glance() ? 1 : 0 }
+        let attachmentIndices = start..<min(start + Self.glanceCount, told.count)
+        for place in attachmentIndices { glances &+= (nodes + node(place, members)).pointee.glance() ? 1 : 0 }
         let group = Int(net.attachments[Int(members.firstAttachment)].group)
         let log = UnsafePointer(passings + group)
-        for place in places {
+        for place in attachmentIndices {
             let node = node(place, members)
             for index in members.passedCount[Int(told[place])]..<log.pointee.end {
                 if case .request(let request, _) = log.pointee.note(index).content {
@@ -165,7 +165,7 @@ extension World where Node: ~Copyable {
         {
             count -= 1
         }
-        line.checkers.noteDuplicate(count)
+        hostContext.checkers.noteDuplicate(count)
     }
 
     /// Inattentive members who do not get `cargo` are told of what was before it, and not of it.
@@ -300,7 +300,7 @@ extension World where Node: ~Copyable {
             members.wake(member)
         } else if members.isAwake(member), members.last >= 0, scenario.collapses,
             !net.attachments[Int(place)].isDownCut,
-            line.checkers.players[Int(node)].highest == members.last
+            hostContext.checkers.players[Int(node)].highest == members.last
         {
             members.sleep(member)
         }

@@ -9,7 +9,7 @@ enum WorldEvent: UInt8, BitwiseCopyable {
     /// A datagram has come down to a segment. `target`: the segment.
     case reachesSegment
     /// A datagram is at the start of a member's own line. `target`: the attachment.
-    case reachesLine
+    case reachesLink
     /// A datagram reaches all members of a class at once. `target`: the class.
     case reachesClass
     /// A datagram reaches one member. `target`: the attachment.

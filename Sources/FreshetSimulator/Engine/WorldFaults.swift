@@ -6,9 +6,9 @@ extension World where Node: ~Copyable {
     /// Fault `index` happens.
     mutating func breaks(_ index: Int) {
         if scenario.faults[faults.items[index].plan].action == .crashBridge {
-            faults.items[index].station = line.checkers.paths.bridge(of: faults.items[index].segment)
+            faults.items[index].station = hostContext.checkers.paths.bridge(of: faults.items[index].segment)
             if faults.items[index].station < 0 {
-                line.checkers.fail(.paths, -1, "there is no bridge to crash")
+                hostContext.checkers.fail(.paths, -1, "there is no bridge to crash")
             }
         }
         let item = faults.items[index]
@@ -55,7 +55,8 @@ extension World where Node: ~Copyable {
             let links: [(Int32, LinkModel.Configuration, FaultPlan.Direction)] = [
                 (attachment.up, plan.up, .up), (attachment.down, plan.down, .down),
             ]
-            for (link, given, way) in links where link >= 0 && (direction == way || direction == .both) {
+            for (link, given, linkDirection) in links
+            where link >= 0 && (direction == linkDirection || direction == .both) {
                 var configuration = given
                 configuration.rate = rate ?? given.rate
                 let seed = UInt64(link) &+ UInt64(bitPattern: now.nanoseconds)
@@ -72,10 +73,10 @@ extension World where Node: ~Copyable {
             if direction != .up { net.segments[Int(item.segment)].isDownCut = isCut }
             return
         }
-        let places = net.stations[Int(item.station)].attachments
+        let attachmentIndices = net.stations[Int(item.station)].attachments
         catchUp(item.station)
-        for path in 0..<places.count where places[path] >= 0 {
-            let place = places[path]
+        for path in 0..<attachmentIndices.count where attachmentIndices[path] >= 0 {
+            let place = attachmentIndices[path]
             if direction != .down { net.attachments[Int(place)].isUpCut = isCut }
             if direction == .up { continue }
             net.attachments[Int(place)].isDownCut = isCut
@@ -92,10 +93,10 @@ extension World where Node: ~Copyable {
         net.stations[Int(node)].isPresent = true
         net.stations[Int(node)].life += 1
         net.stations[Int(node)].scheduledAt = .distantFuture
-        if net.stations[Int(node)].role == .receiver { line.checkers.presence(node, true) }
-        let places = net.stations[Int(node)].attachments
-        for path in 0..<places.count where places[path] >= 0 {
-            let place = places[path]
+        if net.stations[Int(node)].role == .receiver { hostContext.checkers.presence(node, true) }
+        let attachmentIndices = net.stations[Int(node)].attachments
+        for path in 0..<attachmentIndices.count where attachmentIndices[path] >= 0 {
+            let place = attachmentIndices[path]
             let attachment = net.attachments[Int(place)]
             net.groups[Int(attachment.group)].isPresent[Int(attachment.member)] = true
             net.groups[Int(attachment.group)].passedCount[Int(attachment.member)] =
@@ -112,10 +113,10 @@ extension World where Node: ~Copyable {
         catchUp(node)
         net.stations[Int(node)].isPresent = false
         net.stations[Int(node)].scheduledAt = .distantFuture
-        line.checkers.presence(node, false)
-        let places = net.stations[Int(node)].attachments
-        for path in 0..<places.count where places[path] >= 0 {
-            let place = places[path]
+        hostContext.checkers.presence(node, false)
+        let attachmentIndices = net.stations[Int(node)].attachments
+        for path in 0..<attachmentIndices.count where attachmentIndices[path] >= 0 {
+            let place = attachmentIndices[path]
             let attachment = net.attachments[Int(place)]
             net.groups[Int(attachment.group)].leave(Int(attachment.member))
         }

@@ -48,15 +48,18 @@ extension World where Node: ~Copyable {
         byteCount: Int
     ) {
         digest.mix(now, UInt64(channel.rawValue) + 1, sender, digestNumber(scope), Int32(byteCount))
-        if channel == .tree, sender == net.source { line.checkers.paths.leftSource(byteCount, now: now) }
+        if channel == .tree, sender == net.source {
+            hostContext.checkers.paths.leftSource(byteCount, now: now)
+        }
         if channel == .island, let number = MediaPacket.number(of: packet.bytes) {
             let place = net.stations[Int(sender)].attachments[firstPath(of: sender)]
-            line.checkers.paths.bridged(number, by: sender, on: net.attachments[Int(place)].segment, now: now)
+            hostContext.checkers.paths.bridged(
+                number, by: sender, on: net.attachments[Int(place)].segment, now: now)
             return
         }
         guard let media else {
             digest.mix(packet.bytes)
-            line.checkers.control(wireByteCount: byteCount)
+            hostContext.checkers.control(wireByteCount: byteCount)
             var segment: Int32?
             if case .segment(let path) = scope {
                 let place = net.stations[Int(sender)].attachments[path]
@@ -66,9 +69,9 @@ extension World where Node: ~Copyable {
             return
         }
         if media.isRetransmission {
-            line.checkers.repaired(media.number, by: sender, wireByteCount: byteCount)
+            hostContext.checkers.repaired(media.number, by: sender, wireByteCount: byteCount)
         } else if case .group(let path) = scope, path == firstPath(of: sender) {
-            line.checkers.sent(media.number, wireByteCount: byteCount)
+            hostContext.checkers.sent(media.number, wireByteCount: byteCount)
         }
     }
 
@@ -81,17 +84,17 @@ extension World where Node: ~Copyable {
     }
 
     func firstPath(of node: Int32) -> Int {
-        let places = net.stations[Int(node)].attachments
-        return (0..<places.count).first { places[$0] >= 0 } ?? 0
+        let attachmentIndices = net.stations[Int(node)].attachments
+        return (0..<attachmentIndices.count).first { attachmentIndices[$0] >= 0 } ?? 0
     }
 
     private mutating func noteRequests(in bytes: RawSpan, from sender: Int32, of segment: Int32?) {
-        var requested = RequestedNumbers(near: line.checkers.packets.next)
+        var requested = RequestedNumbers(near: hostContext.checkers.packets.next)
         requested.read(bytes, ssrc: blueprint.ssrc)
         if requested.numbers.isEmpty { return }
         let reach = blueprint.leastRoundTrip(of: sender)
         for number in requested.numbers {
-            line.checkers.noteNack(number, by: sender, of: segment, reach: reach)
+            hostContext.checkers.noteNack(number, by: sender, of: segment, reach: reach)
         }
     }
 
@@ -103,7 +106,7 @@ extension World where Node: ~Copyable {
     /// A datagram is lost for `count` receivers.
     mutating func lose(_ cargo: consuming Cargo, for count: Int) {
         guard let media = cargo.media, !media.isRetransmission else { return }
-        line.checkers.lost(media.number, for: cargo.receiver >= 0 ? 1 : count)
+        hostContext.checkers.lost(media.number, for: cargo.receiver >= 0 ? 1 : count)
     }
 
     /// Sends `cargo` over a line, or on at once where there is none. Lost, it is so for `losing` receivers.
@@ -142,7 +145,7 @@ extension World where Node: ~Copyable {
         let index = net.attachments[Int(attachment)].segment
         let segment = net.segments[Int(index)]
         if cargo.receiver >= 0 {
-            if net.attachments[Int(cargo.receiver)].segment == index { return reachesLine(cargo) }
+            if net.attachments[Int(cargo.receiver)].segment == index { return reachesLink(cargo) }
         } else {
             // Those of this segment hear it as it goes by.
             distribute(cargo.copy(), to: index)
@@ -177,15 +180,17 @@ extension World where Node: ~Copyable {
             sweep.checker.uplinks.note(
                 cargo.packet.bytes, into: index, isMulticast: cargo.receiver < 0, now: now)
         } else if count > 1, scenario.segments[net.segments[Int(index)].plan].down.rate > 0 {
-            line.checkers.paths.offered(index, Int(cargo.wireByteCount), now: now)
+            hostContext.checkers.paths.offered(index, Int(cargo.wireByteCount), now: now)
         }
         pass(cargo, over: net.segments[Int(index)].down, to: .reachesSegment, index, losing: count)
     }
 
     /// A datagram has come down to a segment.
     mutating func reachesSegment(_ segment: Int32, _ cargo: consuming Cargo) {
-        if cargo.channel == .tree { line.checkers.paths.entered(segment, Int(cargo.wireByteCount), now: now) }
-        if cargo.receiver >= 0 { return reachesLine(cargo) }
+        if cargo.channel == .tree {
+            hostContext.checkers.paths.entered(segment, Int(cargo.wireByteCount), now: now)
+        }
+        if cargo.receiver >= 0 { return reachesLink(cargo) }
         distribute(cargo, to: segment)
     }
 
@@ -199,13 +204,13 @@ extension World where Node: ~Copyable {
         }
     }
 
-    private mutating func reachesLine(_ cargo: consuming Cargo) {
+    private mutating func reachesLink(_ cargo: consuming Cargo) {
         let receiver = cargo.receiver
-        reachesLine(receiver, cargo)
+        reachesLink(receiver, cargo)
     }
 
     /// A datagram for one member is at the start of its line.
-    mutating func reachesLine(_ index: Int32, _ cargo: consuming Cargo) {
+    mutating func reachesLink(_ index: Int32, _ cargo: consuming Cargo) {
         let attachment = net.attachments[Int(index)]
         if attachment.isDownCut { return lose(cargo, for: 1) }
         if attachment.down >= 0 {

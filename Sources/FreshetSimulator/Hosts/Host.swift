@@ -8,23 +8,24 @@ import FreshetWire
 /// A world is generic over its hosts, so nothing is looked up at run time. Instants are those of the host's
 /// own clock.
 protocol Host: ~Copyable {
-    /// The host at place `host` in its life number `life`, which begins at `line.now`.
-    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ line: inout HostLine)
+    /// The host at place `host` in its life number `life`, which begins at `hostContext.now`.
+    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ hostContext: inout HostContext)
     /// A datagram came.
-    mutating func receive(_ cargo: borrowing Cargo, from sender: PeerAddress, _ line: inout HostLine)
+    mutating func receive(
+        _ cargo: borrowing Cargo, from sender: PeerAddress, _ hostContext: inout HostContext)
     /// Something happened on the connection to the coordinator.
-    mutating func receive(_ event: CoordinatorEvent, _ line: inout HostLine)
-    /// The time is `line.now`.
-    mutating func advance(_ line: inout HostLine)
+    mutating func receive(_ event: CoordinatorEvent, _ hostContext: inout HostContext)
+    /// The time is `hostContext.now`.
+    mutating func advance(_ hostContext: inout HostContext)
     /// Media packets that reached the host in order while it was quiet, and datagrams that it only takes note of: does what
     /// that many calls of ``receive(_:from:_:)``, each at its time, would have done.
-    mutating func catchUp(_ slept: Slept, _ line: inout HostLine)
+    mutating func catchUp(_ slept: Slept, _ hostContext: inout HostContext)
     /// Looks at what ``catchUp(_:_:)`` looks at, of one datagram or beside those: it changes nothing, and what it gives
     /// means nothing.
     mutating func glance() -> Bool
     mutating func glance(at request: HeardRequest) -> Bool
     /// The end: what is held goes to the player, and a goodbye on the wire.
-    mutating func finish(_ line: inout HostLine)
+    mutating func finish(_ hostContext: inout HostContext)
     /// How it stands after what it was told.
     mutating func standing(at now: Instant) -> HostStanding
 }
@@ -70,7 +71,7 @@ struct Outgoing: ~Copyable {
 
 /// What a host is given at each call: the time, buffers, a way out, and the checkers to tell what it gives to
 /// its player.
-struct HostLine: ~Copyable {
+struct HostContext: ~Copyable {
     /// The host's own time.
     var now = Instant.zero
     /// What goes on the wire after the call.

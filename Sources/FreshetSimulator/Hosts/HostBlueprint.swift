@@ -11,7 +11,7 @@ struct HostBlueprint {
     /// The source of the stream, as a node.
     let source: Int32
     /// Each station's index among the scenario's hosts, and its segment on each path.
-    private let stations: [(plan: Int, segments: Places)]
+    private let stations: [(plan: Int, segments: AttachmentIndices)]
     /// Receivers in all.
     let receiverCount: Int
     /// The stream's SSRC, lowest bit 0.
@@ -31,7 +31,7 @@ struct HostBlueprint {
         self.scenario = scenario
         source = net.source
         stations = net.stations.map { station in
-            var segments = Places()
+            var segments = AttachmentIndices()
             for path in 0..<station.attachments.count where station.attachments[path] >= 0 {
                 segments.set(net.attachments[Int(station.attachments[path])].segment, path: path)
             }
@@ -47,10 +47,11 @@ struct HostBlueprint {
         }
         leastRoundTrips = net.stations.indices.map { index in
             let plan = scenario.hosts[Int(net.stations[index].plan)]
-            let places = net.stations[index].attachments
-            let hasNeighbours = (0..<places.count).contains { path in
-                places[path] >= 0
-                    && net.segments[Int(net.attachments[Int(places[path])].segment)].receiverCount > 1
+            let attachmentIndices = net.stations[index].attachments
+            let hasNeighbours = (0..<attachmentIndices.count).contains { path in
+                attachmentIndices[path] >= 0
+                    && net.segments[Int(net.attachments[Int(attachmentIndices[path])].segment)].receiverCount
+                        > 1
             }
             let local = (plan.up.delay + plan.down.delay) * 2
             let distant =

@@ -18,20 +18,20 @@ struct NaiveHistory: ~Copyable {
     }
 
     /// Sends what `datagram` asks for.
-    mutating func retransmit(_ datagram: RawSpan, to peer: Int32, _ line: inout HostLine) {
+    mutating func retransmit(_ datagram: RawSpan, to peer: Int32, _ hostContext: inout HostContext) {
         var requested = RequestedNumbers(near: highest)
         requested.read(datagram, ssrc: ssrc)
-        for number in requested.numbers { retransmit(number, to: peer, &line) }
+        for number in requested.numbers { retransmit(number, to: peer, &hostContext) }
     }
 
-    private func retransmit(_ number: Int64, to peer: Int32, _ line: inout HostLine) {
+    private func retransmit(_ number: Int64, to peer: Int32, _ hostContext: inout HostContext) {
         guard number <= highest, highest - number < NaiveHistory.capacity else { return }
-        var copy = line.allocateMedia()
+        var copy = hostContext.allocateMedia()
         let isHeld: Void? = packets.withElement(Int(number & (NaiveHistory.capacity - 1))) {
             copy.append($0.bytes)
         }
         if isHeld == nil { return }
         copy.modify { RTPHeader.markRetransmission(true, in: &$0) }
-        line.outbox.send(copy, .media, to: .peer(peer))
+        hostContext.outbox.send(copy, .media, to: .peer(peer))
     }
 }

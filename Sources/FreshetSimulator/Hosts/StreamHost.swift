@@ -8,31 +8,33 @@ struct StreamHost: Host, ~Copyable {
     private var source = Box<StreamSource>()
     private var viewer = Box<Viewer>()
 
-    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ line: inout HostLine) {
+    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ hostContext: inout HostContext) {
         if blueprint.plan(of: host).role == .source {
-            source.put(StreamSource(blueprint, host: host, life: life, &line))
+            source.put(StreamSource(blueprint, host: host, life: life, &hostContext))
         } else {
-            viewer.put(Viewer(blueprint, host: host, life: life, &line))
+            viewer.put(Viewer(blueprint, host: host, life: life, &hostContext))
         }
     }
 
-    mutating func receive(_ cargo: borrowing Cargo, from sender: PeerAddress, _ line: inout HostLine) {
-        source.value?.pointee.receive(cargo, from: sender, &line)
-        viewer.value?.pointee.receive(cargo, from: sender, &line)
+    mutating func receive(
+        _ cargo: borrowing Cargo, from sender: PeerAddress, _ hostContext: inout HostContext
+    ) {
+        source.value?.pointee.receive(cargo, from: sender, &hostContext)
+        viewer.value?.pointee.receive(cargo, from: sender, &hostContext)
     }
 
-    mutating func receive(_ event: CoordinatorEvent, _ line: inout HostLine) {
-        source.value?.pointee.receive(event, &line)
-        viewer.value?.pointee.receive(event, &line)
+    mutating func receive(_ event: CoordinatorEvent, _ hostContext: inout HostContext) {
+        source.value?.pointee.receive(event, &hostContext)
+        viewer.value?.pointee.receive(event, &hostContext)
     }
 
-    mutating func advance(_ line: inout HostLine) {
-        source.value?.pointee.advance(&line)
-        viewer.value?.pointee.advance(&line)
+    mutating func advance(_ hostContext: inout HostContext) {
+        source.value?.pointee.advance(&hostContext)
+        viewer.value?.pointee.advance(&hostContext)
     }
 
-    mutating func catchUp(_ slept: Slept, _ line: inout HostLine) {
-        viewer.value?.pointee.catchUp(slept, &line)
+    mutating func catchUp(_ slept: Slept, _ hostContext: inout HostContext) {
+        viewer.value?.pointee.catchUp(slept, &hostContext)
     }
 
     mutating func glance() -> Bool { viewer.value?.pointee.standing(at: .zero).isQuiet ?? false }
@@ -41,9 +43,9 @@ struct StreamHost: Host, ~Copyable {
         viewer.value?.pointee.glance(at: request) ?? false
     }
 
-    mutating func finish(_ line: inout HostLine) {
-        source.value?.pointee.finish(&line)
-        viewer.value?.pointee.finish(&line)
+    mutating func finish(_ hostContext: inout HostContext) {
+        source.value?.pointee.finish(&hostContext)
+        viewer.value?.pointee.finish(&hostContext)
     }
 
     mutating func standing(at now: Instant) -> HostStanding {

@@ -15,23 +15,25 @@ struct StreamSource: ~Copyable {
     private var naive: NaiveHistory?
     private var tree = Box<StreamNode>()
 
-    /// A source that begins at `line.now`.
-    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ line: inout HostLine) {
+    /// A source that begins at `hostContext.now`.
+    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ hostContext: inout HostContext) {
         self.blueprint = blueprint
         // A source that comes back after a fault numbers on, and ends when the stream was to end.
         let interval = blueprint.scenario.stream.interval
-        let rest = max(.zero, Instant.zero + blueprint.scenario.duration - line.checkers.now)
-        sentCount = Int64(line.checkers.totals.packetCount)
+        let rest = max(.zero, Instant.zero + blueprint.scenario.duration - hostContext.checkers.now)
+        sentCount = Int64(hostContext.checkers.totals.packetCount)
         total = sentCount + rest.count / max(1, interval.count)
-        start = line.now - interval * sentCount
+        start = hostContext.now - interval * sentCount
         sender = SimulatedSender(
-            blueprint.senderConfiguration, blueprint, outbox: line.outbox,
+            blueprint.senderConfiguration, blueprint, outbox: hostContext.outbox,
             random: blueprint.random(host: host, life: life))
         if blueprint.scenario.repair.mode == .naive { naive = NaiveHistory(ssrc: blueprint.ssrc) }
         guard let configuration = blueprint.sourceConfiguration else { return }
-        line.stage.random = blueprint.random(host: host, life: life).split(by: 1)
+        hostContext.stage.random = blueprint.random(host: host, life: life).split(by: 1)
         tree.put(
-            StreamNode(configuration, output: HostOutput(line.outbox, seededBug: .none), context: &line.stage)
+            StreamNode(
+                configuration, output: HostOutput(hostContext.outbox, seededBug: .none),
+                context: &hostContext.stage)
         )
         var first = PacketInfo()
         first.extendedSequence = blueprint.firstNumber + sentCount
@@ -49,63 +51,64 @@ struct StreamSource: ~Copyable {
     }
 
     /// Sends what is due.
-    mutating func advance(_ line: inout HostLine) {
-        while let due = nextSend, due <= line.now { sendNext(&line) }
-        sender.advance(context: &line.stage)
-        runTree(&line)
+    mutating func advance(_ hostContext: inout HostContext) {
+        while let due = nextSend, due <= hostContext.now { sendNext(&hostContext) }
+        sender.advance(context: &hostContext.stage)
+        runTree(&hostContext)
     }
 
-    private mutating func runTree(_ line: inout HostLine) {
-        do { try tree.value?.pointee.advance(context: &line.stage) } catch {
-            line.checkers.fail(.healing, blueprint.source, error.message)
+    private mutating func runTree(_ hostContext: inout HostContext) {
+        do { try tree.value?.pointee.advance(context: &hostContext.stage) } catch {
+            hostContext.checkers.fail(.healing, blueprint.source, error.message)
         }
     }
 
-    private mutating func sendNext(_ line: inout HostLine) {
+    private mutating func sendNext(_ hostContext: inout HostContext) {
         let number = blueprint.firstNumber + sentCount
         sentCount += 1
-        var packet = line.allocateMedia()
+        var packet = hostContext.allocateMedia()
         let timestamp = UInt32(
             truncatingIfNeeded: sentCount * blueprint.scenario.stream.interval.count * 9 / 100_000)
         MediaPacket.write(
             number, ssrc: blueprint.ssrc, timestamp: timestamp,
             carriedByteCount: blueprint.scenario.stream.carriedByteCount, into: &packet)
-        packet.info.arrival = line.now
+        packet.info.arrival = hostContext.now
         packet.info.extendedSequence = number
         packet.info.ssrc = blueprint.ssrc
         packet.info.rtpTimestamp = timestamp
         packet.info.headerByteCount = UInt16(RTPHeader.fixedByteCount)
         packet.info.flags = [.hasSequence]
         naive?.note(packet)
-        sender.send(packet, context: &line.stage)
-        tree.value?.pointee.originate(packet, context: &line.stage)
+        sender.send(packet, context: &hostContext.stage)
+        tree.value?.pointee.originate(packet, context: &hostContext.stage)
         guard sentCount == total else { return }
         sender.end()
         tree.value?.pointee.tree?.end()
     }
 
     /// A datagram came: a request, or something of a neighbour in the tree.
-    mutating func receive(_ cargo: borrowing Cargo, from peer: PeerAddress, _ line: inout HostLine) {
+    mutating func receive(_ cargo: borrowing Cargo, from peer: PeerAddress, _ hostContext: inout HostContext)
+    {
         if cargo.channel == .tree {
-            let packet = line.outbox.packet(of: cargo.packet.bytes)
-            packet.info.arrival = line.now
-            tree.value?.pointee.receive(packet.share(), on: .tree, from: peer, context: &line.stage)
-            runTree(&line)
+            let packet = hostContext.outbox.packet(of: cargo.packet.bytes)
+            packet.info.arrival = hostContext.now
+            tree.value?.pointee.receive(packet.share(), on: .tree, from: peer, context: &hostContext.stage)
+            runTree(&hostContext)
         } else if cargo.media == nil {
-            naive?.retransmit(cargo.packet.bytes, to: SimulatedAddress.peer(of: peer), &line)
-            sender.receive(cargo.packet.bytes, from: peer, context: &line.stage)
+            naive?.retransmit(cargo.packet.bytes, to: SimulatedAddress.peer(of: peer), &hostContext)
+            sender.receive(cargo.packet.bytes, from: peer, context: &hostContext.stage)
         }
     }
 
     /// Something happened on the connection to the coordinator.
-    mutating func receive(_ event: CoordinatorEvent, _ line: inout HostLine) {
-        tree.value?.pointee.receive(event, context: &line.stage)
-        runTree(&line)
+    mutating func receive(_ event: CoordinatorEvent, _ hostContext: inout HostContext) {
+        tree.value?.pointee.receive(event, context: &hostContext.stage)
+        runTree(&hostContext)
     }
 
     /// The source leaves, with one BYE.
-    mutating func finish(_ line: inout HostLine) {
+    mutating func finish(_ hostContext: inout HostContext) {
         sender.end()
-        sender.advance(context: &line.stage)
+        sender.advance(context: &hostContext.stage)
     }
 }

@@ -21,26 +21,26 @@ struct Viewer: ~Copyable {
     /// Runs of packets have the source's numbers, so only a flawless host whose node counts the same can take them.
     private var takesRuns: Bool
 
-    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ line: inout HostLine) {
+    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ hostContext: inout HostContext) {
         let (scenario, plan) = (blueprint.scenario, blueprint.plan(of: host))
         self.host = host
         paths = blueprint.directPaths(of: host)
         source = PeerNumber.make(node: blueprint.source, path: blueprint.paths(of: host)[0])
         packetByteCount = blueprint.carriedPacketByteCount
         takesRuns = plan.seededBug == .none
-        let output = HostOutput(line.outbox, seededBug: plan.seededBug)
+        let output = HostOutput(hostContext.outbox, seededBug: plan.seededBug)
         self.output = output
         if scenario.repair.mode == .naive {
             naive = NaiveRepair(
                 ssrc: blueprint.ssrc, roundTrip: blueprint.roundTrips[Int(host)], latency: scenario.latency)
         }
-        line.stage.random = blueprint.random(host: host, life: life)
-        let configuration = blueprint.viewerConfiguration(host, random: &line.stage.random)
+        hostContext.stage.random = blueprint.random(host: host, life: life)
+        let configuration = blueprint.viewerConfiguration(host, random: &hostContext.stage.random)
         // A parent starts a child from its history, which may still hold the history that the parent was started from.
         player = Player(
             scenario, host: host, seededBug: plan.seededBug,
             backlog: (configuration.tree?.repair.historyDuration ?? .zero) * 2)
-        node = StreamNode(configuration, output: output, context: &line.stage)
+        node = StreamNode(configuration, output: output, context: &hostContext.stage)
         for (index, path) in paths.enumerated() {
             node.setHost(blueprint.address(of: host, path: path, .control), own: [], path: index)
         }
@@ -68,7 +68,9 @@ struct Viewer: ~Copyable {
     }
 
     /// A datagram came.
-    mutating func receive(_ cargo: borrowing Cargo, from sender: PeerAddress, _ line: inout HostLine) {
+    mutating func receive(
+        _ cargo: borrowing Cargo, from sender: PeerAddress, _ hostContext: inout HostContext
+    ) {
         let port: NodePort
         if cargo.channel == .tree {
             port = .tree
@@ -86,59 +88,59 @@ struct Viewer: ~Copyable {
         // The node changes and keeps media, and keeps reports until it has a source. Other datagrams can be shared.
         let isKept =
             cargo.media != nil && cargo.channel != .control || cargo.channel == .island || highest == nil
-        let packet = isKept ? line.outbox.packet(of: cargo.packet.bytes) : cargo.packet.share()
-        packet.info.arrival = line.now
-        let duplicates = line.stage.counters[.duplicates]
-        node.receive(packet, on: port, from: sender, context: &line.stage)
-        line.checkers.noteDuplicate(line.stage.counters[.duplicates] - duplicates)
+        let packet = isKept ? hostContext.outbox.packet(of: cargo.packet.bytes) : cargo.packet.share()
+        packet.info.arrival = hostContext.now
+        let duplicates = hostContext.stage.counters[.duplicates]
+        node.receive(packet, on: port, from: sender, context: &hostContext.stage)
+        hostContext.checkers.noteDuplicate(hostContext.stage.counters[.duplicates] - duplicates)
         if cargo.channel == .control, naive != nil, highest != nil {
-            noteHeartbeat(cargo.packet.bytes, now: line.now)
+            noteHeartbeat(cargo.packet.bytes, now: hostContext.now)
         }
-        run(&line)
+        run(&hostContext)
     }
 
     /// Something happened on the connection to the coordinator.
-    mutating func receive(_ event: CoordinatorEvent, _ line: inout HostLine) {
-        node.receive(event, context: &line.stage)
-        run(&line)
+    mutating func receive(_ event: CoordinatorEvent, _ hostContext: inout HostContext) {
+        node.receive(event, context: &hostContext.stage)
+        run(&hostContext)
     }
 
     /// The deadline has come.
-    mutating func advance(_ line: inout HostLine) {
-        player.play(&line)
-        run(&line)
+    mutating func advance(_ hostContext: inout HostContext) {
+        player.play(&hostContext)
+        run(&hostContext)
     }
 
-    private mutating func run(_ line: inout HostLine) {
-        do { try node.advance(context: &line.stage) } catch {
-            line.checkers.fail(.healing, host, error.message)
+    private mutating func run(_ hostContext: inout HostContext) {
+        do { try node.advance(context: &hostContext.stage) } catch {
+            hostContext.checkers.fail(.healing, host, error.message)
         }
         if node.hasPacket, let report = node.tree?.node.delivery.paths {
-            line.checkers.fed(host, by: report.fed)
+            hostContext.checkers.fed(host, by: report.fed)
         }
-        while let packet = node.nextPacket() { play(packet, &line) }
-        if naive != nil { sendNaiveRequest(&line) }
+        while let packet = node.nextPacket() { play(packet, &hostContext) }
+        if naive != nil { sendNaiveRequest(&hostContext) }
     }
 
-    private mutating func play(_ packet: consuming Packet, _ line: inout HostLine) {
+    private mutating func play(_ packet: consuming Packet, _ hostContext: inout HostContext) {
         let info = packet.info
         guard let number = MediaPacket.number(of: packet.bytes), info.sourceSequence ?? number == number
         else {
-            return line.checkers.wrongContent(info.sourceSequence ?? info.extendedSequence, at: host)
+            return hostContext.checkers.wrongContent(info.sourceSequence ?? info.extendedSequence, at: host)
         }
         if info.extendedSequence != number || info.epoch != 0 { takesRuns = false }
         highest = max(highest ?? number, number)
-        line.checkers.saw(
+        hostContext.checkers.saw(
             number, at: host, isRepair: info.flags.contains(.isRetransmission),
             isLocal: info.flags.contains(.isFromNeighbour))
-        naive?.note(number, now: line.now)
-        player.take(packet, number: number, &line)
+        naive?.note(number, now: hostContext.now)
+        player.take(packet, number: number, &hostContext)
     }
 
     /// Leaves the tree, and plays all that is held.
-    mutating func finish(_ line: inout HostLine) {
-        node.tree?.leave(context: &line.stage)
-        player.finish(&line)
+    mutating func finish(_ hostContext: inout HostContext) {
+        node.tree?.leave(context: &hostContext.stage)
+        player.finish(&hostContext)
     }
 
     // MARK: The naive baseline
@@ -150,10 +152,10 @@ struct Viewer: ~Copyable {
         }
     }
 
-    private mutating func sendNaiveRequest(_ line: inout HostLine) {
-        let now = line.now
+    private mutating func sendNaiveRequest(_ hostContext: inout HostContext) {
+        let now = hostContext.now
         guard let due = naive?.nextDeadline, due <= now else { return }
-        var packet = line.allocateControl()
+        var packet = hostContext.allocateControl()
         var byteCount = 0
         packet.append(byteCount: 512) { byteCount = naive?.request(into: &$0, now: now) ?? 0 }
         packet.removeLast(512 - byteCount)
@@ -168,19 +170,19 @@ struct Viewer: ~Copyable {
     }
 
     /// Packets came in order, and datagrams passed that change nothing here but what neighbours are answered.
-    mutating func catchUp(_ slept: Slept, _ line: inout HostLine) {
+    mutating func catchUp(_ slept: Slept, _ hostContext: inout HostContext) {
         var next = slept.run.first
-        let present = line.now
+        let present = hostContext.now
         for index in slept.passed {
             let note = slept.passings.pointee.note(index)
             let now = slept.run.clock.reading(at: note.time)
             if case .repair(let number) = note.content {
                 node.direct.paths[0].group?.link.node.noteForeignRepair(number, now: now)
-                line.checkers.noteDuplicate()
+                hostContext.checkers.noteDuplicate()
                 continue
             }
             if next <= note.newest {
-                pass(slept.run.part(next, through: note.newest), &line)
+                pass(slept.run.part(next, through: note.newest), &hostContext)
                 next = note.newest + 1
             }
             switch note.content {
@@ -188,23 +190,23 @@ struct Viewer: ~Copyable {
             case .request(let request, let sender):
                 node.direct.paths[0].group?.link.hear(request, from: sender, now: now)
             case .control(let sender):
-                line.stage.now = now
+                hostContext.stage.now = now
                 slept.passings.pointee.withDatagram(index) {
                     $0.info.arrival = now
-                    node.receive($0.share(), on: .control(0), from: sender, context: &line.stage)
+                    node.receive($0.share(), on: .control(0), from: sender, context: &hostContext.stage)
                 }
             }
         }
-        if next <= slept.run.last { pass(slept.run.part(next, through: slept.run.last), &line) }
-        line.stage.now = present
+        if next <= slept.run.last { pass(slept.run.part(next, through: slept.run.last), &hostContext) }
+        hostContext.stage.now = present
     }
 
-    private mutating func pass(_ run: PacketRun, _ line: inout HostLine) {
+    private mutating func pass(_ run: PacketRun, _ hostContext: inout HostContext) {
         node.passRun(
             run.first...run.last, byteCount: packetByteCount, from: run.log.pointee.sharedCache,
             lastArrival: run.arrival(of: run.last))
         naive?.passRun(through: run.last)
         highest = run.last
-        player.take(run, &line)
+        player.take(run, &hostContext)
     }
 }

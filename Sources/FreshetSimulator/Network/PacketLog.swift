@@ -25,17 +25,17 @@ struct PacketLog: ~Copyable {
     deinit { arrivals.deallocate() }
 
     @inline(__always)
-    private func place(_ number: Int64) -> Int { Int(number & (capacity - 1)) }
+    private func slot(_ number: Int64) -> Int { Int(number & (capacity - 1)) }
 
     /// Notes that packet `number` came at `time` of the world; its ticket is `packet`.
     mutating func note(_ number: Int64, at time: Instant, _ packet: consuming Packet) {
-        arrivals[place(number)] = time
+        arrivals[slot(number)] = time
         sharedCache.put(packet)
     }
 
     /// When packet `number` came.
     @inline(__always)
-    func arrival(of number: Int64) -> Instant { arrivals[place(number)] }
+    func arrival(of number: Int64) -> Instant { arrivals[slot(number)] }
 
     /// Looks at packet `number`.
     @inline(__always)
@@ -69,9 +69,9 @@ struct PacketRun {
 
     /// A copy of packet `number`, of the host's own.
     @inline(__always)
-    func copy(of number: Int64, _ line: borrowing HostLine) -> Packet? {
+    func copy(of number: Int64, _ hostContext: borrowing HostContext) -> Packet? {
         var copy: Packet?
-        log.pointee.withPacket(number) { copy = line.copy(of: $0) }
+        log.pointee.withPacket(number) { copy = hostContext.copy(of: $0) }
         return copy
     }
 }

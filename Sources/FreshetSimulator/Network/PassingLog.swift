@@ -46,9 +46,9 @@ struct PassingLog: ~Copyable {
 
     /// Keeps what `note` says of `datagram`, and the datagram if each is to read it.
     mutating func append(_ note: Note, _ datagram: borrowing Packet) {
-        let place = Int(end & (PassingLog.capacity - 1))
-        (notes + place).initialize(to: note)
-        if case .control = note.content { datagrams.put(datagram.share(), at: place) }
+        let slot = Int(end & (PassingLog.capacity - 1))
+        (notes + slot).initialize(to: note)
+        if case .control = note.content { datagrams.put(datagram.share(), at: slot) }
         end += 1
     }
 

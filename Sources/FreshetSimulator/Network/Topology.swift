@@ -42,7 +42,7 @@ struct Attachment {
 }
 
 /// Where a node is attached: one place for each path, −1 where it is not.
-struct Places {
+struct AttachmentIndices {
     static let limit = 8
     private var items = InlineArray<8, Int32>(repeating: -1)
     private(set) var count = 0
@@ -74,7 +74,7 @@ struct Station {
     var callCount: Int32 = 0
     var clock: DriftingClock
     /// Attachments by path.
-    var attachments = Places()
+    var attachments = AttachmentIndices()
 }
 
 /// The network of a scenario, laid out.
@@ -108,9 +108,11 @@ struct Topology {
         }
         for index in scenario.hosts.indices { addHosts(scenario, index, &random) }
         for index in stations.indices {
-            let places = (0..<stations[index].attachments.count).map { stations[index].attachments[$0] }
-                .filter { $0 >= 0 }
-            if places.count == 1 { stations[index].onlyAttachment = places[0] }
+            let attachmentIndices = (0..<stations[index].attachments.count).map {
+                stations[index].attachments[$0]
+            }
+            .filter { $0 >= 0 }
+            if attachmentIndices.count == 1 { stations[index].onlyAttachment = attachmentIndices[0] }
         }
         source = Int32(stations.firstIndex { $0.role == .source } ?? 0)
     }
@@ -130,8 +132,9 @@ struct Topology {
         let total = plan.count * copies
         var number = 0
         for copy in 0..<copies {
-            let places = segmentPlans.map { segmentPlan in
-                Int32(place(of: segmentPlan, copy: copy % max(scenario.segments[segmentPlan].count, 1)))
+            let attachmentIndices = segmentPlans.map { segmentPlan in
+                Int32(
+                    segmentIndex(of: segmentPlan, copy: copy % max(scenario.segments[segmentPlan].count, 1)))
             }
             let first = stations.count
             // Clocks of different machines have nothing in common, and a zero shared by all would hide
@@ -143,13 +146,13 @@ struct Topology {
                 stations.append(
                     Station(plan: Int32(index), role: plan.role, clock: clock(plan, zero, &random)))
             }
-            for segment in places {
+            for segment in attachmentIndices {
                 attach(first..<stations.count, to: segment, plan, &random)
             }
         }
     }
 
-    private func place(of segmentPlan: Int, copy: Int) -> Int {
+    private func segmentIndex(of segmentPlan: Int, copy: Int) -> Int {
         (segments.firstIndex { $0.plan == segmentPlan } ?? 0) + copy
     }
 
@@ -162,7 +165,7 @@ struct Topology {
     private mutating func attach(
         _ nodes: Range<Int>, to segment: Int32, _ plan: HostPlan, _ random: inout PRNG
     ) {
-        let isPersonal = plan.down.needsOwnLine
+        let isPersonal = plan.down.needsOwnLink
         let group = Int32(groups.count)
         let path = segments[Int(segment)].path
         for (member, node) in nodes.enumerated() {
@@ -186,11 +189,11 @@ struct Topology {
 extension LinkModel.Configuration {
     /// A line that changes nothing.
     var isNothing: Bool {
-        delay == .zero && loss == 0 && !needsOwnLine
+        delay == .zero && loss == 0 && !needsOwnLink
     }
 
     /// More than a constant delay and loss: datagrams differ in their delay, so each goes by itself.
-    var needsOwnLine: Bool {
+    var needsOwnLink: Bool {
         burstTime != .zero || !cuts.isEmpty || randomCuts.meanUp != .zero || jitter != .zero || reorder != 0
             || duplicate != 0 || corrupt != 0 || rate != 0 || mtu != 0
     }

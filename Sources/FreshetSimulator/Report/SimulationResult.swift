@@ -39,15 +39,15 @@ public struct SimulationResult: Sendable {
         receiverCount = world.blueprint.receiverCount
         span = world.now - .zero
         digest = world.digest
-        violation = world.line.checkers.violation
-        totals = world.line.checkers.totals
-        paths = world.line.checkers.paths.totals
-        nacks = world.line.checkers.packets.nacks
-        commonNacks = world.line.checkers.packets.commonNacks
-        farNacks = world.line.checkers.packets.farNacks
-        repairs = world.line.checkers.packets.repairs
-        repairDeparture = world.line.checkers.packets.repairDeparture
-        needlessNackCount = world.line.checkers.packets.needlessNackCount
+        violation = world.hostContext.checkers.violation
+        totals = world.hostContext.checkers.totals
+        paths = world.hostContext.checkers.paths.totals
+        nacks = world.hostContext.checkers.packets.nacks
+        commonNacks = world.hostContext.checkers.packets.commonNacks
+        farNacks = world.hostContext.checkers.packets.farNacks
+        repairs = world.hostContext.checkers.packets.repairs
+        repairDeparture = world.hostContext.checkers.packets.repairDeparture
+        needlessNackCount = world.hostContext.checkers.packets.needlessNackCount
         eventCount = world.queue.totalCount
     }
 }

@@ -19,13 +19,13 @@ final class SimulatedRunner: NodeRunner {
     /// The sockets' receive buffers, which fill while the process is frozen.
     private var inbox = FixedRing<Datagram>(capacity: 2048)
 
-    /// A member with `configuration` that runs at `place`.
+    /// A member with `configuration` that runs at `location`.
     init(
-        _ configuration: StreamNode.Configuration, link: SimulatedCoordinatorLink, place: SweepPlace,
+        _ configuration: StreamNode.Configuration, link: SimulatedCoordinatorLink, location: SweepLocation,
         context: inout StageContext
     ) {
         self.link = link
-        output = HostOutput(place.outbox, seededBug: .none, link: link, router: place.router)
+        output = HostOutput(location.outbox, seededBug: .none, link: link, router: location.router)
         node = StreamNode(configuration, output: output, context: &context)
     }
 

@@ -49,7 +49,7 @@ final class SimulatedTCP {
     /// Hosts for which something is under way since the world last looked, and when it arrives.
     var wakeUps: [(host: Int32, at: Instant)] = []
     private let plan: SweepPlan
-    private var underWay: [[Segment]]
+    private var inFlight: [[Segment]]
     private var open: [[End]]
     private var listeners: [[Port: Listener]]
     /// By segment, when the last datagram leaves its upstream queue.
@@ -59,7 +59,7 @@ final class SimulatedTCP {
     init(_ plan: SweepPlan) {
         let count = plan.hostCount
         self.plan = plan
-        (underWay, open) = (Array(repeating: [], count: count), Array(repeating: [], count: count))
+        (inFlight, open) = (Array(repeating: [], count: count), Array(repeating: [], count: count))
         listeners = Array(repeating: [:], count: count)
     }
 
@@ -108,25 +108,25 @@ final class SimulatedTCP {
     }
 
     private func post(_ segment: Segment, to host: Int32) {
-        underWay[Int(host)].append(segment)
+        inFlight[Int(host)].append(segment)
         wakeUps.append((host, segment.due))
     }
 
     /// When something next arrives at `host`.
-    func nextArrival(at host: Int32) -> Instant? { underWay[Int(host)].lazy.map(\.due).min() }
+    func nextArrival(at host: Int32) -> Instant? { inFlight[Int(host)].lazy.map(\.due).min() }
 
     /// Delivers what has arrived at `host`.
     func deliver(at host: Int32) {
         guard let due = nextArrival(at: host), due <= now else { return }
-        let segments = underWay[Int(host)]
-        underWay[Int(host)] = []
+        let segments = inFlight[Int(host)]
+        inFlight[Int(host)] = []
         var waiting: [UInt32] = []
         for var segment in segments {
             let end = segment.end
             if segment.due > now || waiting.contains(end.number) || isBlocked(end) {
                 if segment.due <= now { segment.due = now + SimulatedTCP.retryInterval }
                 waiting.append(end.number)
-                underWay[Int(host)].append(segment)
+                inFlight[Int(host)].append(segment)
             } else if let event = segment.event {
                 if !end.isClosed { end.events.append(event) }
             } else if !end.isClosed {

@@ -9,7 +9,7 @@ struct SweepBranches {
         /// `--children`.
         case children(Int)
         /// An uplink that carries a few copies.
-        case uplink(SweepLine)
+        case uplink(SweepUplink)
     }
 
     let supply: Supply
@@ -21,8 +21,8 @@ struct SweepBranches {
     init(limit: Int, random: inout PRNG) {
         let count = min(limit, 2 + Int(random.below(random.pick([6, 6, 14, 37]))))
         let copies = 2 + Int(random.below(6))
-        let line = SweepLine(percent: copies * 100 + 50, random: &random)
-        supply = random.pick([.unlimited, .unlimited, .children(copies), .uplink(line)])
+        let link = SweepUplink(percent: copies * 100 + 50, random: &random)
+        supply = random.pick([.unlimited, .unlimited, .children(copies), .uplink(link)])
         let slowQuarters: UInt64 = random.pick([0, 2, 4, 4])
         let areSpokes = random.chance(1, in: 4)
         for index in 0..<count {
@@ -46,7 +46,7 @@ struct SweepBranches {
         case .unlimited: return sites.count
         case .children(let count): direct = count
         // A copy needs a tenth more for repair and control, and a new child a third more for its history.
-        case .uplink(let line): direct = max(1, (line.percent * 100 / video.peakPercent - 33) / 110)
+        case .uplink(let link): direct = max(1, (link.percent * 100 / video.peakPercent - 33) / 110)
         }
         let exporters = Set(viewers.filter(\.forwards).map(\.site)).count {
             !sites[$0].isSpoke && !sites[$0].hasNAT && sites[$0].upstream?.percent ?? 0 >= 1000
@@ -59,7 +59,7 @@ struct SweepBranches {
         switch supply {
         case .unlimited: " branches"
         case .children(let count): " branches children \(count)"
-        case .uplink(let line): " branches thin-source \(line.words)"
+        case .uplink(let link): " branches thin-source \(link.words)"
         }
     }
 }

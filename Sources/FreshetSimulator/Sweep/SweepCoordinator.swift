@@ -10,13 +10,13 @@ final class SweepCoordinator: SweepProcess {
     /// The tree of the scaled rendition, where there is one.
     private let scaled: CoordinatedStream?
     private var ladder = (renditions: RenditionLadder(), deadline: Instant.zero)
-    private let place: SweepPlace
+    private let location: SweepLocation
     private let port: SimulatedPort
     private let access: AccessControl
     private var isStopping = false
 
-    init(_ place: SweepPlace, random: PRNG, now: Instant) {
-        let (plan, tcp) = (place.sweep.plan, place.sweep.tcp)
+    init(_ location: SweepLocation, random: PRNG, now: Instant) {
+        let (plan, tcp) = (location.sweep.plan, location.sweep.tcp)
         var configuration = CoordinatorConfiguration()
         (configuration.stream, configuration.sourceToken) = (CoordinatorPlan.stream, SweepTokens.source)
         (configuration.stripeCount, configuration.awaitsNextStream) = (
@@ -37,11 +37,11 @@ final class SweepCoordinator: SweepProcess {
                 Coordinator(
                     configuration: configuration, key: SipKey(low: 3, high: 4), random: random.split(by: 1)))
             : nil
-        self.place = place
-        port = SimulatedPort(tcp, host: place.host, .coordinator)
+        self.location = location
+        port = SimulatedPort(tcp, host: location.host, .coordinator)
         access = AccessControl(
             fixedToken: "", requiresToken: plan.hasTokens, tokens: SweepTokens(network: tcp))
-        place.sweep.checker.coordinator = self
+        location.sweep.checker.coordinator = self
     }
 
     var runner: SimulatedRunner? { nil }
@@ -79,21 +79,21 @@ final class SweepCoordinator: SweepProcess {
 
     private func take(_ text: [UInt8], from number: UInt32, now: Instant) {
         guard let host = port.remoteHost(of: number) else { return }
-        let observed = place.address(.control, of: host)
+        let observed = location.address(.control, of: host)
         var stream = tree(of: number)
         if stream.directory.clients[number] != nil, let message = try? DirectoryMessage.parse(text.span.bytes)
         {
             return stream.receive(message, from: number, now: now)
         }
         guard let message = try? ControlMessage(parsing: text.span.bytes) else {
-            return place.sweep.checker.fail(.content, host, "the coordinator cannot read its message")
+            return location.sweep.checker.fail(.content, host, "the coordinator cannot read its message")
         }
         guard case .join(var join) = message else {
             return stream.coordinator.receive(message, from: number, observed: observed, now: now)
         }
         stream = trees.first { $0.name == join.stream } ?? stream
         if let reason = access.refusal(of: &join, to: stream) {
-            place.sweep.checker.noteRefusal(of: host, reason)
+            location.sweep.checker.noteRefusal(of: host, reason)
             port.send(ControlMessage.leave(LeaveMessage(reason: reason)).text, to: number)
             return port.refuse(number, because: reason)
         }

@@ -24,7 +24,7 @@ final class SweepState {
 }
 
 /// Where a process of a fault sweep runs.
-struct SweepPlace {
+struct SweepLocation {
     let sweep: SweepState
     let host: Int32
     let outbox: Outbox
@@ -82,7 +82,7 @@ struct SweepHost: Host, ~Copyable {
     /// After so long a viewer that has exited is started again.
     private static let restartDelay = Nanoseconds.seconds(1)
 
-    private let place: SweepPlace
+    private let location: SweepLocation
     private var process: (any SweepProcess)?
     private var random: PRNG
     /// When the process is started, by the world's clock.
@@ -95,12 +95,12 @@ struct SweepHost: Host, ~Copyable {
     /// The host's clock less the world's.
     private let offset: Nanoseconds
 
-    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ line: inout HostLine) {
+    init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ hostContext: inout HostContext) {
         guard let sweep = blueprint.sweep else { preconditionFailure("a sweep's host needs a sweep") }
         let plan = sweep.plan
-        place = SweepPlace(sweep, host: host, outbox: line.outbox, blueprint: blueprint)
+        location = SweepLocation(sweep, host: host, outbox: hostContext.outbox, blueprint: blueprint)
         random = blueprint.random(host: host, life: life)
-        offset = line.now - line.checkers.now
+        offset = hostContext.now - hostContext.checkers.now
         changeDeadline = plan.nextChange(of: host, after: .zero)
         switch host {
         case SweepPlan.source: (startDeadline, stopDeadline) = (plan.sourceStartsAt, plan.end)
@@ -113,61 +113,66 @@ struct SweepHost: Host, ~Copyable {
         }
     }
 
-    mutating func receive(_ cargo: borrowing Cargo, from sender: PeerAddress, _ line: inout HostLine) {
-        if place.host == SweepPlan.player, cargo.channel == .island {
-            place.sweep.tcp.now = line.checkers.now
-            place.sweep.checker.noteIsland(cargo.packet.bytes)
+    mutating func receive(
+        _ cargo: borrowing Cargo, from sender: PeerAddress, _ hostContext: inout HostContext
+    ) {
+        if location.host == SweepPlan.player, cargo.channel == .island {
+            location.sweep.tcp.now = hostContext.checkers.now
+            location.sweep.checker.noteIsland(cargo.packet.bytes)
         }
-        if cargo.channel == .tree, place.host == place.sweep.plan.coordinatorHost,
-            place.sweep.routers[Int(cargo.sender)].reflectsProbePacket(cargo.packet.bytes, arrival: line.now)
+        if cargo.channel == .tree, location.host == location.sweep.plan.coordinatorHost,
+            location.sweep.routers[Int(cargo.sender)].reflectsProbePacket(
+                cargo.packet.bytes, arrival: hostContext.now)
         {
-            return line.outbox.wakeUps.append((cargo.sender, line.checkers.now + .milliseconds(10)))
+            return hostContext.outbox.wakeUps.append(
+                (cargo.sender, hostContext.checkers.now + .milliseconds(10)))
         }
-        guard let runner = process?.runner, cargo.channel != .tree || place.router.admits(cargo.sender) else {
+        guard let runner = process?.runner, cargo.channel != .tree || location.router.admits(cargo.sender)
+        else {
             return
         }
-        let packet = line.outbox.packet(of: cargo.packet.bytes)
-        packet.info.arrival = line.now
+        let packet = hostContext.outbox.packet(of: cargo.packet.bytes)
+        packet.info.arrival = hostContext.now
         runner.enqueue(
             packet, on: cargo.channel,
-            from: cargo.channel == .tree ? place.address(.tree, of: cargo.sender) : sender)
-        advance(&line)
+            from: cargo.channel == .tree ? location.address(.tree, of: cargo.sender) : sender)
+        advance(&hostContext)
     }
 
-    mutating func advance(_ line: inout HostLine) {
-        let (sweep, now) = (place.sweep, line.checkers.now)
+    mutating func advance(_ hostContext: inout HostContext) {
+        let (sweep, now) = (location.sweep, hostContext.checkers.now)
         sweep.tcp.now = now
-        sweep.tcp.deliver(at: place.host)
+        sweep.tcp.deliver(at: location.host)
         if let due = changeDeadline, due <= now { change(now: now) }
         if let due = startDeadline, due <= now, process == nil, fault != .kill, fault != .stop {
-            start(now: line.now)
+            start(now: hostContext.now)
         }
         if let due = stopDeadline, due <= now {
             stopDeadline = nil
             process?.stop()
         }
-        if fault != .freeze, process?.run(now: line.now) == false { exit(now: now) }
-        while let (bytes, sender) = place.router.reflections.popLast() {
-            let packet = line.outbox.packet(of: bytes.span.bytes)
-            packet.info.arrival = line.now
+        if fault != .freeze, process?.run(now: hostContext.now) == false { exit(now: now) }
+        while let (bytes, sender) = location.router.reflections.popLast() {
+            let packet = hostContext.outbox.packet(of: bytes.span.bytes)
+            packet.info.arrival = hostContext.now
             process?.runner?.enqueue(packet, on: .tree, from: sender)
-            sweep.tcp.wakeUps.append((place.host, now + .milliseconds(20)))
+            sweep.tcp.wakeUps.append((location.host, now + .milliseconds(20)))
         }
         if let due = inspectionDeadline, due <= now {
             inspectionDeadline = now + .milliseconds(500)
             sweep.checker.inspect()
         }
-        line.outbox.wakeUps += sweep.tcp.wakeUps
+        hostContext.outbox.wakeUps += sweep.tcp.wakeUps
         sweep.tcp.wakeUps.removeAll(keepingCapacity: true)
         if let found = sweep.checker.violation {
-            line.checkers.fail(found.invariant, found.host, found.detail)
+            hostContext.checkers.fail(found.invariant, found.host, found.detail)
         }
     }
 
     private mutating func change(now: Instant) {
-        let plan = place.sweep.plan
+        let plan = location.sweep.plan
         (fault, changeDeadline) = (
-            plan.fault(of: place.host, at: now), plan.nextChange(of: place.host, after: now)
+            plan.fault(of: location.host, at: now), plan.nextChange(of: location.host, after: now)
         )
         if fault == .stop { process?.stop() }
         if fault == .kill, process != nil { exit(now: now) }
@@ -176,20 +181,20 @@ struct SweepHost: Host, ~Copyable {
     private mutating func start(now: Instant) {
         let seed = PRNG(seed: random.next())
         startDeadline = nil
-        switch place.host {
-        case SweepPlan.source: process = SweepSource(place, random: seed, now: now)
-        case SweepPlan.coordinator: process = SweepCoordinator(place, random: seed, now: now)
-        case SweepPlan.scaler: process = SweepRenditionSource(place, random: seed, now: now)
-        default: process = SweepViewer(place, random: seed, now: now)
+        switch location.host {
+        case SweepPlan.source: process = SweepSource(location, random: seed, now: now)
+        case SweepPlan.coordinator: process = SweepCoordinator(location, random: seed, now: now)
+        case SweepPlan.scaler: process = SweepRenditionSource(location, random: seed, now: now)
+        default: process = SweepViewer(location, random: seed, now: now)
         }
     }
 
     private mutating func exit(now: Instant) {
         process = nil
-        place.router.isInGroup = false
-        place.sweep.tcp.closeAll(of: place.host)
-        let delay = place.host >= SweepPlan.firstViewer ? SweepHost.restartDelay : .milliseconds(10)
-        if now + delay < place.sweep.plan.end { startDeadline = now + delay }
+        location.router.isInGroup = false
+        location.sweep.tcp.closeAll(of: location.host)
+        let delay = location.host >= SweepPlan.firstViewer ? SweepHost.restartDelay : .milliseconds(10)
+        if now + delay < location.sweep.plan.end { startDeadline = now + delay }
     }
 
     mutating func standing(at now: Instant) -> HostStanding {
@@ -197,19 +202,19 @@ struct SweepHost: Host, ~Copyable {
         var due = earliest(
             earliest(mayStart ? startDeadline : nil, stopDeadline),
             earliest(changeDeadline, inspectionDeadline))
-        due = earliest(due, place.sweep.tcp.nextArrival(at: place.host)).map { $0 + offset }
+        due = earliest(due, location.sweep.tcp.nextArrival(at: location.host)).map { $0 + offset }
         return HostStanding(
             deadline: earliest(due, fault == .freeze ? nil : process?.nextDeadline), isQuiet: false)
     }
 
-    mutating func finish(_ line: inout HostLine) {
-        guard place.host >= SweepPlan.firstViewer, process != nil else { return }
-        line.checkers.fail(.ending, place.host, "it still runs 20 s after the end of the stream")
+    mutating func finish(_ hostContext: inout HostContext) {
+        guard location.host >= SweepPlan.firstViewer, process != nil else { return }
+        hostContext.checkers.fail(.ending, location.host, "it still runs 20 s after the end of the stream")
     }
 
     // A sweep's hosts have their own connections, and never sleep.
-    mutating func receive(_ event: CoordinatorEvent, _ line: inout HostLine) {}
-    mutating func catchUp(_ slept: Slept, _ line: inout HostLine) {}
+    mutating func receive(_ event: CoordinatorEvent, _ hostContext: inout HostContext) {}
+    mutating func catchUp(_ slept: Slept, _ hostContext: inout HostContext) {}
     mutating func glance() -> Bool { false }
     mutating func glance(at request: HeardRequest) -> Bool { false }
 }

@@ -11,7 +11,7 @@ final class SweepRenditionSource: SweepProcess {
     private static let interval = SweepPlan.interval * 4
 
     private(set) var runner: SimulatedRunner?
-    private let place: SweepPlace
+    private let location: SweepLocation
     private var context: StageContext
     private var batch = PacketBatch(capacity: 2)
     /// The source's run that it is of, and its own SSRC.
@@ -19,9 +19,9 @@ final class SweepRenditionSource: SweepProcess {
     private var next: Int64 = 0
     private var sendDeadline: Instant
 
-    init(_ place: SweepPlace, random: PRNG, now: Instant) {
-        (self.place, sendDeadline) = (place, now)
-        context = StageContext(pool: place.outbox.mediaPool, random: random, now: now)
+    init(_ location: SweepLocation, random: PRNG, now: Instant) {
+        (self.location, sendDeadline) = (location, now)
+        context = StageContext(pool: location.outbox.mediaPool, random: random, now: now)
     }
 
     var nextDeadline: Instant? { earliest(sendDeadline, runner?.nextDeadline) }
@@ -29,9 +29,9 @@ final class SweepRenditionSource: SweepProcess {
     func stop() {}
 
     func run(now: Instant) -> Bool {
-        let checker = place.sweep.checker
+        let checker = location.sweep.checker
         context.now = now
-        defer { checker.log(&context.events, of: place.host) }
+        defer { checker.log(&context.events, of: location.host) }
         if checker.source == nil || checker.runs.count - 1 != stream.run { runner.take()?.link.close() }
         let hasEnded = checker.runs.last?.endedAt != nil
         if checker.source != nil, !hasEnded, checker.runs.count - 1 != stream.run {
@@ -44,7 +44,7 @@ final class SweepRenditionSource: SweepProcess {
         } catch { runner.take()?.link.close() }
         guard sendDeadline <= now else { return true }
         sendDeadline = max(sendDeadline, now - SweepRenditionSource.interval) + SweepRenditionSource.interval
-        let fault = place.sweep.plan.fault(of: SweepPlan.source, at: place.sweep.tcp.now)
+        let fault = location.sweep.plan.fault(of: SweepPlan.source, at: location.sweep.tcp.now)
         if !hasEnded, runner?.node.tree?.isAdmitted == true, fault != .pause, fault != .freeze { send() }
         return true
     }
@@ -52,7 +52,7 @@ final class SweepRenditionSource: SweepProcess {
     private func begin(_ run: Int) {
         stream = (run, UInt32(truncatingIfNeeded: context.random.next()) & ~1 | 2)
         next = Int64(context.random.below(65_536))
-        var tree = place.member(childCount: place.sweep.plan.sourceChildCount)
+        var tree = location.member(childCount: location.sweep.plan.sourceChildCount)
         tree.node.join.stream = SweepRenditionSource.rendition.tree(of: tree.node.join.stream)
         (tree.node.join.role, tree.node.join.epoch, tree.node.join.sourceToken) = (
             .source, stream.ssrc, SweepTokens.source
@@ -60,8 +60,8 @@ final class SweepRenditionSource: SweepProcess {
         var (configuration, first) = (StreamNode.Configuration(), PacketInfo())
         (configuration.tree, configuration.delivers, first.extendedSequence) = (tree, false, next)
         let link = SimulatedCoordinatorLink(
-            place.sweep, from: place.host, isEager: false, random: &context.random)
-        runner = SimulatedRunner(configuration, link: link, place: place, context: &context)
+            location.sweep, from: location.host, isEager: false, random: &context.random)
+        runner = SimulatedRunner(configuration, link: link, location: location, context: &context)
         runner?.node.tree?.begin(with: first)
     }
 
@@ -69,7 +69,7 @@ final class SweepRenditionSource: SweepProcess {
         guard var packet = context.allocate() else { return }
         SweepPacket.write(
             next, run: SweepRenditionSource.run, ssrc: stream.ssrc, at: context.now,
-            signed: place.sweep.plan.isSigned,
+            signed: location.sweep.plan.isSigned,
             isEnd: false, keyframeInterval: 25, into: &packet)
         packet.info.arrival = context.now
         next += 1

@@ -34,7 +34,7 @@ package struct SweepResult: Sendable {
             ("toCache", "changes to a cache", count("following a peer's cache")),
             ("toTree", "returns to the tree", count("the tree delivers again")),
         ]
-        (span, violation, digest) = (world.now - .zero, world.line.checkers.violation, world.digest)
+        (span, violation, digest) = (world.now - .zero, world.hostContext.checkers.violation, world.digest)
         report = RunReport(
             scenario: scenario.name, seed: seed, figures: figures.map { ($0.name, $0.words, "\($0.count)") },
             wordWidth: 38,

@@ -19,7 +19,7 @@ struct SweepSite {
     /// What its uplink carries in each direction, in percent of the stream; `nil` for no limit.
     private(set) var uplinkPercent: Int?
     /// The sending direction of a branch's uplink, where ``uplinkPercent`` is the receiving one.
-    private(set) var upstream: SweepLine?
+    private(set) var upstream: SweepUplink?
     /// It reaches the source's network and no other site, as in a hub-and-spoke VPN.
     private(set) var isSpoke = false
 
@@ -37,7 +37,7 @@ struct SweepSite {
         name = "branch-\(number)"
         kind = random.pick([.office, .office, .office, .nat, .symmetricNAT, .homes, .homes])
         uplinkPercent = random.pick([200, 300, 1000])
-        upstream = SweepLine(percent: random.pick(isSlow ? [20, 50, 80] : [300, 1000]), random: &random)
+        upstream = SweepUplink(percent: random.pick(isSlow ? [20, 50, 80] : [300, 1000]), random: &random)
         self.isSpoke = isSpoke
     }
 

@@ -10,7 +10,7 @@ final class SweepSource: SweepProcess {
     private static let lingerLimit = Nanoseconds.seconds(6)
 
     private(set) var runner: SimulatedRunner?
-    private let place: SweepPlace
+    private let location: SweepLocation
     private let run: Int
     private let ssrc: UInt32
     private let coordinator: SweepCoordinator?
@@ -25,10 +25,10 @@ final class SweepSource: SweepProcess {
     private var lingerDeadline: Instant?
     private var isStopping = false
 
-    init(_ place: SweepPlace, random: PRNG, now: Instant) {
-        let (sweep, plan) = (place.sweep, place.sweep.plan)
-        var context = StageContext(pool: place.outbox.mediaPool, random: random, now: now)
-        self.place = place
+    init(_ location: SweepLocation, random: PRNG, now: Instant) {
+        let (sweep, plan) = (location.sweep, location.sweep.plan)
+        var context = StageContext(pool: location.outbox.mediaPool, random: random, now: now)
+        self.location = location
         ssrc = UInt32(truncatingIfNeeded: context.random.next()) & ~1 | 2
         // Often just before the 16-bit numbers wrap.
         next =
@@ -37,37 +37,41 @@ final class SweepSource: SweepProcess {
         run = sweep.checker.beginRun(first: next)
         coordinator =
             plan.hasOwnCoordinator
-            ? SweepCoordinator(place, random: context.random.split(by: 1), now: now) : nil
-        sender = plan.hasGroup ? place.groupSender(random: context.random.split(by: 2)) : nil
+            ? SweepCoordinator(location, random: context.random.split(by: 1), now: now) : nil
+        sender = plan.hasGroup ? location.groupSender(random: context.random.split(by: 2)) : nil
         (sendDeadline, admissionDeadline) = (now, now + SweepSource.admissionTimeout)
-        var tree = place.member(childCount: place.sweep.plan.sourceChildCount)
+        var tree = location.member(childCount: location.sweep.plan.sourceChildCount)
         (tree.node.join.role, tree.node.join.epoch, tree.node.join.sourceToken) = (
             .source, ssrc, SweepTokens.source
         )
         tree.node.join.multicast = MulticastOffer(
             group: plan.hasGroup ? SimulatedAddress.group(path: 0, .media) : nil,
-            source: plan.hasGroup ? place.address(.media) : nil,
+            source: plan.hasGroup ? location.address(.media) : nil,
             island: plan.hasIsland ? SimulatedAddress.island(path: 0) : nil)
         var configuration = StreamNode.Configuration()
         (configuration.tree, configuration.delivers) = (tree, false)
-        let link = SimulatedCoordinatorLink(sweep, from: place.host, isEager: false, random: &context.random)
-        let runner = SimulatedRunner(configuration, link: link, place: place, context: &context)
+        let link = SimulatedCoordinatorLink(
+            sweep, from: location.host, isEager: false, random: &context.random)
+        let runner = SimulatedRunner(configuration, link: link, location: location, context: &context)
         var first = PacketInfo()
         first.extendedSequence = next
         runner.node.tree?.begin(with: first)
         self.runner = runner
-        if plan.sourceServes { cache = SweepSource.openCache(place, random: &context.random) }
+        if plan.sourceServes { cache = SweepSource.openCache(location, random: &context.random) }
         self.context = context
         sweep.checker.source = self
     }
 
-    private static func openCache(_ place: SweepPlace, random: inout PRNG) -> (CacheMember, MemoryCache) {
+    private static func openCache(_ location: SweepLocation, random: inout PRNG) -> (CacheMember, MemoryCache)
+    {
         var (configuration, access) = (CacheMember.Configuration(), JoinMessage())
         (configuration.isStoring, configuration.serves, configuration.isSource) = (true, true, true)
         (access.stream, access.sourceToken) = (CoordinatorPlan.stream, SweepTokens.source)
         let store = MemoryCache(
-            place.sweep.tcp, host: place.host, address: place.address(.tree), serves: true, random: &random)
-        let link = SimulatedCoordinatorLink(place.sweep, from: place.host, isEager: false, random: &random)
+            location.sweep.tcp, host: location.host, address: location.address(.tree), serves: true,
+            random: &random)
+        let link = SimulatedCoordinatorLink(
+            location.sweep, from: location.host, isEager: false, random: &random)
         return (
             CacheMember(
                 configuration, cache: store, directory: DirectoryClient(link, access: access, as: .cache)),
@@ -86,7 +90,7 @@ final class SweepSource: SweepProcess {
     func run(now: Instant) -> Bool {
         context.now = now
         _ = coordinator?.run(now: now)
-        defer { place.sweep.checker.log(&context.events, of: place.host) }
+        defer { location.sweep.checker.log(&context.events, of: location.host) }
         do throws(StageError) {
             _ = try runner?.run(into: &batch, context: &context)
             send(now: now)
@@ -102,7 +106,7 @@ final class SweepSource: SweepProcess {
             context.isStopping = now >= lingerDeadline ?? now
             return cache?.member.finish(context: &context) == false || sender?.isDone == false
         } catch {
-            place.sweep.checker.fail(.ending, place.host, error.message)
+            location.sweep.checker.fail(.ending, location.host, error.message)
             return false
         }
     }
@@ -114,15 +118,15 @@ final class SweepSource: SweepProcess {
         }
         guard let due = sendDeadline, due <= now else { return }
         // What the encoder made during a freeze is not made up for.
-        let isPaused = place.sweep.plan.fault(of: place.host, at: place.sweep.tcp.now) == .pause
-        let interval = isPaused ? SweepPlan.interval : place.sweep.plan.video.interval(after: next)
+        let isPaused = location.sweep.plan.fault(of: location.host, at: location.sweep.tcp.now) == .pause
+        let interval = isPaused ? SweepPlan.interval : location.sweep.plan.video.interval(after: next)
         sendDeadline = max(due + interval, now - SweepPlan.interval)
         if isStopping {
-            let signed = place.sweep.plan.isSigned
+            let signed = location.sweep.plan.isSigned
             for _ in 0..<(signed ? SignatureExtension.endPacketCount : 1) { originate(isEnd: signed) }
             runner?.node.tree?.end()
             sender?.end()
-            place.sweep.checker.endRun(run)
+            location.sweep.checker.endRun(run)
             sendDeadline = nil
         } else if !isPaused {
             originate(isEnd: false)
@@ -131,11 +135,11 @@ final class SweepSource: SweepProcess {
 
     private func originate(isEnd: Bool) {
         guard var packet = context.allocate() else { return }
-        let plan = place.sweep.plan
+        let plan = location.sweep.plan
         SweepPacket.write(
             next, run: run, ssrc: ssrc, at: context.now, signed: plan.isSigned, isEnd: isEnd, into: &packet)
         packet.info.arrival = context.now
-        place.sweep.checker.noteSent(next, run: run)
+        location.sweep.checker.noteSent(next, run: run)
         next += 1
         sender?.send(packet, context: &context)
         runner?.node.originate(packet, context: &context)

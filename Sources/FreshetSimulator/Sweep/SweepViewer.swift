@@ -7,25 +7,25 @@ import FreshetWire
 private final class SweepReceiverHost: ReceiverHost {
     private(set) var runner: SimulatedRunner?
     private(set) var cache: MemoryCache?
-    private let place: SweepPlace
+    private let location: SweepLocation
     private let options: SweepPlan.Viewer
     private let stream: ReceiverConfiguration.Stream
     private let record: ViewerRecord
     private var random: PRNG
 
     init(
-        _ place: SweepPlace, _ options: SweepPlan.Viewer, _ stream: ReceiverConfiguration.Stream,
+        _ location: SweepLocation, _ options: SweepPlan.Viewer, _ stream: ReceiverConfiguration.Stream,
         _ record: ViewerRecord, random: PRNG
     ) {
-        (self.place, self.options, self.stream, self.record, self.random) = (
-            place, options, stream, record, random
+        (self.location, self.options, self.stream, self.record, self.random) = (
+            location, options, stream, record, random
         )
     }
 
     private func link(isTree: Bool) -> SimulatedCoordinatorLink {
         let link = SimulatedCoordinatorLink(
-            place.sweep, from: place.host, isEager: options.stays, random: &random)
-        link.observer = { [record, unowned checker = place.sweep.checker] text in
+            location.sweep, from: location.host, isEager: options.stays, random: &random)
+        link.observer = { [record, unowned checker = location.sweep.checker] text in
             guard case .welcome(let welcome)? = try? ControlMessage(parsing: text.span.bytes) else { return }
             checker.noteWelcome(record, as: isTree ? welcome.member : nil)
         }
@@ -33,7 +33,7 @@ private final class SweepReceiverHost: ReceiverHost {
     }
 
     func openNode(_ request: NodeRequest, context: inout StageContext) -> (any NodeRunner)? {
-        var tree = place.member(childCount: options.childCount)
+        var tree = location.member(childCount: options.childCount)
         tree.node.join.token = stream.access?.token ?? ""
         tree.multicast = options.isBridge ? .bridge : .receive
         var configuration = StreamNode.Configuration()
@@ -41,7 +41,7 @@ private final class SweepReceiverHost: ReceiverHost {
         configuration.stays = options.stays
         request.adjust(&configuration)
         runner = SimulatedRunner(
-            configuration, link: link(isTree: true), place: place, context: &context)
+            configuration, link: link(isTree: true), location: location, context: &context)
         return runner
     }
 
@@ -49,11 +49,11 @@ private final class SweepReceiverHost: ReceiverHost {
         link(isTree: false)
     }
 
-    func openFeedLink() -> any FeedLink { SimulatedFeedLink(place.sweep.tcp, host: place.host) }
+    func openFeedLink() -> any FeedLink { SimulatedFeedLink(location.sweep.tcp, host: location.host) }
 
     func openCache() -> any LocalCache {
         let cache = MemoryCache(
-            place.sweep.tcp, host: place.host, address: place.address(.tree), serves: options.serves,
+            location.sweep.tcp, host: location.host, address: location.address(.tree), serves: options.serves,
             random: &random)
         self.cache = cache
         return cache
@@ -63,7 +63,7 @@ private final class SweepReceiverHost: ReceiverHost {
 /// A recorder: the shipping ``Receiver`` and reorder buffer, run as a pipeline runs them.
 final class SweepViewer: SweepProcess {
     let record: ViewerRecord
-    private let place: SweepPlace
+    private let location: SweepLocation
     private let host: SweepReceiverHost
     private var receiver: Receiver
     private var reorder: ReorderStage
@@ -72,9 +72,9 @@ final class SweepViewer: SweepProcess {
     private var received = PacketBatch(capacity: 256)
     private var ordered = PacketBatch(capacity: 256)
 
-    init(_ place: SweepPlace, random: PRNG, now: Instant) {
-        let (sweep, plan) = (place.sweep, place.sweep.plan)
-        let options = plan.viewers[Int(place.host - SweepPlan.firstViewer)]
+    init(_ location: SweepLocation, random: PRNG, now: Instant) {
+        let (sweep, plan) = (location.sweep, location.sweep.plan)
+        let options = plan.viewers[Int(location.host - SweepPlan.firstViewer)]
         var (stream, access) = (ReceiverConfiguration.Stream(), JoinMessage())
         (access.stream, access.token) = (
             CoordinatorPlan.stream, "\((sweep.tcp.now + SweepPlan.tokenLifetime).nanoseconds)"
@@ -87,17 +87,17 @@ final class SweepViewer: SweepProcess {
         (configuration.stays, configuration.fetch) = (options.stays, options.fetch)
         (configuration.cache.isStoring, configuration.cache.serves) = (options.serves, options.serves)
         if options.adapts { try? configuration.choose(.auto) }
-        self.place = place
-        record = ViewerRecord(host: place.host, options: options, startedAt: sweep.tcp.now)
-        host = SweepReceiverHost(place, options, stream, record, random: random.split(by: 1))
+        self.location = location
+        record = ViewerRecord(host: location.host, options: options, startedAt: sweep.tcp.now)
+        host = SweepReceiverHost(location, options, stream, record, random: random.split(by: 1))
         receiver = Receiver(configuration, host: host, now: now)
         reorder = ReorderStage(latency: plan.latency, capacity: 2048)
-        context = StageContext(pool: place.outbox.mediaPool, random: random, now: now)
-        reorderContext = StageContext(pool: place.outbox.mediaPool, random: random, now: now)
+        context = StageContext(pool: location.outbox.mediaPool, random: random, now: now)
+        reorderContext = StageContext(pool: location.outbox.mediaPool, random: random, now: now)
         record.adapts = configuration.quality == .auto
         sweep.checker.add(self)
         do { try receiver.start(context: &context) } catch {
-            sweep.checker.fail(.ending, place.host, error.message)
+            sweep.checker.fail(.ending, location.host, error.message)
         }
     }
 
@@ -131,10 +131,10 @@ final class SweepViewer: SweepProcess {
             } while context.isReadable && !isDone
             host.cache?.serve(now: now)
         } catch { (isDone, failure) = (true, error.message) }
-        place.sweep.checker.log(&context.events, of: place.host, to: record)
+        location.sweep.checker.log(&context.events, of: location.host, to: record)
         guard isDone else { return true }
         try? play(isLast: true)
-        place.sweep.checker.noteExit(
+        location.sweep.checker.noteExit(
             record, lostCount: context.counters[.lost] + reorderContext.counters[.lost], failure: failure)
         return false
     }
@@ -145,7 +145,7 @@ final class SweepViewer: SweepProcess {
             try reorder.process(&received, into: &ordered, context: &reorderContext)
             isBusy = !received.isEmpty || ordered.isFull
             if !isBusy, isLast { isBusy = try !reorder.finish(into: &ordered, context: &reorderContext) }
-            while let packet = ordered.popFirst() { place.sweep.checker.noteOutput(packet, of: record) }
+            while let packet = ordered.popFirst() { location.sweep.checker.noteOutput(packet, of: record) }
         }
     }
 }

@@ -118,9 +118,9 @@ public struct TreeResult: Sendable {
             ("stretchP95", "    p95", decimal(totals.stretch.quantile(95, of: 100), 1000, 2)),
             (
                 "wayP50Ms", "packets' way from the source, ms, p50",
-                milliseconds(totals.way.quantile(50, of: 100))
+                milliseconds(totals.oneWayDelay.quantile(50, of: 100))
             ),
-            ("wayP99Ms", "    p99", milliseconds(totals.way.quantile(99, of: 100))),
+            ("wayP99Ms", "    p99", milliseconds(totals.oneWayDelay.quantile(99, of: 100))),
             ("moves", "new parents", "\(totals.moveCount)"),
             ("exchanges", "changes of places", "\(totals.exchangeCount)"),
             ("loops", "loops seen", "\(totals.loopCount)"),

@@ -52,7 +52,7 @@ struct TreeSimulation: ~Copyable {
     var freeSpots: [Int32] = []
     /// Everybody who is there, and where in the list.
     var present: [Int32] = []
-    var placeOfPresent: [Int32]
+    var indexOfPresent: [Int32]
     var failedAt: Instant?
     var failedHosts: [Int32] = []
     /// Members that were above themselves when last looked at, and since when.
@@ -95,7 +95,7 @@ struct TreeSimulation: ~Copyable {
         pool = PacketPool(slotCount: 1 << 20, slotByteCount: 1536, headroomByteCount: 0)
         inFlight = InFlightStore(pools: [pool])
         packets = FixedSlots(capacity: (16 * scenario.packetRate).roundedUpToPowerOfTwo())
-        placeOfPresent = Array(repeating: -1, count: hostCount)
+        indexOfPresent = Array(repeating: -1, count: hostCount)
         freeSpots = (Int32(first)..<Int32(max(first, hostCount))).reversed()
         startCoordinator()
         begin(first)
@@ -232,7 +232,7 @@ struct TreeSimulation: ~Copyable {
         isAlive[Int(index)] = true
         views[Int(index)] = Viewing()
         views[Int(index)].since = now.nanoseconds
-        placeOfPresent[Int(index)] = Int32(present.count)
+        indexOfPresent[Int(index)] = Int32(present.count)
         present.append(index)
         connect(index)
     }
@@ -300,13 +300,13 @@ struct TreeSimulation: ~Copyable {
         (hosts + Int(index)).deinitialize(count: 1)
         isAlive[Int(index)] = false
         freeSpots.append(index)
-        let place = Int(placeOfPresent[Int(index)])
+        let place = Int(indexOfPresent[Int(index)])
         let last = present.removeLast()
         if place < present.count {
             present[place] = last
-            placeOfPresent[Int(last)] = Int32(place)
+            indexOfPresent[Int(last)] = Int32(place)
         }
-        placeOfPresent[Int(index)] = -1
+        indexOfPresent[Int(index)] = -1
     }
 
     // MARK: A node is called
@@ -379,8 +379,8 @@ struct TreeSimulation: ~Copyable {
             }
         case .serve(let link, let stripes, let from):
             serve(index, link, stripes, from)
-            checkPlaces(index)
-        case .childrenChanged: checkPlaces(index)
+            checkChildSlots(index)
+        case .childrenChanged: checkChildSlots(index)
         case .parentChanged(let stripe, let link): parentChanged(index, stripe, link)
         case .parentReplaced: break
         case .left:

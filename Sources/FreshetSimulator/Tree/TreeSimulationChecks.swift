@@ -56,7 +56,7 @@ extension TreeSimulation {
         recheckLoops()
         for place in present.indices {
             let index = present[place]
-            checkPlaces(index)
+            checkChildSlots(index)
             if index > 0, !hosts[Int(index)].isDeaf { checkFed(index) }
             if violation != nil { return }
         }
@@ -64,7 +64,7 @@ extension TreeSimulation {
 
     /// Who takes the place of another comes before that one goes, which is soon. Also called whenever a child comes
     /// or goes: inspections alone take overlaps that follow each other for one.
-    mutating func checkPlaces(_ index: Int32) {
+    mutating func checkChildSlots(_ index: Int32) {
         var count = 0
         for stripe in 0..<min(scenario.stripeCount, hosts[Int(index)].node.totalStripes) {
             count += hosts[Int(index)].node.forwardLinks(of: stripe).count
@@ -79,7 +79,7 @@ extension TreeSimulation {
         }
         let since = hosts[Int(index)].isOverSince ?? now
         hosts[Int(index)].isOverSince = since
-        if count > limit + ChildPlaces.overlap(of: limit) || now - since > ChildPlaces.overlapSpan * 2 {
+        if count > limit + ChildOverlap.overlap(of: limit) || now - since > ChildOverlap.overlapSpan * 2 {
             fail(.slots, index, "sends to \(count) children, its uplink carries \(limit)")
         }
     }
@@ -127,7 +127,7 @@ extension TreeSimulation {
         totals.exchangeCount = coordinator.value?.pointee.tally.exchangeCount ?? 0
         measureTree()
         for index in present where index > 0 { close(index) }
-        if violation == nil { checkSums() }
+        if violation == nil { checkTotals() }
     }
 
     private mutating func countSurvivors() {
@@ -146,11 +146,11 @@ extension TreeSimulation {
     private mutating func measureTree() {
         for index in present where index > 0 {
             guard views[Int(index)].firstAt >= 0, !hosts[Int(index)].isDeaf else { continue }
-            for stripe in 0..<scenario.stripeCount { measureWay(of: index, stripe) }
+            for stripe in 0..<scenario.stripeCount { measurePath(of: index, stripe) }
         }
     }
 
-    private mutating func measureWay(of index: Int32, _ stripe: Int) {
+    private mutating func measurePath(of index: Int32, _ stripe: Int) {
         var current = index
         var depth: Int64 = 0
         var way: Int64 = 0
@@ -169,7 +169,7 @@ extension TreeSimulation {
         }
     }
 
-    private mutating func checkSums() {
+    private mutating func checkTotals() {
         let limits = scenario.limits
         if totals.inTimeCount * 1_000_000 < totals.dueCount * Int64(limits.inTime) {
             fail(.timely, -1, "\(totals.inTimeCount) of \(totals.dueCount) packets came in time")

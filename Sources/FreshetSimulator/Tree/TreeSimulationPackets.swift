@@ -61,7 +61,7 @@ extension TreeSimulation {
         guard now >= .zero + scenario.measureFrom else { return }
         totals.deliveredCount += 1
         if time - sent <= scenario.latency.count { totals.promptCount += 1 }
-        if number & 15 == 0 { totals.way.add(time - sent) }
+        if number & 15 == 0 { totals.oneWayDelay.add(time - sent) }
     }
 
     private mutating func noteFirst(_ index: Int32) {

@@ -53,7 +53,7 @@ public struct TreeTotals: Sendable {
     /// The longest gaps of all viewers that had one, nanoseconds.
     public var gaps = DelayHistogram()
     /// The way of packets from the source, nanoseconds; every sixteenth.
-    public var way = DelayHistogram()
+    public var oneWayDelay = DelayHistogram()
     /// The same for each viewer's tree path at the end.
     public var delay = DelayHistogram()
     /// That in thousandths of the direct way.

@@ -37,14 +37,14 @@ struct Viewing: BitwiseCopyable {
 
     /// Packet `number`, sent at `sent`, came at `now` for the first time.
     mutating func arrive(_ number: Int64, sent: Int64, now: Int64) {
-        let way = now - sent
+        let oneWayDelay = now - sent
         if firstAt < 0 {
             firstAt = now
             periodEnd = now + Self.period
         }
         lastAt = now
-        least = min(least, way)
-        if next < 0 { base = min(base, way) }
+        least = min(least, oneWayDelay)
+        if next < 0 { base = min(base, oneWayDelay) }
         if now >= periodEnd, next >= 0 {
             base += max(-Self.slew, min(Self.slew, least - base))
             least = .max

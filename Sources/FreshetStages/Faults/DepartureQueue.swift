@@ -6,7 +6,7 @@ public struct DepartureQueue: ~Copyable {
     private struct Node {
         var departure: Instant
         var serial: Int64
-        var place: Int
+        var slot: Int
         var tag: UInt64
 
         static func < (a: Node, b: Node) -> Bool {
@@ -15,8 +15,8 @@ public struct DepartureQueue: ~Copyable {
     }
 
     private var nodes: [Node] = []
-    private var places: FixedSlots<Packet>
-    private var freePlaces: [Int]
+    private var slots: FixedSlots<Packet>
+    private var freeSlots: [Int]
     private var serial: Int64 = 0
     private let capacity: Int
 
@@ -24,8 +24,8 @@ public struct DepartureQueue: ~Copyable {
     public init(capacity: Int) {
         self.capacity = capacity
         nodes.reserveCapacity(capacity)
-        places = FixedSlots(capacity: capacity)
-        freePlaces = Array((0..<capacity).reversed())
+        slots = FixedSlots(capacity: capacity)
+        freeSlots = Array((0..<capacity).reversed())
     }
 
     /// How many packets are under way.
@@ -41,11 +41,11 @@ public struct DepartureQueue: ~Copyable {
 
     /// Puts a packet in, with a tag of the caller's; traps when full.
     public mutating func insert(_ packet: consuming Packet, departure: Instant, tag: UInt64 = 0) {
-        guard let place = freePlaces.popLast() else {
+        guard let slot = freeSlots.popLast() else {
             preconditionFailure("insert into a full departure queue")
         }
-        places.put(packet, at: place)
-        nodes.append(Node(departure: departure, serial: serial, place: place, tag: tag))
+        slots.put(packet, at: slot)
+        nodes.append(Node(departure: departure, serial: serial, slot: slot, tag: tag))
         serial &+= 1
         var child = nodes.count - 1
         while child > 0 {
@@ -64,8 +64,8 @@ public struct DepartureQueue: ~Copyable {
             nodes[0] = last
             sink()
         }
-        freePlaces.append(first.place)
-        return places.take(first.place)
+        freeSlots.append(first.slot)
+        return slots.take(first.slot)
     }
 
     private mutating func sink() {

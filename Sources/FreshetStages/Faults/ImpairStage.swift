@@ -30,12 +30,12 @@ public struct ImpairStage: Stage, ~Copyable {
     }
 
     private var link: LinkModel
-    private var underWay: DepartureQueue
+    private var inFlight: DepartureQueue
 
     /// A link with the given behaviour on which up to `hold` packets can be under way.
     public init(_ configuration: LinkModel.Configuration, hold: Int = 16384, seed: UInt64 = 1) {
         link = LinkModel(configuration, seed: seed)
-        underWay = DepartureQueue(capacity: max(2, hold))
+        inFlight = DepartureQueue(capacity: max(2, hold))
     }
 
     /// A stage with the parameters of the descriptor.
@@ -53,7 +53,7 @@ public struct ImpairStage: Stage, ~Copyable {
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         // A packet may become two.
-        while underWay.freeCount >= 2, let packet = input.popFirst() {
+        while inFlight.freeCount >= 2, let packet = input.popFirst() {
             enter(packet, context: &context)
         }
         release(into: &output, context: &context)
@@ -71,11 +71,11 @@ public struct ImpairStage: Stage, ~Copyable {
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
         release(into: &output, context: &context)
-        return underWay.count == 0
+        return inFlight.count == 0
     }
 
     /// When the next packet leaves the link.
-    public var nextDeadline: Instant? { underWay.nextDeparture }
+    public var nextDeadline: Instant? { inFlight.nextDeparture }
 
     private mutating func enter(_ packet: consuming Packet, context: inout StageContext) {
         switch link.decide(now: context.now, byteCount: packet.byteCount) {
@@ -85,26 +85,26 @@ public struct ImpairStage: Stage, ~Copyable {
             // Its arrival will change, and the others who have a handle to it must not see that.
             if !packet.isUnique, let copy = ImpairStage.copy(packet, &context) { packet = copy }
             if let copyDeparture, let copy = ImpairStage.copy(packet, &context) {
-                underWay.insert(copy, departure: copyDeparture)
+                inFlight.insert(copy, departure: copyDeparture)
             }
             if let corruption {
                 let damaged = ImpairStage.damaged(packet, at: corruption, &context)
-                underWay.insert(damaged, departure: departure)
+                inFlight.insert(damaged, departure: departure)
             } else {
-                underWay.insert(packet, departure: departure)
+                inFlight.insert(packet, departure: departure)
             }
         }
     }
 
     private mutating func release(into output: inout PacketBatch, context: inout StageContext) {
-        while !output.isFull, let departure = underWay.nextDeparture,
+        while !output.isFull, let departure = inFlight.nextDeparture,
             departure <= context.now || context.isStopping
         {
-            guard let packet = underWay.popFirst() else { break }
+            guard let packet = inFlight.popFirst() else { break }
             if packet.isUnique { packet.info.arrival = min(departure, context.now) }
             output.append(packet)
         }
-        context.counters[.queued] = underWay.count
+        context.counters[.queued] = inFlight.count
     }
 
     private static func copy(_ packet: borrowing Packet, _ context: inout StageContext) -> Packet? {

@@ -4,14 +4,14 @@ internal import FreshetNet
 struct TreeDiagnosis {
     private let seen: TreeObservations
     private var url: ControlURL { seen.url }
-    private var place: String { "\(url.host) port \(url.port)" }
+    private var endpoint: String { "\(url.host) port \(url.port)" }
 
     init(_ seen: TreeObservations) { self.seen = seen }
 
     /// The checks that passed and what is wrong, in the order in which a viewer meets them.
     var findings: [Finding] {
         let route = Finding.ok("the route to \(url.host) leads by \(seen.interface)")
-        let answer = Finding.ok("the coordinator at \(place) answers, and its key is the expected one")
+        let answer = Finding.ok("the coordinator at \(endpoint) answers, and its key is the expected one")
         let reached = seen.interface.isEmpty ? [] : [route]
         switch seen.control {
         case .unknownHost:
@@ -29,7 +29,7 @@ struct TreeDiagnosis {
         case .unreachable(let reason):
             return reached + [
                 .problem(
-                    .unreachable, reason ?? "the coordinator at \(place) does not answer",
+                    .unreachable, reason ?? "the coordinator at \(endpoint) does not answer",
                     "check that it runs, and that no firewall blocks TCP port \(url.port)")
             ]
         case .refused(let reason): return reached + [refusal(reason)]
@@ -46,7 +46,7 @@ struct TreeDiagnosis {
         let current = "use the whole join URL that the source or coordinator prints"
         if words.contains("pins;") {
             return .problem(
-                .wrongPin, "the pin is wrong: the coordinator at \(place) has another key", current)
+                .wrongPin, "the pin is wrong: the coordinator at \(endpoint) has another key", current)
         }
         if url.pin == nil, words.contains("untrusted") {
             return .problem(

@@ -20,7 +20,7 @@ struct TreeProbe {
         var seen = TreeObservations(url: url)
         guard let first = url.resolve() else { return seen }
         seen.control = .noRoute
-        guard !url.otherPlaces.isEmpty || Route.source(towards: first) != nil else { return seen }
+        guard !url.otherEndpoints.isEmpty || Route.source(towards: first) != nil else { return seen }
         let (page, reached) = try inspect(&seen.control)
         let coordinator = reached ?? first
         // Of several coordinators, the one in charge of the stream is examined.

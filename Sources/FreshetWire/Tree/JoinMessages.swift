@@ -53,7 +53,7 @@ public struct JoinMessage: Equatable, Sendable {
     /// That it is the one who had this number: ``proof(of:under:)``.
     public var proof: UInt64 = 0
     /// Its parents as they are, when it comes back: the coordinator's records are rebuilt from these.
-    public var places: [PlaceReport] = []
+    public var stripeReports: [StripeReport] = []
     /// The stream's SSRC: told by the source, and by who comes back to it.
     public var epoch: UInt32 = 0
     /// The stream's rate, kilobits a second: told by the source.
@@ -99,8 +99,8 @@ public struct JoinMessage: Equatable, Sendable {
         coordinate = try fields.coordinate("coordinate")
         resuming = try fields.member("resuming", default: MemberID.none)
         if fields.has("proof") { proof = try fields.word("proof") }
-        for place in try fields.objects("places", countLimit: StripeSet.countLimit) {
-            places.append(try PlaceReport(place))
+        for stripeReport in try fields.objects("places", countLimit: StripeSet.countLimit) {
+            stripeReports.append(try StripeReport(stripeReport))
         }
         epoch = try fields.integer("epoch", in: 0...UInt32.max, default: 0)
         streamKilobits = try fields.integer("rate", in: 0...100_000_000, default: 0)
@@ -136,9 +136,9 @@ public struct JoinMessage: Equatable, Sendable {
             writer.member("resuming", resuming.number)
             writer.member("proof", word: proof)
         }
-        if !places.isEmpty {
+        if !stripeReports.isEmpty {
             writer.array("places") { writer in
-                for place in places { writer.object { place.write(into: &$0) } }
+                for stripeReport in stripeReports { writer.object { stripeReport.write(into: &$0) } }
             }
         }
         if epoch != 0 { writer.member("epoch", epoch) }

@@ -27,8 +27,8 @@ public enum LinkMessage: Equatable, Sendable {
     case path(token: UInt32, StripePath)
     /// A parent goes and sends these stripes for `milliseconds` yet: move first.
     case handover(token: UInt32, stripes: StripeSet, milliseconds: UInt32)
-    /// A child wants these stripes no more; it stays as a warm child when `keepsPlace`.
-    case leave(token: UInt32, stripes: StripeSet, keepsPlace: Bool)
+    /// A child wants these stripes no more; it stays as a warm child when `keepsSlot`.
+    case leave(token: UInt32, stripes: StripeSet, keepsSlot: Bool)
     /// A child gets these stripes by multicast: it keeps its slots, and is sent only the packets that it requests. It is a
     /// LEAVE with detail 3, which a parent of the first release takes for one that keeps the place.
     case park(token: UInt32, stripes: StripeSet)
@@ -65,7 +65,7 @@ public enum LinkMessage: Equatable, Sendable {
         public static let path = 25
         /// ``LinkMessage/handover(token:stripes:milliseconds:)``
         public static let handover = 26
-        /// ``LinkMessage/leave(token:stripes:keepsPlace:)``
+        /// ``LinkMessage/leave(token:stripes:keepsSlot:)``
         public static let leave = 27
         /// ``LinkMessage/locate(nonce:)``
         public static let locate = 28

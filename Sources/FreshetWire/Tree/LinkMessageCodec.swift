@@ -142,8 +142,8 @@ extension LinkMessage {
             writeHead(&body, 0, stripes)
             body.write(token)
             body.write(milliseconds)
-        case .leave(let token, let stripes, let keepsPlace):
-            writeHead(&body, keepsPlace ? 1 : 0, stripes)
+        case .leave(let token, let stripes, let keepsSlot):
+            writeHead(&body, keepsSlot ? 1 : 0, stripes)
             body.write(token)
         case .park(let token, let stripes):
             writeHead(&body, 3, stripes)
@@ -246,7 +246,7 @@ extension LinkMessage {
             self = .handover(token: token, stripes: stripes, milliseconds: milliseconds)
         case Subtype.leave where detail & 3 == 3: self = .park(token: token, stripes: stripes)
         case Subtype.leave:
-            self = .leave(token: token, stripes: stripes, keepsPlace: detail & 1 == 1)
+            self = .leave(token: token, stripes: stripes, keepsSlot: detail & 1 == 1)
         default: return nil
         }
     }

@@ -1,5 +1,5 @@
 /// How one stripe of a member goes.
-public struct PlaceReport: Equatable, Sendable {
+public struct StripeReport: Equatable, Sendable {
     /// The stripe.
     public var stripe: UInt8 = 0
     /// Who sends it; nobody while the member looks for a parent.
@@ -38,7 +38,7 @@ public struct PlaceReport: Equatable, Sendable {
 /// A member's statistics, sent every report interval (figure 9B, step 914).
 public struct ReportMessage: Equatable, Sendable {
     /// Its stripes.
-    public var places: [PlaceReport] = []
+    public var stripeReports: [StripeReport] = []
     /// The children (of one stripe each) it sends to.
     public var childCount: UInt32 = 0
     /// Children it cannot keep up with: they should be moved.
@@ -60,8 +60,8 @@ public struct ReportMessage: Equatable, Sendable {
     public init() {}
 
     init(_ fields: JSONFields) throws(JSONError) {
-        for place in try fields.objects("places", countLimit: StripeSet.countLimit) {
-            places.append(try PlaceReport(place))
+        for stripeReport in try fields.objects("places", countLimit: StripeSet.countLimit) {
+            stripeReports.append(try StripeReport(stripeReport))
         }
         childCount = try fields.integer("children", in: 0...1_000_000, default: 0)
         slowChildren = try fields.members("slow", countLimit: 64)
@@ -75,7 +75,7 @@ public struct ReportMessage: Equatable, Sendable {
 
     func write(into writer: inout JSONWriter) {
         writer.array("places") { writer in
-            for place in places { writer.object { place.write(into: &$0) } }
+            for stripeReport in stripeReports { writer.object { stripeReport.write(into: &$0) } }
         }
         writer.member("children", childCount)
         if !slowChildren.isEmpty { writer.member("slow", slowChildren.map(\.number)) }

@@ -69,7 +69,7 @@ private struct CountingSink: Stage, ~Copyable {
 
 /// One line of stages between the endless stream and the sink, on virtual time.
 private final class Case {
-    private let line: Line
+    private let segment: PipelineSegment
     private let sink: AnyStage
     private var now = Instant(nanoseconds: 1_000_000_000)
 
@@ -88,15 +88,15 @@ private final class Case {
                 try kind.make(try StageArguments(descriptor: kind.descriptor, texts: texts), context()))
         }
         stages.append(sink)
-        let steps = stages.map { LineStep($0, at: nil, batchCapacity: 64) }
-        line = Line(steps, hasOwnSource: true, isBranch: false, release: {})
-        try line.start(now: now)
+        let steps = stages.map { SegmentStep($0, at: nil, batchCapacity: 64) }
+        segment = PipelineSegment(steps, hasOwnSource: true, isBranch: false, release: {})
+        try segment.start(now: now)
     }
 
     func run(turns: Int) {
         for _ in 0..<turns {
             now = now + .milliseconds(1)
-            _ = line.turn(now: now)
+            _ = segment.turn(now: now)
         }
     }
 
@@ -105,14 +105,14 @@ private final class Case {
 
 /// Counts the calls to the allocator that the packet path makes after its start: there must be none.
 @main enum AllocationCheck {
-    private static let lines = [
+    private static let segments = [
         ["packetize"], ["packetize", "pace"], ["packetize", "reorder", "depacketize"],
         ["packetize", "jitter", "depacketize"], ["packetize", "impair"], ["packetize", "stats"],
     ]
 
     static func main() {
         var failedCount = 0
-        for names in lines {
+        for names in segments {
             do { if try !passes(names) { failedCount += 1 } } catch {
                 print("\(names.joined(separator: " ! ")): \(error)")
                 failedCount += 1
@@ -128,7 +128,7 @@ private final class Case {
             print("a lossy way: \(error)")
             failedCount += 1
         }
-        print("\(lines.count + 3 - failedCount) passed, \(failedCount) failed")
+        print("\(segments.count + 3 - failedCount) passed, \(failedCount) failed")
         exit(failedCount == 0 ? 0 : 1)
     }
 
@@ -154,13 +154,13 @@ private final class Case {
     }
 
     private static func passes(_ names: [String]) throws -> Bool {
-        let line = try Case(names)
-        line.run(turns: 1_000)
-        let before = line.packetCount
+        let segment = try Case(names)
+        segment.run(turns: 1_000)
+        let before = segment.packetCount
         allocation_counter_begin()
-        line.run(turns: 1_000)
+        segment.run(turns: 1_000)
         let allocations = allocation_counter_end()
-        let packets = line.packetCount - before
+        let packets = segment.packetCount - before
         print("\(names.joined(separator: " ! ")): \(allocations) allocations for \(packets) packets")
         return allocations == 0 && packets > 500
     }

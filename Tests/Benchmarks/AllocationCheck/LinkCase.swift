@@ -12,9 +12,9 @@ final class LinkCase {
     /// A turn sends 128 packets. Much more often, and they are a flood, of which nothing is kept for repair.
     private static let turnInterval = Nanoseconds.milliseconds(1)
 
-    private let way: LossyWay
-    private let sending: Line
-    private let receiving: Line
+    private let way: LossyPath
+    private let sending: PipelineSegment
+    private let receiving: PipelineSegment
     private let receiver: AnyStage
     private let sender: AnyStage
     private let sink: AnyStage
@@ -32,21 +32,21 @@ final class LinkCase {
             let context = StageContext(pool: pools[pool], random: PRNG(seed: UInt64(pool)))
             return try kind.make(try StageArguments(descriptor: kind.descriptor, texts: texts), context)
         }
-        func line(_ stages: [AnyStage]) throws -> Line {
-            let steps = stages.map { LineStep($0, at: nil, batchCapacity: 64) }
-            let line = Line(steps, hasOwnSource: true, isBranch: false, release: {})
-            try line.start(now: MonotonicClock.now)
-            return line
+        func segment(_ stages: [AnyStage]) throws -> PipelineSegment {
+            let steps = stages.map { SegmentStep($0, at: nil, batchCapacity: 64) }
+            let segment = PipelineSegment(steps, hasOwnSource: true, isBranch: false, release: {})
+            try segment.start(now: MonotonicClock.now)
+            return segment
         }
-        way = try LossyWay()
+        way = try LossyPath()
         self.pools = pools
         receiver = try stage("udp-receive", [("url", "rtp://127.0.0.1:\(way.receiverPort)")], 1)
         sink = makeSink(StageContext(pool: pools[1], random: PRNG(seed: 3)))
-        receiving = try line(
+        receiving = try segment(
             [receiver, try stage("reorder", [], 1), try stage("depacketize", [], 1), sink])
         sender = try stage("udp-send", [("to", "rtp://127.0.0.1:\(way.port)")], 0)
         let source = makeSource(StageContext(pool: pools[0], random: PRNG(seed: 4)))
-        sending = try line([source, try stage("packetize", [], 0), sender])
+        sending = try segment([source, try stage("packetize", [], 0), sender])
         let limit = MonotonicClock.now + LinkCase.timeout
         while repairCount < 100 {
             if MonotonicClock.now > limit { throw StageError.failure("waited in vain for repairs") }

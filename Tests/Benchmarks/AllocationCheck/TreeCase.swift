@@ -13,7 +13,7 @@ final class TreeCase {
 
     private let registry = StageRegistry()
     /// The source, the relay, the children: in each the stage of the tree, and its line.
-    private var members: [(stage: AnyStage, line: Line)] = []
+    private var members: [(stage: AnyStage, segment: PipelineSegment)] = []
     private var sinks: [AnyStage] = []
     private var relay: AnyStage { members[1].stage }
     /// Declared last, so that they go last: stages hold packets until they go themselves.
@@ -67,10 +67,10 @@ final class TreeCase {
     }
 
     private func add(_ stage: AnyStage, _ stages: [AnyStage]) throws {
-        let steps = stages.map { LineStep($0, at: nil, batchCapacity: 64) }
-        let line = Line(steps, hasOwnSource: true, isBranch: false, release: {})
-        try line.start(now: MonotonicClock.now)
-        members.append((stage, line))
+        let steps = stages.map { SegmentStep($0, at: nil, batchCapacity: 64) }
+        let segment = PipelineSegment(steps, hasOwnSource: true, isBranch: false, release: {})
+        try segment.start(now: MonotonicClock.now)
+        members.append((stage, segment))
     }
 
     private var receivedCount: Int { relay.context.counters[.received] }
@@ -83,7 +83,7 @@ final class TreeCase {
             if index == 1 { allocation_counter_begin() }
             member.stage.context.isReadable = true
             member.stage.context.isControlReadable = true
-            _ = member.line.turn(now: MonotonicClock.now)
+            _ = member.segment.turn(now: MonotonicClock.now)
             if index == 1 { counts = (allocation_counter_end(), receivedCount - before) }
         }
         return counts

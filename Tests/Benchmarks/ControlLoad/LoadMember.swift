@@ -94,9 +94,9 @@ struct LoadMember {
         reportAt = now + interval
         var report = ReportMessage()
         if index > 0 {
-            var place = PlaceReport()
+            var place = StripeReport()
             place.parent = parent
-            report.places = [place]
+            report.stripeReports = [place]
         }
         report.highestSequence = now.nanoseconds / 1_000_000
         report.delivery.kilobits = 5_000

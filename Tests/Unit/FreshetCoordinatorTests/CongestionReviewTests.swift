@@ -12,10 +12,10 @@ struct CongestionReviewTests {
         for _ in 0..<seconds {
             for connection in 1..<bench.next {
                 var report = ReportMessage()
-                var place = PlaceReport()
+                var place = StripeReport()
                 place.parent = bench.parent(connection) ?? .none
                 place.receivedPerMille = congested.contains(connection) ? 500 : 1000
-                report.places = [place]
+                report.stripeReports = [place]
                 report.delivery.kilobits = connection == empty ? 0 : 1000
                 report.congestion.isCongested = congested.contains(connection)
                 report.congestion.isUplinkFull = connection == fullUplink

@@ -152,7 +152,7 @@ struct CoordinatedStreamTests {
     func restarted() throws {
         let member = try #require(StreamBench().join("fresh"))
         let bench = StreamBench()
-        bench.join("old", as: member) { $0.places = [PlaceReport()] }
+        bench.join("old", as: member) { $0.stripeReports = [StripeReport()] }
         bench.now = bench.now + .seconds(5)
         bench.stream.coordinator.advance(to: bench.now)
         #expect(bench.source(2)?.member == bench.parent(of: member))

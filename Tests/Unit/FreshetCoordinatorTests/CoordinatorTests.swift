@@ -88,11 +88,11 @@ final class CoordinatorBench {
     func report(_ connection: UInt32, share: UInt16 = 1000, stripes: Int = 1) {
         var report = ReportMessage()
         for stripe in 0..<stripes {
-            var place = PlaceReport()
+            var place = StripeReport()
             place.stripe = UInt8(stripe)
             place.parent = parent(connection, stripe) ?? .none
             place.receivedPerMille = share
-            report.places.append(place)
+            report.stripeReports.append(place)
         }
         say(.report(report), connection)
     }
@@ -193,20 +193,20 @@ final class CoordinatorBench {
             report.uplinkKilobits = kilobits
             bench.say(.report(report), connection)
         }
-        func places(_ connection: UInt32) -> Int32? {
+        func stripeReports(_ connection: UInt32) -> Int32? {
             bench.coordinator.record(of: bench.member(connection))?.slots.limit
         }
         for (member, kilobits) in [(thin, 8_000 as UInt32), (wide, 900_000), (bound, 1_000)] {
             measure(member, kilobits)
         }
-        #expect(places(thin) == 4 && places(wide) == 4 && places(bound) == 3)
+        #expect(stripeReports(thin) == 4 && stripeReports(wide) == 4 && stripeReports(bound) == 3)
         var report = ReportMessage()
         report.delivery.kilobits = 5_000
         bench.say(.report(report), source)
         // Three quarters of 8 Mbit/s carry one; a word of its own is believed.
-        #expect(places(thin) == 1 && places(wide) == 4 && places(bound) == 3)
+        #expect(stripeReports(thin) == 1 && stripeReports(wide) == 4 && stripeReports(bound) == 3)
         measure(thin, 3_000)
-        #expect(places(thin) == 0)
+        #expect(stripeReports(thin) == 0)
     }
 
     @Test func anUplinkCountsAsSoonAsTheRateIsKnown() {
@@ -216,15 +216,15 @@ final class CoordinatorBench {
         let wide = bench.join(children: 0) { $0.uplinkKilobits = 100_000 }
         let bound = bench.join(children: 3) { $0.uplinkKilobits = 100_000 }
         for _ in 0..<12 { _ = bench.join(children: 1) }
-        func places(_ connection: UInt32) -> Int32? {
+        func stripeReports(_ connection: UInt32) -> Int32? {
             bench.coordinator.record(of: bench.member(connection))?.slots.limit
         }
-        #expect(places(thin) == 4 && places(wide) == 4 && places(bound) == 3)
+        #expect(stripeReports(thin) == 4 && stripeReports(wide) == 4 && stripeReports(bound) == 3)
         _ = bench.take(thin)
         var report = ReportMessage()
         report.delivery.kilobits = 5_000
         bench.say(.report(report), source)
-        #expect(places(thin) == 2 && places(wide) == 20 && places(bound) == 3)
+        #expect(stripeReports(thin) == 2 && stripeReports(wide) == 20 && stripeReports(bound) == 3)
         let told = bench.take(thin).contains {
             if case .welcome(let welcome) = $0 { return welcome.slotLimit == 2 }
             return false
@@ -235,7 +235,7 @@ final class CoordinatorBench {
         // A rate that varies a little changes nothing.
         report.delivery.kilobits = 5_400
         bench.say(.report(report), source)
-        #expect(places(wide) == 20)
+        #expect(stripeReports(wide) == 20)
     }
 
     @Test func withSeveralStripesNearlyEverybodyForwardsOne() {

@@ -61,11 +61,11 @@ import Testing
         private func report(_ index: Int) {
             var report = ReportMessage()
             for stripe in 0..<stripes {
-                var place = PlaceReport()
+                var place = StripeReport()
                 place.stripe = UInt8(stripe)
                 place.parent = bench.parent(members[index].connection, stripe) ?? .none
                 place.receivedPerMille = 1000
-                report.places.append(place)
+                report.stripeReports.append(place)
             }
             report.delivery.paths.isBridge = members[index].isBridge
             report.coordinate = NetworkCoordinate()

@@ -12,12 +12,12 @@ import Testing
     ) -> UInt32 {
         let member = bench.member(connection)
         let key = SipKey(low: 1, high: 2).derived(for: UInt64(member.number))
-        var place = PlaceReport()
+        var place = StripeReport()
         place.parent = bench.parent(connection) ?? .none
         return bench.join(role) {
             $0.resuming = member
             $0.proof = JoinMessage.proof(of: member, under: key)
-            $0.places = [place]
+            $0.stripeReports = [place]
             if role != .source { $0.epoch = epoch }
         }
     }
@@ -90,8 +90,8 @@ import Testing
         return bench.join(role) { join in
             join.resuming = member
             join.proof = JoinMessage.proof(of: member, under: key)
-            join.places = (0..<stripeCount).map { stripe in
-                var place = PlaceReport()
+            join.stripeReports = (0..<stripeCount).map { stripe in
+                var place = StripeReport()
                 place.stripe = stripe
                 place.parent = parent
                 return place

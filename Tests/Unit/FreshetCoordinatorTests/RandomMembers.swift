@@ -74,9 +74,9 @@ final class RandomMembers {
         bench.say(.join(member.join), connection, from: member.observed)
     }
 
-    private func parents(_ connection: UInt32, share: UInt16 = 1000) -> [PlaceReport] {
+    private func parents(_ connection: UInt32, share: UInt16 = 1000) -> [StripeReport] {
         (0..<stripes).map { stripe in
-            var report = PlaceReport()
+            var report = StripeReport()
             (report.stripe, report.receivedPerMille) = (UInt8(stripe), share)
             report.parent = bench.parent(connection, stripe) ?? .none
             return report
@@ -87,7 +87,7 @@ final class RandomMembers {
         if oneIn(4) { members[connection]?.isCongested = false }
         let (number, isCongested) = (Int32(connection), members[connection]?.isCongested == true)
         var report = ReportMessage()
-        report.places = parents(connection, share: isCongested ? 600 : 1000)
+        report.stripeReports = parents(connection, share: isCongested ? 600 : 1000)
         report.congestion.isCongested = isCongested
         report.delivery.kilobits = oneIn(10) ? UInt32(below(3)) * 700 : 1_000
         report.delivery.paths.isBridge = number % 37 == 0
@@ -113,8 +113,8 @@ final class RandomMembers {
                 stripes: StripeSet(stripe), from: parent, to: oneIn(4) ? .none : other, reason: reason)
             bench.say(.moved(moved), connection)
         case 5: comeBack(connection, parents: oneIn(3) ? [] : parents(connection))
-        case 6: for _ in 0..<2 { report(connection) { $0.places[stripe].receivedPerMille = 500 } }
-        case 7: report(connection) { ($0.places[stripe].parent, $0.slowChildren) = (other, [other]) }
+        case 6: for _ in 0..<2 { report(connection) { $0.stripeReports[stripe].receivedPerMille = 500 } }
+        case 7: report(connection) { ($0.stripeReports[stripe].parent, $0.slowChildren) = (other, [other]) }
         case 8: report(connection) { ($0.uplinkKilobits, $0.congestion.isUplinkFull) = (2_000, true) }
         case 9: members[connection]?.isCongested = true
         case 10:
@@ -132,9 +132,9 @@ final class RandomMembers {
         }
     }
 
-    private func comeBack(_ connection: UInt32, parents: [PlaceReport]) {
+    private func comeBack(_ connection: UInt32, parents: [StripeReport]) {
         guard var member = members.removeValue(forKey: connection) else { return }
-        (member.join.resuming, member.join.places) = (member.welcome.member, parents)
+        (member.join.resuming, member.join.stripeReports) = (member.welcome.member, parents)
         member.join.proof = JoinMessage.proof(of: member.welcome.member, under: member.welcome.admissionKey)
         if oneIn(5) { member.observed.low ^= 64 }
         connect(member)

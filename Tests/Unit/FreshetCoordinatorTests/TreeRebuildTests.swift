@@ -7,7 +7,7 @@ import Testing
 struct TreeRebuildTests {
     @Test func `a child that is back before its parent keeps it, and nobody is told until the end`() {
         let bench = ModelBench()
-        var (rebuild, report) = (TreeRebuild(), PlaceReport())
+        var (rebuild, report) = (TreeRebuild(), StripeReport())
         report.parent = MemberID(102)
         TreeRebuild.extend(in: &bench.tree)
         _ = rebuild.restore(bench.add(), [report], in: &bench.tree)

@@ -9,7 +9,7 @@ import Testing
     private struct Seen: Equatable {
         var mark: UInt8
         var departure: Instant
-        var place: Int
+        var destination: Int
     }
 
     private func configuration(_ change: (inout LinkModel.Configuration) -> Void) -> LinkModel.Configuration {
@@ -32,7 +32,7 @@ import Testing
             seen.append(
                 Seen(
                     mark: packet.unsafeBytes[0],
-                    departure: exit.departure, place: exit.place))
+                    departure: exit.departure, destination: exit.destination))
             links.noteExit(exit, byteCount: packet.byteCount, isError: false, now: exit.departure)
         }
         return seen
@@ -48,13 +48,13 @@ import Testing
         let plain = links.add(configuration { _ in })
         for index in 0..<200 {
             let now = Instant(nanoseconds: Int64(index) * 1_000_000)
-            links.enter(try packet(UInt8(index), links), lossy, byteCount: 100, place: 7, at: now)
+            links.enter(try packet(UInt8(index), links), lossy, byteCount: 100, destination: 7, at: now)
             // What another link carries does not matter.
             for _ in 0..<other {
-                links.enter(try packet(255, links), plain, byteCount: 100, place: 8, at: now)
+                links.enter(try packet(255, links), plain, byteCount: 100, destination: 8, at: now)
             }
         }
-        return drain(links).filter { $0.place == 7 }
+        return drain(links).filter { $0.destination == 7 }
     }
 
     @Test func `the same seed gives packet k the same fate, whatever other links carry`() throws {
@@ -68,7 +68,7 @@ import Testing
         let links = EmulatedLinks(limit: 16, seed: 1, beginning: .zero)
         let link = links.add(configuration { $0.delay = .seconds(1) })
         for index in 0..<100 {
-            links.enter(try packet(UInt8(index), links), link, byteCount: 100, place: 0, at: .zero)
+            links.enter(try packet(UInt8(index), links), link, byteCount: 100, destination: 0, at: .zero)
         }
         #expect(drain(links).map(\.mark) == Array(0..<15))
         let tally = links.tally(link)
@@ -81,7 +81,7 @@ import Testing
         let links = EmulatedLinks(limit: 64, seed: 1, beginning: .zero)
         let link = links.add(configuration { $0.corrupt = 1_000_000 })
         let original = try packet(9, links)
-        links.enter(original.share(), link, byteCount: 100, place: 0, at: .zero)
+        links.enter(original.share(), link, byteCount: 100, destination: 0, at: .zero)
         _ = links.nextExit(by: .distantFuture)
         let damaged = links.takePacket()
         let differing = (0..<100).filter { damaged.unsafeBytes[$0] != 9 }

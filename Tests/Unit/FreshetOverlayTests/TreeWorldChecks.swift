@@ -36,9 +36,9 @@ extension TreeWorld {
             }
         }
         for index in hosts.indices where hosts[index].isAlive {
-            let places = (index == 0 ? settings.sourceChildren : settings.children) * settings.stripeCount
+            let slots = (index == 0 ? settings.sourceChildren : settings.children) * settings.stripeCount
             // Who takes the place of another comes before that one goes.
-            let most = places + ChildPlaces.overlap(of: places)
+            let most = slots + ChildOverlap.overlap(of: slots)
             if hosts[index].node.childCount > most { found.append("\(index) has too many children") }
         }
         return found

@@ -29,12 +29,12 @@ struct SimulationCongestionTests {
             """
         var world = World<StreamHost>(try Scenario(text, name: "test", file: "test"), seed: 5)
         world.run()
-        let violation = world.line.checkers.violation
+        let violation = world.hostContext.checkers.violation
         #expect(violation == nil)
-        let lost = zip(world.net.names, world.line.checkers.players.map(\.lostCount))
+        let lost = zip(world.net.names, world.hostContext.checkers.players.map(\.lostCount))
         return Outcome(
-            totals: world.line.checkers.totals, lost: Dictionary(uniqueKeysWithValues: Array(lost)),
-            congestedSeconds: world.line.stage.counters[.congestedSeconds])
+            totals: world.hostContext.checkers.totals, lost: Dictionary(uniqueKeysWithValues: Array(lost)),
+            congestedSeconds: world.hostContext.stage.counters[.congestedSeconds])
     }
 
     private func viewer(_ name: String, up: String = "", down: String = "", _ more: String = "") -> String {

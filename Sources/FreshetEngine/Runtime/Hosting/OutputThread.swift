@@ -39,7 +39,7 @@ package final class OutputThread {
 
     /// The output at the end of `loop`, which has not started; `nil` if that loop is anything else.
     init?(_ loop: Loop, on host: RunHost) {
-        let steps = loop.lines[0].steps
+        let steps = loop.segments[0].steps
         guard case .ringInlet(let ring)? = steps[0].link, steps.last?.link == nil,
             let stage = steps.last?.channelStage
         else { return nil }

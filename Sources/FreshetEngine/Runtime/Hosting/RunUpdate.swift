@@ -11,7 +11,7 @@ final class RunUpdate {
     private final class Handover: @unchecked Sendable {
         // Safe to share: the service's thread waits for the result of each job or task before it begins the next.
         var builder: EngineBuilder
-        var branches: [(input: ChannelStage, queue: TeeBranch, lines: [Line])] = []
+        var branches: [(input: ChannelStage, queue: TeeBranch, segments: [PipelineSegment])] = []
         var loops: [Loop] = []
         /// Whether the last job or task has succeeded; `nil` while it runs.
         let result = Mutex<Bool?>(nil)
@@ -71,7 +71,7 @@ final class RunUpdate {
             phase = .attaching
             edit { [handover] editor in
                 exchange(&handover.branches, with: []).allSatisfy {
-                    editor.attach($0.lines, by: $0.queue, after: $0.input)
+                    editor.attach($0.segments, by: $0.queue, after: $0.input)
                 }
             }
         case .attaching: return .done
@@ -88,11 +88,11 @@ final class RunUpdate {
     }
 
     /// Has the network loop change its lines by `body`, which returns whether it could.
-    private func edit(_ body: @escaping @Sendable (inout LineEditor) -> Bool) {
+    private func edit(_ body: @escaping @Sendable (inout SegmentEditor) -> Bool) {
         handover.result.withLock { $0 = nil }
         let packetLimit = handover.builder.options.packetLimit
         network.loop.perform { [handover, wakeup = handover.builder.controlWakeup] loop in
-            var editor = LineEditor(loop)
+            var editor = SegmentEditor(loop)
             let hasSucceeded = !loop.hasStopped && body(&editor)
             editor.finish(packetLimit: packetLimit)
             loop.adopt(editor)
@@ -123,9 +123,9 @@ final class RunUpdate {
         let isUnpaced = input.path.map(\.planned).isUnpaced
         let queue = TeeBranch(
             capacity: isUnpaced ? queueCapacity / 8 : queueCapacity, policy: isUnpaced ? .wait : .dropNewest)
-        let (lines, loops) = try handover.builder.branch(of: row, from: queue)
-        for line in lines { try line.start(now: MonotonicClock.now) }
-        handover.branches.append((input, queue, lines))
+        let (segments, loops) = try handover.builder.branch(of: row, from: queue)
+        for segment in segments { try segment.start(now: MonotonicClock.now) }
+        handover.branches.append((input, queue, segments))
         handover.loops += loops
     }
 }

@@ -67,7 +67,7 @@ package final class Supervision: Sendable {
                 urls = [Array(all.filter { !hasName($0) })].filter { !$0.isEmpty } + named
             }
             let texts = [("queue", "2048"), ("policy", waits ? "wait" : "drop-newest")]
-            guard urls.count > 1, let senders = try? UDPSendPlace.arguments(stage.arguments, forEach: urls),
+            guard urls.count > 1, let senders = try? UDPSendVariant.arguments(stage.arguments, forEach: urls),
                 let arguments = try? StageArguments(descriptor: TeeStage.descriptor, texts: texts)
             else { return stage }
             let branches = senders.map { arguments in

@@ -87,11 +87,11 @@ public final class CoordinatorService: Sendable {
             pin: pinBytes, token: options.token)
         // A host that was asked for stands for all coordinators.
         guard host == nil, options.publicHost.isEmpty, let state = cluster?.snapshot.state,
-            let own = ControlPlace(state.own.address)
+            let own = ControlEndpoint(state.own.address)
         else { return url }
         (url.host, url.port) = (own.host, own.port)
-        url.otherPlaces = state.peers.prefix(ControlURL.placeLimit - 1).compactMap {
-            ControlPlace($0.address)
+        url.otherEndpoints = state.peers.prefix(ControlURL.endpointLimit - 1).compactMap {
+            ControlEndpoint($0.address)
         }
         return url
     }

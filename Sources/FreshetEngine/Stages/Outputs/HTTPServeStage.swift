@@ -51,7 +51,7 @@ public struct HTTPServeStage: Stage, ~Copyable {
     /// The server has a loop for so many of its `clients`.
     private static let clientsPerLoop = 256
 
-    private let place: ListenAddress
+    private let endpoint: ListenAddress
     private let tlsFiles: TLSFiles?
     private let clientLimit: Int
     private let board: StreamBoard
@@ -73,9 +73,9 @@ public struct HTTPServeStage: Stage, ~Copyable {
         if arguments.flag("peers"), !arguments.flag("mp4") {
             throw .usage("http-serve: peers needs the page, which mp4=off disables")
         }
-        let place = try ListenAddress(arguments.text("listen"))
-        tlsFiles = try TLSFiles(arguments, isSecure: place.isSecure)
-        self.place = place
+        let endpoint = try ListenAddress(arguments.text("listen"))
+        tlsFiles = try TLSFiles(arguments, isSecure: endpoint.isSecure)
+        self.endpoint = endpoint
         clientLimit = arguments.integer("clients") ?? 64
         board = StreamBoard(ringByteCount: arguments.integer("cache") ?? 8 << 20)
         writer = StreamWriter(to: board)
@@ -89,14 +89,14 @@ public struct HTTPServeStage: Stage, ~Copyable {
             connectionLimit: HTTPService.connectionLimit(forClients: clientLimit),
             identity: try tlsFiles?.read())
         let opened = try HTTPService(
-            at: place, policy: policy, handle: board.server,
+            at: endpoint, policy: policy, handle: board.server,
             loopCount: min(HTTPService.defaultLoopCount, 1 + clientLimit / HTTPServeStage.clientsPerLoop),
             handler: WatchHandler(board, clientLimit: clientLimit, servesMP4: servesMP4, hasPeers: hasPeers))
         server = opened
-        context.report(.notice("watch at \(place.summary(port: opened.port))"))
+        context.report(.notice("watch at \(endpoint.summary(port: opened.port))"))
         guard hasPeers else { return }
-        if !place.isSecure, !place.isLoopback { context.report(.notice(PeerSettings.plainHTTPWarning)) }
-        do { stun = try STUNResponder(beside: place, port: opened.port) } catch {
+        if !endpoint.isSecure, !endpoint.isLoopback { context.report(.notice(PeerSettings.plainHTTPWarning)) }
+        do { stun = try STUNResponder(beside: endpoint, port: opened.port) } catch {
             context.report(.notice(error.message))
         }
     }

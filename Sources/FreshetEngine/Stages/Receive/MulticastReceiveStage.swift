@@ -3,7 +3,7 @@ internal import FreshetNet
 
 /// `multicast-receive`: from a group, of any source or of one. It may be told the group as an address; a URL that
 /// names no group is listened on as a local address. See ``ReceiveStage``.
-struct MulticastReceivePlace: DirectPlace {
+struct MulticastReceiveVariant: DirectVariant {
     static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "multicast-receive", summary: "receives from a multicast group", takes: .none,
@@ -30,4 +30,4 @@ struct MulticastReceivePlace: DirectPlace {
 }
 
 @section("freshet_stages") @used
-private let registration: StageRegistration = { register(ReceiveStage<MulticastReceivePlace>.self, in: $0) }
+private let registration: StageRegistration = { register(ReceiveStage<MulticastReceiveVariant>.self, in: $0) }

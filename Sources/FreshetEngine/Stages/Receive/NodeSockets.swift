@@ -43,7 +43,7 @@ final class NodeSockets: NodeOutput {
         host?.noteReception(from: url.address)
         let media = try listen(.media(path), at: url.address, of: url, options)
         silence.add(url, path: path, options) { [weak media] in media?.listening.membership }
-        context.reportStatus(silence.place(of: path).map { ["waiting for \($0)"] } ?? [])
+        context.reportStatus(silence.endpoint(of: path).map { ["waiting for \($0)"] } ?? [])
         let byteCount = media.listening.bufferByteCount
         if options.hasStatedBuffer, byteCount < options.bufferByteCount {
             context.report(

@@ -36,8 +36,8 @@ enum ReceiveSource {
         if URLParts.hasSigner(arguments.text("url")), !URLParts.hasSigner(url) {
             throw .usage("the source has signer=, so the fallback '\(url)' needs one too")
         }
-        let place: any ReceivePlace.Type =
-            scheme == "freshet" ? TreeReceivePlace.self : MulticastReceivePlace.self
+        let place: any ReceiveVariant.Type =
+            scheme == "freshet" ? TreeReceiveVariant.self : MulticastReceiveVariant.self
         let descriptor = place.descriptor
         // These describe the first stream.
         let own = ["url", "group", "protocol", "source", "fallback", "standby", "token-file"]

@@ -4,18 +4,18 @@ internal import FreshetOverlay
 internal import FreshetWire
 
 /// What the receiving stages differ in: name, help, and how they are told where the stream is.
-protocol ReceivePlace {
+protocol ReceiveVariant {
     static var descriptor: StageDescriptor { get }
     static func source(_ arguments: StageArguments) throws(StageError) -> ReceiveSource
     static func output(_ arguments: StageArguments) -> PortKinds
 }
 
 /// A place that the source sends to itself.
-protocol DirectPlace: ReceivePlace {
+protocol DirectVariant: ReceiveVariant {
     static func urls(_ arguments: StageArguments) throws(StageError) -> [StreamURL]
 }
 
-extension DirectPlace {
+extension DirectVariant {
     static func source(_ arguments: StageArguments) throws(StageError) -> ReceiveSource {
         .direct(try ReceiveOptions(try urls(arguments), arguments))
     }
@@ -28,7 +28,7 @@ extension DirectPlace {
 }
 
 /// Runs a ``Receiver`` on real sockets: the body of `udp-receive`, `multicast-receive` and `tree-receive`.
-struct ReceiveStage<Place: ReceivePlace>: Stage, ~Copyable {
+struct ReceiveStage<Variant: ReceiveVariant>: Stage, ~Copyable {
     private let sources: [ReceiveSource]
     private var configuration: ReceiverConfiguration
     private let cacheOptions: CacheOptions?
@@ -36,16 +36,16 @@ struct ReceiveStage<Place: ReceivePlace>: Stage, ~Copyable {
     private var receiver: Receiver?
     private var sockets: ReceiverSockets?
 
-    static var descriptor: StageDescriptor { Place.descriptor }
+    static var descriptor: StageDescriptor { Variant.descriptor }
 
     static func output(of input: PortKinds, arguments: StageArguments) -> PortKinds {
-        Place.output(arguments)
+        Variant.output(arguments)
     }
 
     /// Reads the parameters; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
-        let source = try Place.source(arguments)
-        let fallback = try source.fallback(arguments, gives: Place.output(arguments))
+        let source = try Variant.source(arguments)
+        let fallback = try source.fallback(arguments, gives: Variant.output(arguments))
         var (configuration, cacheOptions): (_, CacheOptions?) = (ReceiverConfiguration(streams: []), nil)
         if case .tree = source {
             let options = try CacheOptions(arguments)

@@ -20,7 +20,7 @@ final class ReceiverSockets: ReceiverHost {
     /// The index of the driver's stream.
     private var stream = 0
     /// Where the coordinator of each stream was last found.
-    private var places: [Int: (url: ControlURL, address: SocketAddress)] = [:]
+    private var endpoints: [Int: (url: ControlURL, address: SocketAddress)] = [:]
     private var lookup: BackgroundJob<SocketAddress?>?
     private var thread: ControlThread?
     private var feedLink: FeedConnection?
@@ -48,7 +48,7 @@ final class ReceiverSockets: ReceiverHost {
     func openNode(_ request: NodeRequest, context: inout StageContext) throws(StageError) -> (any NodeRunner)?
     {
         if let channel = driver?.sockets.channel as? CoordinatorChannel, let address = channel.address {
-            places[stream] = (channel.currentURL, address)
+            endpoints[stream] = (channel.currentURL, address)
         }
         // The former node's ports may be the next one's.
         (driver, isReplaced, stream) = (
@@ -60,12 +60,12 @@ final class ReceiverSockets: ReceiverHost {
             plan = NodeDriver.Plan(
                 direct: options, stays: options.stays, congestion: options.congestion, batch: options.batch)
         case .tree(let url, let arguments):
-            if places[stream] == nil, let address = try resolve(url) { places[stream] = (url, address) }
-            guard let place = places[stream] else { return nil }
+            if endpoints[stream] == nil, let address = try resolve(url) { endpoints[stream] = (url, address) }
+            guard let endpoint = endpoints[stream] else { return nil }
             if !isReplaced {
-                context.reportStatus(["waiting for the stream \(url.name) of \(place.address)"])
+                context.reportStatus(["waiting for the stream \(url.name) of \(endpoint.address)"])
             }
-            plan = try treePlan(place.url, arguments, coordinator: place.address, context: &context)
+            plan = try treePlan(endpoint.url, arguments, coordinator: endpoint.address, context: &context)
         }
         plan.request = request
         plan.host = host

@@ -11,7 +11,7 @@ struct SilenceAdvice {
         var lastSilence: Instant?
         var wasHeldElsewhere = false
 
-        var place: String {
+        var endpoint: String {
             guard url.address.isMulticast else { return "\(url.address)" }
             let name = NetworkInterface.numbered(membership()?.interfaceIndex ?? 0)?.name ?? url.interface
             return "\(url.address)" + (name.map { " on interface \($0)" } ?? "")
@@ -42,12 +42,12 @@ struct SilenceAdvice {
     }
 
     /// The address of `path`, with the interface of a group.
-    func place(of path: Int) -> String? { paths[path]?.place }
+    func endpoint(of path: Int) -> String? { paths[path]?.endpoint }
 
     /// The end of the message for a stream that never came.
     var timeoutAdvice: String {
         guard let path = paths[0] else { return "freshet doctor with the same URL finds the cause" }
-        return "does its source send to \(path.place)? To find the cause, run \(path.command)"
+        return "does its source send to \(path.endpoint)? To find the cause, run \(path.command)"
     }
 
     /// `path` has been silent for some seconds. A group's first silence gets a notice, and so does the first in which
@@ -59,13 +59,13 @@ struct SilenceAdvice {
             if now - last < SilenceAdvice.newSilenceInterval { return }
         } else {
             notices.append(
-                "nothing has come to \(silent.place) for some seconds; to find the cause, run \(silent.command)"
+                "nothing has come to \(silent.endpoint) for some seconds; to find the cause, run \(silent.command)"
             )
         }
         guard !silent.wasHeldElsewhere, silent.membership()?.isHeldElsewhere == true else { return }
         paths[path]?.wasHeldElsewhere = true
         notices.append(
-            "cannot join \(silent.place) again while another process of this host holds the group; "
+            "cannot join \(silent.endpoint) again while another process of this host holds the group; "
                 + "a switch that has forgotten it needs a querier")
     }
 

@@ -2,7 +2,7 @@ internal import FreshetCore
 internal import FreshetNet
 
 /// `udp-receive`: at a local address, or a group; see ``ReceiveStage``.
-struct UDPReceivePlace: DirectPlace {
+struct UDPReceiveVariant: DirectVariant {
     static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "udp-receive", summary: "receives at a local address, or a group", takes: .none,
@@ -24,7 +24,7 @@ struct UDPReceivePlace: DirectPlace {
     }
 }
 
-typealias UDPReceiveStage = ReceiveStage<UDPReceivePlace>
+typealias UDPReceiveStage = ReceiveStage<UDPReceiveVariant>
 
 @section("freshet_stages") @used
-private let registration: StageRegistration = { register(ReceiveStage<UDPReceivePlace>.self, in: $0) }
+private let registration: StageRegistration = { register(ReceiveStage<UDPReceiveVariant>.self, in: $0) }

@@ -84,7 +84,7 @@ struct SentRendition {
 }
 
 /// `rendition-send`: sends a rendition to its group; see ``SendStage``.
-struct RenditionSendPlace: SendPlace {
+struct RenditionSendVariant: SendVariant {
     static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "rendition-send", summary: "sends a rendition to the multicast group that belongs to it",
@@ -124,4 +124,4 @@ struct RenditionSendPlace: SendPlace {
 }
 
 @section("freshet_stages") @used
-private let registration: StageRegistration = { register(SendStage<RenditionSendPlace>.self, in: $0) }
+private let registration: StageRegistration = { register(SendStage<RenditionSendVariant>.self, in: $0) }

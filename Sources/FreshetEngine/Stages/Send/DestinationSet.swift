@@ -117,9 +117,9 @@ final class DestinationSet: SenderOutput {
     /// Interfaces or addresses have changed: follows them; false when some socket has no route now, and this is to be
     /// tried again.
     func follow(context: inout StageContext) -> Bool {
-        var hasWays = true
-        for index in groups.indices where !groups[index].follow(context: &context) { hasWays = false }
-        return hasWays
+        var hasEgress = true
+        for index in groups.indices where !groups[index].follow(context: &context) { hasEgress = false }
+        return hasEgress
     }
 
     func send(_ packets: borrowing PacketBatch, limit: Int, context: inout StageContext) throws(StageError)

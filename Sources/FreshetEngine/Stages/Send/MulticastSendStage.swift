@@ -3,7 +3,7 @@ internal import FreshetNet
 
 /// `multicast-send`: to one group, of any source (ASM) or for receivers that name this source (SSM). The same as
 /// `udp-send` with one destination that must be a group; see ``SendStage``.
-struct MulticastSendPlace: SendPlace {
+struct MulticastSendVariant: SendVariant {
     static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "multicast-send", summary: "sends to a multicast group", takes: [.rtp, .transportStream],
@@ -53,4 +53,4 @@ enum GroupParameters {
 }
 
 @section("freshet_stages") @used
-private let registration: StageRegistration = { register(SendStage<MulticastSendPlace>.self, in: $0) }
+private let registration: StageRegistration = { register(SendStage<MulticastSendVariant>.self, in: $0) }

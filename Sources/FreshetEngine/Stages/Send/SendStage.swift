@@ -41,7 +41,7 @@ enum SendParameters {
 }
 
 /// What the sending stages differ in: name, help, and how they are told where to send.
-protocol SendPlace {
+protocol SendVariant {
     static var descriptor: StageDescriptor { get }
     static func requests(_ arguments: StageArguments) throws(StageError) -> [DestinationRequest]
 }
@@ -52,7 +52,7 @@ protocol SendPlace {
 /// the next port. All destinations are served by one system call a batch; packets that wait together and are
 /// equally long go as one message that the kernel cuts up (UDP_SEGMENT). Nothing ever waits for others to
 /// come.
-struct SendStage<Place: SendPlace>: Stage, ~Copyable {
+struct SendStage<Variant: SendVariant>: Stage, ~Copyable {
     private let requests: [DestinationRequest]
     private let bufferByteCount: Int
     private let descriptionFile: SDPFile?
@@ -66,7 +66,7 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
     /// Reads the destinations; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
         monitor = OutputMonitor(arguments.health)
-        let requests = try Place.requests(arguments).map { $0.routed() }
+        let requests = try Variant.requests(arguments).map { $0.routed() }
         let destinations = try DestinationCheck(requests.map(\.url))
         let file = try SDPFile(arguments, rule: arguments.fileRule)
         fec = try FECPlan(arguments.text("fec"))
@@ -79,7 +79,7 @@ struct SendStage<Place: SendPlace>: Stage, ~Copyable {
         history = HistoryOptions(arguments, latency: latency)
     }
 
-    static var descriptor: StageDescriptor { Place.descriptor }
+    static var descriptor: StageDescriptor { Variant.descriptor }
 
     mutating func start(context: inout StageContext) throws(StageError) {
         sender = try SenderDriver(

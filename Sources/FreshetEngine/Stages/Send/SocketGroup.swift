@@ -8,7 +8,7 @@ internal import FreshetNet
 /// ``follow(context:)`` opens another then.
 final class SocketGroup {
     /// By which interface and from which address a socket sends, where it keeps to them.
-    private struct Way: Equatable {
+    private struct Egress: Equatable {
         /// 0 where the routes say, or the address.
         var interfaceIndex: UInt32 = 0
         /// Port 0; `nil` where the routes say.
@@ -20,7 +20,7 @@ final class SocketGroup {
     /// Owns the media socket, as its `channel`.
     private let queue: SendQueue
     private let channel: Int
-    private var way: Way
+    private var egress: Egress
     /// Sends and receives RTCP.
     let control: ControlPort
     /// The IPv6 zone of the last link-local address that RTCP came from; a reply to it needs that.
@@ -35,16 +35,16 @@ final class SocketGroup {
         self.channel = channel
         self.sendBufferByteCount = sendBufferByteCount
         do {
-            var way = Way()
-            let socket = try SocketGroup.mediaSocket(for: requests, sendBufferByteCount, &way)
+            var egress = Egress()
+            let socket = try SocketGroup.mediaSocket(for: requests, sendBufferByteCount, &egress)
             let destinations = requests.map {
                 SendDestination($0.url.address, stripsHeader: $0.url.scheme == .udp)
             }
             queue.addChannel(socket, to: destinations) { () throws(SystemCallError) in
-                var way = Way()
-                return try SocketGroup.mediaSocket(for: requests, sendBufferByteCount, &way, binds: false)
+                var egress = Egress()
+                return try SocketGroup.mediaSocket(for: requests, sendBufferByteCount, &egress, binds: false)
             }
-            self.way = way
+            self.egress = egress
             let speaker = try SocketGroup.socket(for: requests)
             // Reports for hosts that are down wait in this buffer, and must leave room for the others'.
             _ = speaker.setSendBuffer(max(sendBufferByteCount, 1 << 20))
@@ -60,14 +60,14 @@ final class SocketGroup {
     func follow(context: inout StageContext) -> Bool {
         control.confirm()
         do {
-            var way = Way()
-            let socket = try SocketGroup.mediaSocket(for: requests, sendBufferByteCount, &way)
-            if way == self.way { return true }
+            var egress = Egress()
+            let socket = try SocketGroup.mediaSocket(for: requests, sendBufferByteCount, &egress)
+            if egress == self.egress { return true }
             if let interface = try requests[0].steeringInterface() { try control.steer(by: interface) }
             queue.replaceSocket(of: channel, by: socket)
-            self.way = way
+            self.egress = egress
         } catch { return false }
-        let place = way.source?.host ?? requests[0].interface ?? ""
+        let place = egress.source?.host ?? requests[0].interface ?? ""
         context.report(.notice("sends from \(place) now, for this host's addresses have changed"))
         return true
     }
@@ -77,9 +77,10 @@ final class SocketGroup {
         control.failures.note(queue.send(bytes, to: address, channel: channel), to: address)
     }
 
-    /// The socket that carries the stream, connected where there is one destination; says which `way` it keeps to.
+    /// The socket that carries the stream, connected where there is one destination; says which `egress` it keeps to.
     private static func mediaSocket(
-        for requests: [DestinationRequest], _ sendBufferByteCount: Int, _ way: inout Way, binds: Bool = true
+        for requests: [DestinationRequest], _ sendBufferByteCount: Int, _ egress: inout Egress,
+        binds: Bool = true
     ) throws(SystemCallError) -> UDPSocket {
         let destination = requests[0].url.address
         let socket = try socket(for: requests)
@@ -87,7 +88,7 @@ final class SocketGroup {
         if let interface = try requests[0].steeringInterface() {
             try socket.setUnicastInterface(interface, receivesNothing: true)
             if binds, let local = requests[0].localAddress { try socket.bind(local, isShared: false) }
-            way.interfaceIndex = interface.index
+            egress.interfaceIndex = interface.index
         } else if let name = requests[0].interface {
             let interface = try NetworkInterface.named(name)
             // A group's datagrams, and those for everybody, leave by the interface whose address their socket has. The
@@ -99,12 +100,12 @@ final class SocketGroup {
                 try socket.bind(address, isShared: false)
             } else {
                 try socket.setMulticastInterface(interface)
-                way.interfaceIndex = interface.index
+                egress.interfaceIndex = interface.index
             }
         }
         if requests.count == 1 {
             try socket.connect(destination)
-            way.source = socket.localAddress?.with(port: 0)
+            egress.source = socket.localAddress?.with(port: 0)
         }
         return socket
     }

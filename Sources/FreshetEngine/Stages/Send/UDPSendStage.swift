@@ -2,7 +2,7 @@ internal import FreshetCore
 internal import FreshetNet
 
 /// `udp-send`: to any number of addresses: unicast, broadcast, groups; see ``SendStage``.
-struct UDPSendPlace: SendPlace {
+struct UDPSendVariant: SendVariant {
     private static let destinationLimit = 4096
 
     static var descriptor: StageDescriptor {
@@ -50,7 +50,7 @@ struct UDPSendPlace: SendPlace {
     }
 }
 
-typealias UDPSendStage = SendStage<UDPSendPlace>
+typealias UDPSendStage = SendStage<UDPSendVariant>
 
 @section("freshet_stages") @used
-private let registration: StageRegistration = { register(SendStage<UDPSendPlace>.self, in: $0) }
+private let registration: StageRegistration = { register(SendStage<UDPSendVariant>.self, in: $0) }

@@ -66,7 +66,7 @@ final class CoordinatorChannel: MemberChannel {
     /// The URL with the coordinators that have been named since: the one in charge may be none of the first ones.
     var currentURL: ControlURL {
         var url = url
-        if url.pin != nil { url.otherPlaces += client.learnedPlaces }
+        if url.pin != nil { url.otherEndpoints += client.learnedEndpoints }
         return url
     }
 

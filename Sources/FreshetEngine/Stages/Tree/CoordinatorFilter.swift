@@ -25,7 +25,7 @@ package struct CoordinatorFilter: ControlFilter {
             message.count <= CoordinatorFilter.byteCountLimit
             ? try? ControlMessage(parsing: message.span.bytes) : nil
         switch parsed {
-        case .leave(let leave): return ControlPlace(leave.elsewhere).map { .redirect($0) } ?? .deliver
+        case .leave(let leave): return ControlEndpoint(leave.elsewhere).map { .redirect($0) } ?? .deliver
         case .probeReply: return .discard
         case .welcome(let welcome) where welcome.revision > 0: return read(welcome, now: now)
         default:
@@ -43,6 +43,6 @@ package struct CoordinatorFilter: ControlFilter {
         firstRejection = nil
         let timeout = .milliseconds(Int64(welcome.reportMilliseconds)) + CoordinatorFilter.answerTimeout
         return .deliverAndWatch(
-            others: welcome.coordinators.compactMap { ControlPlace($0) }, timeout: timeout)
+            others: welcome.coordinators.compactMap { ControlEndpoint($0) }, timeout: timeout)
     }
 }

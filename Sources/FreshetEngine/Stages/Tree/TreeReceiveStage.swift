@@ -2,7 +2,7 @@ internal import FreshetCore
 
 /// `tree-receive`: joins a relay tree, gives its packets as they come, and forwards them to the members that the
 /// coordinator puts below. See ``ReceiveStage``.
-struct TreeReceivePlace: ReceivePlace {
+struct TreeReceiveVariant: ReceiveVariant {
     static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "tree-receive", summary: "joins a relay tree: receives, and forwards to others",
@@ -56,4 +56,4 @@ struct TreeReceivePlace: ReceivePlace {
 }
 
 @section("freshet_stages") @used
-private let registration: StageRegistration = { register(ReceiveStage<TreeReceivePlace>.self, in: $0) }
+private let registration: StageRegistration = { register(ReceiveStage<TreeReceiveVariant>.self, in: $0) }

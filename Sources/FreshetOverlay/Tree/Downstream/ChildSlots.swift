@@ -2,7 +2,7 @@ import FreshetCore
 import FreshetWire
 
 /// A parent's child slots, one per child and stripe. A full parent may admit a child before the one that it replaces has
-/// left. That overlap stays within ``ChildPlaces``, whatever the coordinator says meanwhile.
+/// left. That overlap stays within ``ChildOverlap``, whatever the coordinator says meanwhile.
 struct ChildSlots {
     var limit = 0
     private(set) var usedCount = 0
@@ -70,7 +70,7 @@ struct ChildSlots {
 
     /// True if `count` slots are about to be free. Their holders then get a deadline.
     private func beginOverlap(_ count: Int, except kept: Int?, in state: inout TreeNodeState) -> Bool {
-        if count > ChildPlaces.overlap(of: limit) { return false }
+        if count > ChildOverlap.overlap(of: limit) { return false }
         // A refusal must set no deadline, which would prolong an overlap that is under way.
         let available = state.links.indices.reduce(0) { $1 == kept ? $0 : $0 + leavingCount($1, in: state) }
         guard available >= count else { return false }
@@ -79,8 +79,8 @@ struct ChildSlots {
             let leaving = leavingCount(link, in: state)
             missing -= leaving
             guard leaving > 0, state.links[link]?.down?.stopDeadline == nil else { continue }
-            state.links.entries[link]?.down?.stopDeadline = state.now + ChildPlaces.overlapSpan
-            state.checkLinks(by: state.now + ChildPlaces.overlapSpan)
+            state.links.entries[link]?.down?.stopDeadline = state.now + ChildOverlap.overlapSpan
+            state.checkLinks(by: state.now + ChildOverlap.overlapSpan)
         }
         return true
     }

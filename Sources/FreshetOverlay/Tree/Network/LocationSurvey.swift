@@ -25,7 +25,7 @@ struct LocationSurvey {
         var told: Instant
     }
     private var samples: [Sample] = []
-    private var nextPlace = 0
+    private var nextIndex = 0
     private var nextFit = 0
 
     private var landmarks: [Landmark] = []
@@ -102,8 +102,8 @@ struct LocationSurvey {
         if samples.count < LocationSurvey.sampleLimit {
             samples.append(sample)
         } else {
-            samples[nextPlace] = sample
-            nextPlace = (nextPlace + 1) % LocationSurvey.sampleLimit
+            samples[nextIndex] = sample
+            nextIndex = (nextIndex + 1) % LocationSurvey.sampleLimit
         }
     }
 

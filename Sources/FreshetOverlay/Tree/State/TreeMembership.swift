@@ -26,12 +26,12 @@ struct TreeMembership {
     }
 
     /// Completes the configured `join`. A member that comes back adds its proof and its `positions`.
-    func join(_ configured: JoinMessage, epoch: UInt32, positions: [PlaceReport]) -> JoinMessage {
+    func join(_ configured: JoinMessage, epoch: UInt32, positions: [StripeReport]) -> JoinMessage {
         var join = configured
         if !routers.isEmpty { join.routers = routers }
         guard let credential else { return join }
         credential.prove(in: &join)
-        join.places = positions
+        join.stripeReports = positions
         // A viewer of one stream does not wait for the next.
         if join.role != .source { join.epoch = epoch }
         return join

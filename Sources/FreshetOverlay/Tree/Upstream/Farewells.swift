@@ -7,7 +7,7 @@ struct Farewells {
         var address: PeerAddress
         var token: UInt32
         var stripes: StripeSet
-        var keepsPlace: Bool
+        var keepsSlot: Bool
         var left: Int
         var due: Instant
     }
@@ -25,12 +25,12 @@ struct Farewells {
 
     /// `stripes` were left for the first time.
     mutating func note(
-        _ stripes: StripeSet, to address: PeerAddress, token: UInt32, keepsPlace: Bool, now: Instant
+        _ stripes: StripeSet, to address: PeerAddress, token: UInt32, keepsSlot: Bool, now: Instant
     ) {
         if pending.count >= Farewells.limit { return }
         pending.append(
             Farewell(
-                address: address, token: token, stripes: stripes, keepsPlace: keepsPlace,
+                address: address, token: token, stripes: stripes, keepsSlot: keepsSlot,
                 left: Farewells.repeatCount, due: now + Farewells.interval))
     }
 
@@ -50,7 +50,7 @@ struct Farewells {
         pending[place].due = now + Farewells.interval
         if farewell.left <= 1 { pending.remove(at: place) }
         return (
-            .leave(token: farewell.token, stripes: farewell.stripes, keepsPlace: farewell.keepsPlace),
+            .leave(token: farewell.token, stripes: farewell.stripes, keepsSlot: farewell.keepsSlot),
             farewell.address
         )
     }

@@ -88,8 +88,8 @@ struct Subscriptions {
         }
         state.links.entries[link]?.up?.withdraw(stripes)
         guard up.phase != .hello else { return }
-        state.send(.leave(token: up.token, stripes: stripes, keepsPlace: keepsSlot), to: address)
-        leaves.note(stripes, to: address, token: up.token, keepsPlace: keepsSlot, now: state.now)
+        state.send(.leave(token: up.token, stripes: stripes, keepsSlot: keepsSlot), to: address)
+        leaves.note(stripes, to: address, token: up.token, keepsSlot: keepsSlot, now: state.now)
     }
 
     mutating func repeatLeaves(now: Instant, in state: inout TreeNodeState) {

@@ -44,8 +44,8 @@ extension SiteBench {
         from member: Int, passed: [Int] = [], proven: [Int] = [], failed: [Int] = [], padding: Bool? = nil
     ) {
         var report = ReportMessage()
-        if member != 0 { report.places = [PlaceReport()] }
-        if let parent = parent(member) { report.places[0].parent = id(parent) }
+        if member != 0 { report.stripeReports = [StripeReport()] }
+        if let parent = parent(member) { report.stripeReports[0].parent = id(parent) }
         report.delivery.kilobits = member == 0 || parent(member) != nil ? 1000 : 0
         report.trials.passed = passed.map(id)
         report.trials.proven = proven.map(id)

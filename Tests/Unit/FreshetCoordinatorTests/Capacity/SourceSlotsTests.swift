@@ -74,7 +74,7 @@ struct SourceSlotsTests {
         bench.report(from: 0, passed: Array(2...6), proven: Array(2...6))
         bench.report(1...6) { _, report in
             report.congestion.isCongested = true
-            report.places[0].receivedPerMille = 700
+            report.stripeReports[0].receivedPerMille = 700
         }
         bench.report(from: 0)
         #expect((1...4).contains(bench.children(of: 0).count))

@@ -75,8 +75,8 @@ final class SiteBench {
         for _ in 0..<times {
             for member in members {
                 var report = ReportMessage()
-                report.places = [PlaceReport()]
-                report.places[0].parent = parent(member).map(id) ?? .none
+                report.stripeReports = [StripeReport()]
+                report.stripeReports[0].parent = parent(member).map(id) ?? .none
                 report.delivery.kilobits = 1000
                 change(member, &report)
                 send(.report(report), from: member)

@@ -6,7 +6,7 @@ import Testing
 
 struct SiteCongestionTests {
     private func congest(_ report: inout ReportMessage) {
-        report.places[0].receivedPerMille = 600
+        report.stripeReports[0].receivedPerMille = 600
         report.congestion.isCongested = true
     }
 
@@ -77,7 +77,7 @@ struct SiteCongestionTests {
             bench.report(1...3) { member, report in
                 if member == 1 { return report.congestion.isUplinkFull = true }
                 congest(&report)
-                report.places[0].receivedPerMille = .init(share)
+                report.stripeReports[0].receivedPerMille = .init(share)
             }
         }
         overload(share: 700)

@@ -28,7 +28,7 @@ struct SiteMembershipTests {
     func `members that are far apart are single viewers, unless their site is named`(name: String) {
         let bench = SiteBench()
         for _ in 0..<8 { bench.join(office: 1) { $0.site = name } }
-        bench.report(1...8, times: 4) { $1.places[0].roundTripMicroseconds = 60_000 }
+        bench.report(1...8, times: 4) { $1.stripeReports[0].roundTripMicroseconds = 60_000 }
         #expect(bench.coordinator.tree.sites.sharingCount == (name.isEmpty ? 0 : 8))
     }
 

@@ -13,7 +13,7 @@ import Testing
 
     /// How long the source of the network loop may keep what it has read.
     private func gatherInterval(_ text: String) throws -> Nanoseconds {
-        try loops(text)[0].lines[0].steps[0].stage.context.gatherInterval
+        try loops(text)[0].segments[0].steps[0].stage.context.gatherInterval
     }
 
     @Test func `a receiver gathers packets for a recorder, with what only sorts them between`() throws {
@@ -34,7 +34,7 @@ import Testing
 
     /// Whether `demux` in front of `text` is told to give no coded frames.
     private func refusesSamples(_ text: String) throws -> Bool {
-        let steps = try loops("demux input=- ! \(text)").flatMap(\.lines).flatMap(\.steps)
+        let steps = try loops("demux input=- ! \(text)").flatMap(\.segments).flatMap(\.steps)
         let demux = try #require(steps.first { $0.stage.descriptor.name == "demux" })
         return demux.stage.context.refusesSamples
     }

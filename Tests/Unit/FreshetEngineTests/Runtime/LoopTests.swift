@@ -68,12 +68,12 @@ private struct Waiter: Stage, ~Copyable {
 @Suite struct LoopTests {
     private func loop(_ dreams: [Dream]) throws -> Loop {
         let pool = PacketPool(slotCount: 4)
-        let lines = dreams.map { dream in
+        let segments = dreams.map { dream in
             let context = StageContext(pool: pool, random: PRNG(seed: 1))
-            let step = LineStep(StageBox(Sleeper(dream), context: context), at: nil, batchCapacity: 4)
-            return Line([step], hasOwnSource: true, isBranch: false, release: {})
+            let step = SegmentStep(StageBox(Sleeper(dream), context: context), at: nil, batchCapacity: 4)
+            return PipelineSegment([step], hasOwnSource: true, isBranch: false, release: {})
         }
-        return try Loop(pool: pool, lines: lines, controlWakeup: Wakeup())
+        return try Loop(pool: pool, segments: segments, controlWakeup: Wakeup())
     }
 
     @Test func `the loop sleeps for a stage of its only line`() throws {
@@ -112,9 +112,9 @@ private struct Waiter: Stage, ~Copyable {
         let wakeup = try Wakeup()
         let pool = PacketPool(slotCount: 4)
         let box = StageBox(Waiter(dream, wakeup), context: StageContext(pool: pool, random: PRNG(seed: 1)))
-        let line = Line(
-            [LineStep(box, at: nil, batchCapacity: 4)], hasOwnSource: true, isBranch: false, release: {})
-        let loop = try Loop(pool: pool, lines: [line], controlWakeup: Wakeup())
+        let segment = PipelineSegment(
+            [SegmentStep(box, at: nil, batchCapacity: 4)], hasOwnSource: true, isBranch: false, release: {})
+        let loop = try Loop(pool: pool, segments: [segment], controlWakeup: Wakeup())
         loop.start()
         let limit = MonotonicClock.now + .seconds(20)
         dream.wanted = .seconds(60)

@@ -5,22 +5,24 @@ import Testing
 
 extension ControlTargets {
     fileprivate mutating func next() -> Target {
-        let (names, wanted) = (["all": ["192.0.2.1", "192.0.2.2"], "unknown": []], placesToResolve)
-        return next { place in
-            #expect(wanted.contains(place))
-            return (names[place.host] ?? [place.host]).compactMap { SocketAddress($0, port: place.port) }
+        let (names, wanted) = (["all": ["192.0.2.1", "192.0.2.2"], "unknown": []], endpointsToResolve)
+        return next { endpoint in
+            #expect(wanted.contains(endpoint))
+            return (names[endpoint.host] ?? [endpoint.host]).compactMap {
+                SocketAddress($0, port: endpoint.port)
+            }
         }
     }
 }
 
 struct ControlTargetsTests {
-    private func place(_ host: String) -> ControlPlace { ControlPlace(host: host, port: 7400) }
+    private func endpoint(_ host: String) -> ControlEndpoint { ControlEndpoint(host: host, port: 7400) }
 
-    private func targets(_ hosts: String...) -> ControlTargets { ControlTargets(hosts.map(place)) }
+    private func targets(_ hosts: String...) -> ControlTargets { ControlTargets(hosts.map(endpoint)) }
 
     @Test("An eager client tries at least twice a second for its first rounds, and then backs off")
     func eager() {
-        var (targets, random) = (ControlTargets([place("192.0.2.1")], isEager: true), PRNG(seed: 1))
+        var (targets, random) = (ControlTargets([endpoint("192.0.2.1")], isEager: true), PRNG(seed: 1))
         let waits = (0..<260).map { _ in
             _ = targets.next()
             return targets.ended(after: .zero, &random)
@@ -53,14 +55,14 @@ struct ControlTargetsTests {
         var (targets, random) = (targets("192.0.2.1"), PRNG(seed: 1))
         _ = targets.next()
         #expect(!targets.hasAlternative)
-        targets.redirect(to: place("192.0.2.8"))
+        targets.redirect(to: endpoint("192.0.2.8"))
         #expect(targets.ended(after: .zero, &random) == .zero)
-        #expect(targets.next().place.host == "192.0.2.8")
-        targets.redirect(to: place("192.0.2.1"))
+        #expect(targets.next().endpoint.host == "192.0.2.8")
+        targets.redirect(to: endpoint("192.0.2.1"))
         #expect(targets.ended(after: .zero, &random) > .zero)
-        #expect(targets.next().place.host == "192.0.2.1")
+        #expect(targets.next().endpoint.host == "192.0.2.1")
         _ = targets.ended(after: .zero, &random)
-        #expect(targets.next().place.host == "192.0.2.8")
+        #expect(targets.next().endpoint.host == "192.0.2.8")
     }
 
     @Test("A join URL names several hosts, each with its own port")

@@ -43,7 +43,7 @@ import Testing
             pass(&node, until: at(900))
             #expect(node.children == [MemberID(5), MemberID(6)])
             if goesByItself {
-                hear(.leave(token: 5, stripes: StripeSet(0), keepsPlace: false), from: 5, &node, at: at(900))
+                hear(.leave(token: 5, stripes: StripeSet(0), keepsSlot: false), from: 5, &node, at: at(900))
             } else {
                 pass(&node, until: at(1_100))
             }
@@ -69,7 +69,7 @@ import Testing
         var node = fullNode(limit: 2)
         // This one comes early too, and then has its place for good.
         displace(10, by: 20, &node, at: at(20))
-        hear(.leave(token: 10, stripes: StripeSet(0), keepsPlace: false), from: 10, &node, at: at(30))
+        hear(.leave(token: 10, stripes: StripeSet(0), keepsSlot: false), from: 10, &node, at: at(30))
         displace(11, by: 21, &node, at: at(40))
         subscribe(21, to: &node, at: at(140))
         tell(&node, that: 11, .stays, at: at(300))
@@ -119,7 +119,7 @@ import Testing
                 }
                 if node.childCount > before { admitted = now }
                 if node.childCount > 8 { overCount += 1 }
-                let most = now - admitted < ChildPlaces.overlapSpan ? 10 : 8
+                let most = now - admitted < ChildOverlap.overlapSpan ? 10 : 8
                 let count = node.childCount
                 try #require(count <= most, "seed \(seed), step \(step)")
             }

@@ -11,7 +11,7 @@ import Testing
     @Test func aLeaveIsSaidAgainTwice() {
         var farewells = Farewells()
         #expect(farewells.due == nil)
-        farewells.note(StripeSet(1), to: Self.address, token: 7, keepsPlace: true, now: .zero)
+        farewells.note(StripeSet(1), to: Self.address, token: 7, keepsSlot: true, now: .zero)
         var now = Instant.zero
         var count = 0
         while let due = farewells.due {
@@ -28,7 +28,7 @@ import Testing
     @Test func whatIsWantedAgainIsNotLeftAgain() {
         var farewells = Farewells()
         farewells.note(
-            [StripeSet(1), StripeSet(2)], to: Self.address, token: 7, keepsPlace: false, now: .zero)
+            [StripeSet(1), StripeSet(2)], to: Self.address, token: 7, keepsSlot: false, now: .zero)
         farewells.takeBack(StripeSet(1), from: Self.address)
         guard case .leave(_, let stripes, _)? = farewells.next(now: .zero + .seconds(1))?.message else {
             Issue.record("nothing is said")

@@ -6,12 +6,12 @@ import Testing
 
 @Suite struct TreeMembershipTests: PartSuite {
     @Test func `only a member that comes back proves who it is and names its stream`() {
-        let first = TreeMembership().join(JoinMessage(), epoch: 6, positions: [PlaceReport()])
+        let first = TreeMembership().join(JoinMessage(), epoch: 6, positions: [StripeReport()])
         #expect(first == JoinMessage())
         let state = state()
-        let second = state.membership.join(JoinMessage(), epoch: 6, positions: [PlaceReport()])
+        let second = state.membership.join(JoinMessage(), epoch: 6, positions: [StripeReport()])
         #expect(second.proof == JoinMessage.proof(of: MemberID(1), under: Self.key))
-        #expect(second.epoch == 6 && second.places.count == 1)
+        #expect(second.epoch == 6 && second.stripeReports.count == 1)
     }
 
     @Test(arguments: [false, true])

@@ -245,12 +245,12 @@ import Testing
         _ = subscribe(&node, from: home, admissionToken(), cookie: cookie)
         let token = UInt32(truncatingIfNeeded: cookie)
         let all = StripeSet(first: 16)
-        say(.leave(token: token &+ 1, stripes: all, keepsPlace: false), to: &node, from: home)
+        say(.leave(token: token &+ 1, stripes: all, keepsSlot: false), to: &node, from: home)
         say(
-            .leave(token: token, stripes: all, keepsPlace: false), to: &node,
+            .leave(token: token, stripes: all, keepsSlot: false), to: &node,
             from: TreeNodeHostileTests.elsewhere)
         #expect(node.childCount == 1)
-        say(.leave(token: token, stripes: all, keepsPlace: false), to: &node, from: home)
+        say(.leave(token: token, stripes: all, keepsSlot: false), to: &node, from: home)
         #expect(node.childCount == 0)
     }
 

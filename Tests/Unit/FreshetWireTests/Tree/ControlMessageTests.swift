@@ -36,14 +36,14 @@ import Testing
         join.proof = 0xFEDC_BA98_7654_3210
         join.sourceToken = "mine"
         join.site = "Zürich"
-        var place = PlaceReport()
+        var place = StripeReport()
         place.stripe = 3
         place.parent = MemberID(4)
         place.depth = 2
         place.receivedPerMille = 990
         place.repairedCount = 3
         place.roundTripMicroseconds = 250
-        join.places = [place]
+        join.stripeReports = [place]
         join.epoch = 0xABC0
         join.streamKilobits = 5_000
         var welcome = WelcomeMessage()
@@ -75,7 +75,7 @@ import Testing
         assign.sharesUplink = true
         assign.avoidsGroup = true
         var report = ReportMessage()
-        report.places = [place, PlaceReport()]
+        report.stripeReports = [place, StripeReport()]
         report.childCount = 12
         report.slowChildren = [MemberID(5)]
         report.coordinate = join.coordinate

@@ -34,7 +34,7 @@ import Testing
             .path(token: 1, StripePath(stripe: 2, epoch: 3, ancestors: path)),
             .path(token: 1, StripePath(stripe: 2, epoch: 3, ancestors: AncestorPath())),
             .handover(token: 1, stripes: StripeSet(1), milliseconds: 1_000),
-            .leave(token: 1, stripes: StripeSet(1), keepsPlace: true), .locate(nonce: 12),
+            .leave(token: 1, stripes: StripeSet(1), keepsSlot: true), .locate(nonce: 12),
             .located(Sighting(nonce: 12, address: PeerAddress("[2001:db8::1]:5004")!, cookie: 13)),
             .probePacket(nonce: 14, index: 7), .probeArrival(nonce: 14, index: 7, stamp: .max),
             .park(token: 1, stripes: StripeSet(1)),
@@ -89,7 +89,7 @@ import Testing
             wire(.ping(token: 0xA1A2_A3A4, stamp: 0x0102_0304_0506_0708))
                 == Wire(hex: "95CC0006 10203040 46525348 01000000 A1A2A3A4 01020304 05060708"))
         #expect(
-            wire(.leave(token: 0xA1A2_A3A4, stripes: StripeSet(rawValue: 0x8001), keepsPlace: true))
+            wire(.leave(token: 0xA1A2_A3A4, stripes: StripeSet(rawValue: 0x8001), keepsSlot: true))
                 == Wire(hex: "9BCC0004 10203040 46525348 01018001 A1A2A3A4"))
     }
 

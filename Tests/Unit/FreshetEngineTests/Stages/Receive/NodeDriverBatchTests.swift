@@ -20,7 +20,7 @@ private struct Sink: Stage, ~Copyable {
     }
 }
 
-extension Line {
+extension PipelineSegment {
     fileprivate var passedCount: Int { steps[1].stage.context.counters[.packetsIn] }
 }
 
@@ -86,17 +86,17 @@ extension NodeDriverTests {
     private func loop(count: Int, gatherInterval: Nanoseconds = .zero) throws -> (Loop, [UInt16]) {
         let pool = PacketPool(slotCount: 1024)
         let ports = (0..<count).map { _ in freePort() }
-        let lines = try ports.map { port in
+        let segments = try ports.map { port in
             let arguments = try StageArguments(
                 descriptor: UDPReceiveStage.descriptor, texts: [("url", "rtp://127.0.0.1:\(port)")])
             func context() -> StageContext { StageContext(pool: pool, random: PRNG(seed: 1)) }
             let receiver = StageBox(try UDPReceiveStage(arguments: arguments), context: context())
             receiver.context.gatherInterval = gatherInterval
             let stages: [AnyStage] = [receiver, StageBox(Sink(), context: context())]
-            let steps = stages.map { LineStep($0, at: nil, batchCapacity: 64) }
-            return Line(steps, hasOwnSource: true, isBranch: false, release: {})
+            let steps = stages.map { SegmentStep($0, at: nil, batchCapacity: 64) }
+            return PipelineSegment(steps, hasOwnSource: true, isBranch: false, release: {})
         }
-        let loop = try Loop(pool: pool, lines: lines, controlWakeup: Wakeup())
+        let loop = try Loop(pool: pool, segments: segments, controlWakeup: Wakeup())
         loop.start()
         return (loop, ports)
     }
@@ -115,7 +115,7 @@ extension NodeDriverTests {
             let hand = try Hand("127.0.0.1", port)
             for number in 0..<index { hand.send(rtp(number)) }
         }
-        try turn(loop) { loop.lines.map { $0.passedCount } == Array(0..<8) }
+        try turn(loop) { loop.segments.map { $0.passedCount } == Array(0..<8) }
         loop.requestStop()
         try turn(loop) { loop.isFinished }
         #expect(loop.failure == nil)
@@ -123,7 +123,7 @@ extension NodeDriverTests {
 
     @Test func `packets gather behind the receiver until its output is full, or the stream ends`() throws {
         let (loop, ports) = try loop(count: 1, gatherInterval: .seconds(60))
-        let line = loop.lines[0]
+        let segment = loop.segments[0]
         let hand = try Hand("127.0.0.1", ports[0])
         var next = 0
         func send(_ count: Int) {
@@ -133,14 +133,14 @@ extension NodeDriverTests {
             }
         }
         send(1)
-        try turn(loop) { line.passedCount == 1 }
+        try turn(loop) { segment.passedCount == 1 }
         send(10)
-        try turn(loop) { line.steps[0].output.pointee.count == 10 }
-        #expect(line.passedCount == 1)
+        try turn(loop) { segment.steps[0].output.pointee.count == 10 }
+        #expect(segment.passedCount == 1)
         send(54)
-        try turn(loop) { line.passedCount == 65 }
+        try turn(loop) { segment.passedCount == 65 }
         send(3)
         hand.tell(ControlDatagram(ssrc: 2, highest: Int64(next - 1), count: UInt64(next), isBye: true))
-        try turn(loop) { line.passedCount == 68 }
+        try turn(loop) { segment.passedCount == 68 }
     }
 }

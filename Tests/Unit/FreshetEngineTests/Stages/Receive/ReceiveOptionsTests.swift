@@ -8,8 +8,8 @@ import Testing
     private func options(_ query: String, latency: String) throws -> ReceiveOptions {
         let texts = [("url", "rtp://127.0.0.1:5004" + query), ("latency", latency)].filter { !$0.1.isEmpty }
         let arguments = try StageArguments(
-            descriptor: UDPReceivePlace.descriptor, texts: texts.map { (name: $0.0, text: $0.1) })
-        return try ReceiveOptions(try UDPReceivePlace.urls(arguments), arguments)
+            descriptor: UDPReceiveVariant.descriptor, texts: texts.map { (name: $0.0, text: $0.1) })
+        return try ReceiveOptions(try UDPReceiveVariant.urls(arguments), arguments)
     }
 
     @Test(arguments: [("", "", 200), ("?latency=60", "", 60), ("?latency=60", "1s", 1000), ("", "90", 90)])

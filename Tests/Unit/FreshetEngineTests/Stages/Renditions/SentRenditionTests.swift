@@ -10,7 +10,7 @@ import Testing
     {
         let texts = [("to", group), ("rendition", own), ("renditions", all)]
         let rendition = try #require(
-            try SentRendition(StageArguments(descriptor: RenditionSendPlace.descriptor, texts: texts)))
+            try SentRendition(StageArguments(descriptor: RenditionSendVariant.descriptor, texts: texts)))
         let found = try rendition.addresses(group: StreamURL(group), island: island.map { try StreamURL($0) })
         return [found.group, found.island].compactMap { $0?.address.description }
     }

@@ -16,7 +16,7 @@ struct CoordinatorFilterTests {
     func fence() {
         var filter = CoordinatorFilter()
         let watch = ControlVerdict.deliverAndWatch(
-            others: [ControlPlace(host: "b", port: 7400)], timeout: .seconds(6))
+            others: [ControlEndpoint(host: "b", port: 7400)], timeout: .seconds(6))
         #expect(filter.read(welcome(revision: 9), now: .zero) == watch)
         for seconds: Int64 in [100, 129] {
             let verdict = filter.read(welcome(revision: 8), now: .zero + .seconds(seconds))
@@ -32,6 +32,6 @@ struct CoordinatorFilterTests {
         #expect(filter.read(ControlMessage.leave(leave).text, now: .zero) == .deliver)
         leave.elsewhere = "[::1]:7410"
         let verdict = filter.read(ControlMessage.leave(leave).text, now: .zero)
-        #expect(verdict == .redirect(ControlPlace(host: "::1", port: 7410)))
+        #expect(verdict == .redirect(ControlEndpoint(host: "::1", port: 7410)))
     }
 }

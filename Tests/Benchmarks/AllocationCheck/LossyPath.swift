@@ -3,7 +3,7 @@ import Glibc
 
 /// A way over the loopback that loses one media datagram in fifty: what comes to its two ports goes on to the
 /// receiver's, and what the receiver says on control goes back to the sender.
-final class LossyWay {
+final class LossyPath {
     private static let lostOneIn = 50
 
     /// The port that media is sent to; control goes to the next one.
@@ -17,8 +17,8 @@ final class LossyWay {
     private let bytes = UnsafeMutableRawBufferPointer.allocate(byteCount: 2048, alignment: 8)
 
     init() throws {
-        (media, control, port) = try LossyWay.pair()
-        let other = try LossyWay.pair()
+        (media, control, port) = try LossyPath.pair()
+        let other = try LossyPath.pair()
         close(other.0)
         close(other.1)
         receiverPort = other.2
@@ -66,8 +66,8 @@ final class LossyWay {
     func carry() {
         while let (length, _) = receive(media) {
             count += 1
-            if count % LossyWay.lostOneIn != 0 {
-                send(media, length, to: LossyWay.address(receiverPort))
+            if count % LossyPath.lostOneIn != 0 {
+                send(media, length, to: LossyPath.address(receiverPort))
             }
         }
         while let (length, from) = receive(control) {
@@ -75,7 +75,7 @@ final class LossyWay {
                 send(control, length, to: sender)
             } else {
                 sender = from
-                send(control, length, to: LossyWay.address(receiverPort + 1))
+                send(control, length, to: LossyPath.address(receiverPort + 1))
             }
         }
     }

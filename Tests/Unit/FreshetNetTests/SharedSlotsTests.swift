@@ -1,14 +1,14 @@
 import FreshetNet
 import Testing
 
-@Suite struct SharedPlacesTests {
+@Suite struct SharedSlotsTests {
     /// How many places each of `hosts` gets that takes all it can, one after the other.
     private func shares(of limit: Int, among hosts: String...) -> [Int] {
-        var places = SharedPlaces(limit: limit)
+        var slots = SharedSlots(limit: limit)
         return hosts.map { host in
             var count = 0
-            while let address = SocketAddress(host, port: UInt16(count)), places.hasSpace(for: address) {
-                places.take(for: address)
+            while let address = SocketAddress(host, port: UInt16(count)), slots.hasSpace(for: address) {
+                slots.take(for: address)
                 count += 1
             }
             return count
@@ -28,12 +28,12 @@ import Testing
     }
 
     @Test func `a place that is given back is free, once`() throws {
-        var places = SharedPlaces(limit: 1)
+        var slots = SharedSlots(limit: 1)
         let address = try #require(SocketAddress("192.0.2.1", port: 1))
-        places.take(for: address)
-        #expect(!places.hasSpace(for: address))
-        places.giveBack(from: address.with(port: 2))
-        places.giveBack(from: address)
-        #expect(places.hasSpace(for: address) && places.count == 0)
+        slots.take(for: address)
+        #expect(!slots.hasSpace(for: address))
+        slots.giveBack(from: address.with(port: 2))
+        slots.giveBack(from: address)
+        #expect(slots.hasSpace(for: address) && slots.count == 0)
     }
 }

@@ -2,7 +2,7 @@ package import FreshetCore
 internal import Synchronization
 
 /// One stage of a running line, and the batch behind it.
-package final class LineStep {
+package final class SegmentStep {
     /// How one of the engine's own stages joins its line to others.
     enum Link {
         case tee([TeeBranch])
@@ -34,7 +34,7 @@ package final class LineStep {
     private static let count = Atomic(0)
 
     /// Unique in the process.
-    let id = LineStep.count.add(1, ordering: .relaxed).newValue
+    let id = SegmentStep.count.add(1, ordering: .relaxed).newValue
     package let stage: AnyStage
     var link: Link?
     /// In a channel: the stage that this is, or that its ring leads to.

@@ -2,11 +2,11 @@
 ///
 /// A connection needs a place for a response, and keeps that while it is idle. All others are in the reserve: those that
 /// are new or closing, and those that ask for health, metrics or the API while no place is free.
-struct ConnectionPlaces<Key: Hashable & Sendable> {
+struct ConnectionSlots<Key: Hashable & Sendable> {
     /// What a request gets.
     enum Decision: Equatable {
         /// A place. The idle connection that has lost it must be closed.
-        case place(evicting: Key?)
+        case slot(evicting: Key?)
         case refusal(ConnectionCounts.Limit)
     }
 
@@ -16,45 +16,45 @@ struct ConnectionPlaces<Key: Hashable & Sendable> {
     private static var surgeCount: Int { 512 }
 
     /// The places and the reserve where there are descriptors enough.
-    var wanted = (placeCount: 0, reserveCount: 0)
+    var wanted = (slotCount: 0, reserveCount: 0)
     /// The descriptors that there are for both.
     var descriptorCount = Int.max
     /// All connections.
     var openCount = 0
-    private var busy = SharedPlaces(limit: 0)
+    private var busy = SharedSlots(limit: 0)
     /// The idle connections, numbered in the order in which they became idle.
     private var idle: [Key: Int] = [:]
     private var lastIdleNumber = 0
 
     /// The places that there are. Where descriptors are scarce, an eighth of them is left for the reserve.
-    var placeCount: Int {
+    var slotCount: Int {
         let reserveCount = max(Self.leastReserveCount, min(wanted.reserveCount, descriptorCount / 8))
-        return max(0, min(wanted.placeCount, descriptorCount - reserveCount))
+        return max(0, min(wanted.slotCount, descriptorCount - reserveCount))
     }
 
     /// What limits the places.
-    var limit: ConnectionCounts.Limit { placeCount < wanted.placeCount ? .openFiles : .connections }
+    var limit: ConnectionCounts.Limit { slotCount < wanted.slotCount ? .openFiles : .connections }
 
     /// True when another connection may be accepted. New ones also use free places.
     var canAccept: Bool {
-        openCount < min(wanted.placeCount + wanted.reserveCount, descriptorCount)
+        openCount < min(wanted.slotCount + wanted.reserveCount, descriptorCount)
             || openCount - busy.count - idle.count < Self.leastReserveCount
     }
 
     /// True when another connection may stay idle after its response. That ends long before the places do, so that idle
     /// connections give way by `Connection: close`, and few have to be closed without notice.
-    var allowsIdle: Bool { freeCount > max(idle.count, min(Self.surgeCount, wanted.placeCount / 2)) }
+    var allowsIdle: Bool { freeCount > max(idle.count, min(Self.surgeCount, wanted.slotCount / 2)) }
 
     /// True when connections may stay idle for minutes. That ends before ``allowsIdle`` does, so that they do not
     /// displace clients that return soon.
     var allowsLongIdle: Bool { allowsIdle && freeCount > 2 * idle.count }
 
     /// The places that are neither busy nor idle.
-    private var freeCount: Int { placeCount - busy.count - idle.count }
+    private var freeCount: Int { slotCount - busy.count - idle.count }
 
     /// Finds a place for a request from `address`, which is `nil` for a proxy that speaks for many.
     mutating func take(for address: SocketAddress?) -> Decision {
-        busy.limit = placeCount
+        busy.limit = slotCount
         guard busy.count < busy.limit else { return .refusal(limit) }
         if let address {
             guard busy.hasSpace(for: address) else {
@@ -65,10 +65,10 @@ struct ConnectionPlaces<Key: Hashable & Sendable> {
             busy.takeForProxy()
         }
         guard freeCount < 0, let oldest = idle.min(by: { $0.value < $1.value })?.key else {
-            return .place(evicting: nil)
+            return .slot(evicting: nil)
         }
         idle[oldest] = nil
-        return .place(evicting: oldest)
+        return .slot(evicting: oldest)
     }
 
     /// The response for which ``take(for:)`` gave a place has ended.

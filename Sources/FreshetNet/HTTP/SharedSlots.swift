@@ -3,7 +3,7 @@
 /// One address alone gets four fifths, so that many behind one translator or proxy are served, and nobody can take all
 /// that there is from everybody else. Addresses of IPv6 count as one where their first 64 bits are the same: a host has
 /// all of those.
-public struct SharedPlaces: Sendable {
+public struct SharedSlots: Sendable {
     /// Below ``count``, it admits nobody until enough have left.
     package var limit: Int
     private var counts: [SocketAddress: Int] = [:]
@@ -19,17 +19,17 @@ public struct SharedPlaces: Sendable {
     }
 
     /// The places that clients at `address` have.
-    func count(of address: SocketAddress) -> Int { counts[SharedPlaces.host(of: address), default: 0] }
+    func count(of address: SocketAddress) -> Int { counts[SharedSlots.host(of: address), default: 0] }
 
     /// A client at `address` takes a place.
     public mutating func take(for address: SocketAddress) {
-        counts[SharedPlaces.host(of: address), default: 0] += 1
+        counts[SharedSlots.host(of: address), default: 0] += 1
         count += 1
     }
 
     /// A client at `address` gives its place back.
     public mutating func giveBack(from address: SocketAddress) {
-        let host = SharedPlaces.host(of: address)
+        let host = SharedSlots.host(of: address)
         guard let own = counts[host] else { return }
         counts[host] = own > 1 ? own - 1 : nil
         count -= 1

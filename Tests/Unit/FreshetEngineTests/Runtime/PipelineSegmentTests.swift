@@ -99,38 +99,38 @@ private struct FullSource: Stage, ~Copyable {
 
 private func milliseconds(_ count: Int64) -> Instant { .zero + .milliseconds(count) }
 
-@Suite struct LineTests {
+@Suite struct PipelineSegmentTests {
     private func step<Body: Stage & ~Copyable>(
         _ kind: Body.Type, _ pool: PacketPool, at location: FreshetEngine.SourceLocation? = nil
-    ) throws -> LineStep {
+    ) throws -> SegmentStep {
         let arguments = try StageArguments(descriptor: Body.descriptor, texts: [])
         let context = StageContext(pool: pool, random: PRNG(seed: 1))
-        return LineStep(
+        return SegmentStep(
             StageBox(try Body(arguments: arguments), context: context), at: location, batchCapacity: 4)
     }
 
     @Test func `a source that has ended does not keep the line awake while the rest drains`() throws {
         let pool = PacketPool(slotCount: 4)
-        let line = Line(
+        let segment = PipelineSegment(
             [try step(EndedSource.self, pool), try step(SlowSink.self, pool)], hasOwnSource: true,
             isBranch: false, release: {})
-        try line.start(now: milliseconds(1))
-        _ = line.turn(now: milliseconds(2))
-        #expect(!line.isDone)
-        #expect(line.nextDeadline == milliseconds(900))
-        _ = line.turn(now: milliseconds(900))
-        #expect(line.isDone)
+        try segment.start(now: milliseconds(1))
+        _ = segment.turn(now: milliseconds(2))
+        #expect(!segment.isDone)
+        #expect(segment.nextDeadline == milliseconds(900))
+        _ = segment.turn(now: milliseconds(900))
+        #expect(segment.isDone)
     }
 
     @Test func `a stage that finishes into a full output waits for the stage behind it`() throws {
         let pool = PacketPool(slotCount: 16)
-        let line = Line(
+        let segment = PipelineSegment(
             [try step(FullSource.self, pool), try step(SlowSink.self, pool)], hasOwnSource: true,
             isBranch: false,
             release: {})
-        try line.start(now: milliseconds(1))
-        for time: Int64 in [2, 3] { _ = line.turn(now: milliseconds(time)) }
-        #expect(line.nextDeadline == milliseconds(900))
+        try segment.start(now: milliseconds(1))
+        for time: Int64 in [2, 3] { _ = segment.turn(now: milliseconds(time)) }
+        #expect(segment.nextDeadline == milliseconds(900))
     }
 
     @Test func `a source that breaks off ends its line when the rest has drained, not before`() throws {
@@ -138,14 +138,14 @@ private func milliseconds(_ count: Int64) -> Instant { .zero + .milliseconds(cou
         let source = try step(
             BrokenSource.self, pool, at: SourceLocation(file: "pipeline", line: 1, column: 1))
         let sink = try step(SlowSink.self, pool, at: SourceLocation(file: "pipeline", line: 1, column: 9))
-        let line = Line([source, sink], hasOwnSource: true, isBranch: false, release: {})
-        try line.start(now: milliseconds(1))
-        _ = line.turn(now: milliseconds(2))
-        #expect(!line.isDone && !line.mustEndAll)
-        #expect(line.nextDeadline == milliseconds(900))
-        _ = line.turn(now: milliseconds(900))
-        #expect(line.isDone && !line.mustEndAll)
-        #expect(line.failure?.message == "broke off")
+        let segment = PipelineSegment([source, sink], hasOwnSource: true, isBranch: false, release: {})
+        try segment.start(now: milliseconds(1))
+        _ = segment.turn(now: milliseconds(2))
+        #expect(!segment.isDone && !segment.mustEndAll)
+        #expect(segment.nextDeadline == milliseconds(900))
+        _ = segment.turn(now: milliseconds(900))
+        #expect(segment.isDone && !segment.mustEndAll)
+        #expect(segment.failure?.message == "broke off")
     }
 
     @Test(arguments: [true, false])
@@ -154,12 +154,12 @@ private func milliseconds(_ count: Int64) -> Instant { .zero + .milliseconds(cou
         let inlet = StageBox(
             BranchInlet(TeeBranch(capacity: 4, policy: .wait)),
             context: StageContext(pool: pool, random: PRNG(seed: 1)))
-        let line = Line(
-            [LineStep(inlet, at: nil, batchCapacity: 4), try step(ContentSink.self, pool)],
+        let segment = PipelineSegment(
+            [SegmentStep(inlet, at: nil, batchCapacity: 4), try step(ContentSink.self, pool)],
             hasOwnSource: false, isBranch: isBranch, release: {})
-        try line.start(now: milliseconds(1))
-        _ = line.turn(now: milliseconds(2))
-        #expect(line.isStopRequested)
-        #expect(line.isDone == isBranch)
+        try segment.start(now: milliseconds(1))
+        _ = segment.turn(now: milliseconds(2))
+        #expect(segment.isStopRequested)
+        #expect(segment.isDone == isBranch)
     }
 }

@@ -2,7 +2,7 @@ import FreshetCore
 import FreshetStages
 
 /// The sending direction of a line in a fault sweep.
-struct SweepLine: Equatable {
+struct SweepUplink: Equatable {
     /// What it carries, in percent of the stream.
     let percent: Int
     /// Its token bucket, in percent of what the stream sends in a second; 0 without one.

@@ -4,7 +4,7 @@
 /// A jump (a source that has restarted, a spliced file) moves everything that follows, so that the line goes on where it
 /// was. Frames keep their distances otherwise. Only video and audio move the line; subtitles and data are placed on it.
 /// Times are in microseconds.
-struct TimestampLine {
+struct MonotonicTimeline {
     /// What one track is known by.
     private struct Track {
         /// The last decoding time, moved, and how long that frame lasts.
@@ -18,7 +18,7 @@ struct TimestampLine {
         var hasNewSource = false
 
         /// Where the track is. A frame that lasts through a pause does not take the other tracks with it.
-        var position: Int64? { lastDecode.map { $0 + min(lastSpan, TimestampLine.backwardLimit) } }
+        var position: Int64? { lastDecode.map { $0 + min(lastSpan, MonotonicTimeline.backwardLimit) } }
     }
 
     /// Where the clock may jump, a step of more than this is a jump and not a gap.
@@ -67,7 +67,7 @@ struct TimestampLine {
     mutating func shift(of frame: TrackFrame) -> Int64 {
         guard frame.track.movesClock else { return shift(ofSubtitleAt: frame.time) }
         if frame.sample.isLagging, frame.stream < tracks.count, tracks[frame.stream].lastDecode == nil,
-            let furthest, (0...TimestampLine.jumpLimit).contains(furthest - frame.time - newestShift)
+            let furthest, (0...MonotonicTimeline.jumpLimit).contains(furthest - frame.time - newestShift)
         {
             // Its first frame would otherwise be taken for a restart of the clock.
             tracks[frame.stream].lastDecode = frame.time + newestShift
@@ -94,14 +94,14 @@ struct TimestampLine {
         if let furthest {
             let hasOneClock = followsPause || !(mayJump || track.hasNewSource)
             let forwardLimit =
-                hasOneClock ? longestGap : min(longestGap, TimestampLine.jumpLimit + track.lastSpan)
+                hasOneClock ? longestGap : min(longestGap, MonotonicTimeline.jumpLimit + track.lastSpan)
             if let found = bestShift(track, decode: decode, forwardLimit: forwardLimit, furthest: furthest) {
                 track.shiftIndex = found
             } else {
                 jumpCount += 1
                 if hasOneClock, decode + newestShift > furthest { hasClosedGap = true }
                 // Behind everything there is, so that no track runs into its own past.
-                shifts.append(min(furthest, TimestampLine.end) - decode)
+                shifts.append(min(furthest, MonotonicTimeline.end) - decode)
                 if shifts.count > 64 { forgetOldShifts(&track) }
                 track.shiftIndex = shifts.count - 1
             }
@@ -121,15 +121,16 @@ struct TimestampLine {
     private func bestShift(_ track: Track, decode: Int64, forwardLimit: Int64, furthest: Int64) -> Int? {
         let expected = track.position ?? furthest
         let back =
-            track.lastDecode == nil ? firstLag(of: track, furthest: furthest) : TimestampLine.backwardLimit
+            track.lastDecode == nil
+            ? firstLag(of: track, furthest: furthest) : MonotonicTimeline.backwardLimit
         var best: (index: Int, distance: Int64)?
         for candidate in stride(from: shifts.count - 1, through: track.shiftIndex, by: -1) {
             let place = decode + shifts[candidate]
             let isInPlace = place - expected >= -back && place - expected <= forwardLimit
-            let isWithOthers = place >= expected && abs(place - furthest) <= TimestampLine.jumpLimit
+            let isWithOthers = place >= expected && abs(place - furthest) <= MonotonicTimeline.jumpLimit
             guard isInPlace || isWithOthers else { continue }
             // A track that was away belongs where the others are, not where it stopped.
-            let wasAway = furthest - expected > TimestampLine.startLimit
+            let wasAway = furthest - expected > MonotonicTimeline.startLimit
             let distance = min(wasAway ? .max : abs(place - expected), abs(place - furthest))
             if best.map({ distance < $0.distance }) ?? true { best = (candidate, distance) }
         }
@@ -140,8 +141,8 @@ struct TimestampLine {
     private func firstLag(of track: Track, furthest: Int64) -> Int64 {
         let played = furthest - (start ?? furthest)
         let isStarting =
-            played < (track.isOriginal ? InterleaveLimits.microseconds : TimestampLine.startLimit)
-        return isStarting ? played + TimestampLine.jumpLimit : TimestampLine.startLimit
+            played < (track.isOriginal ? InterleaveLimits.microseconds : MonotonicTimeline.startLimit)
+        return isStarting ? played + MonotonicTimeline.jumpLimit : MonotonicTimeline.startLimit
     }
 
     private mutating func forgetOldShifts(_ track: inout Track) {

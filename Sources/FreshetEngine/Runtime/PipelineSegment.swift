@@ -1,7 +1,7 @@
 package import FreshetCore
 
 /// Stages in a row on one thread, from a source to a sink: runs each in turn until nothing moves.
-package final class Line {
+package final class PipelineSegment {
     /// The most passes over the stages in one turn, so that no line starves the others of its loop.
     static let passLimit = 16
 
@@ -11,7 +11,7 @@ package final class Line {
         let error: StageError
     }
 
-    let steps: [LineStep]
+    let steps: [SegmentStep]
     /// The steps once more, as the passes walk over them: without counting references, which would cost more
     /// than the walk. `steps` keeps what it points to.
     private struct Entry {
@@ -54,7 +54,7 @@ package final class Line {
     /// side waits for it.
     private let release: () -> Void
 
-    package init(_ steps: [LineStep], hasOwnSource: Bool, isBranch: Bool, release: @escaping () -> Void) {
+    package init(_ steps: [SegmentStep], hasOwnSource: Bool, isBranch: Bool, release: @escaping () -> Void) {
         self.steps = steps
         self.hasOwnSource = hasOwnSource
         self.isBranch = isBranch
@@ -70,7 +70,7 @@ package final class Line {
     }
 
     /// A line that releases the links of its `steps` at its end.
-    convenience init(linking steps: [LineStep], hasOwnSource: Bool, isBranch: Bool) {
+    convenience init(linking steps: [SegmentStep], hasOwnSource: Bool, isBranch: Bool) {
         let links = steps.compactMap(\.link)
         self.init(steps, hasOwnSource: hasOwnSource, isBranch: isBranch) {
             for link in links { link.release() }
@@ -147,7 +147,7 @@ package final class Line {
     /// Runs the stages at `now` until nothing moves or the passes are used up.
     package func turn(now: Instant) -> Progress {
         if isDone { return .none }
-        for count in 0..<Line.passLimit {
+        for count in 0..<PipelineSegment.passLimit {
             do throws(Failure) {
                 if now < gatherEnd, try gather(now: now) { return .none }
                 switch try pass(now: now) {
@@ -317,7 +317,7 @@ package final class Line {
             let output = steps[index].output
             steps[index].stage.setTime(to: now)
             _ = try? steps[index].stage.process(&steps[index - 1].output.pointee, into: &output.pointee)
-            for _ in 0..<Line.passLimit {
+            for _ in 0..<PipelineSegment.passLimit {
                 let isDrained = (try? steps[index].stage.finish(into: &output.pointee)) ?? true
                 if isDrained { break }
             }

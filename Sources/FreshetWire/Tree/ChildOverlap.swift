@@ -1,7 +1,7 @@
 public import FreshetCore
 
 /// How far a parent may exceed its child limit during a move.
-public enum ChildPlaces {
+public enum ChildOverlap {
     /// How long a new child and the one that it replaces may both be served.
     public static let overlapSpan = Nanoseconds.seconds(1)
 

@@ -1,7 +1,7 @@
 internal import Glibc
 
 /// A coordinator's host and TCP port.
-package struct ControlPlace: Hashable, Sendable, CustomStringConvertible {
+package struct ControlEndpoint: Hashable, Sendable, CustomStringConvertible {
     /// A name or a numeric address; IPv6 without its brackets.
     package var host: String
     /// The TCP port.
@@ -35,7 +35,7 @@ package struct ControlPlace: Hashable, Sendable, CustomStringConvertible {
         var list: UnsafeMutablePointer<addrinfo>?
         guard getaddrinfo(host, nil, &hints, &list) == 0, let list else { return [] }
         defer { freeaddrinfo(list) }
-        let entries = sequence(first: list) { $0.pointee.ai_next }.prefix(ControlPlace.addressLimit)
+        let entries = sequence(first: list) { $0.pointee.ai_next }.prefix(ControlEndpoint.addressLimit)
         return entries.compactMap { SocketAddress(copying: $0.pointee.ai_addr)?.with(port: port) }
     }
 }
