@@ -156,10 +156,10 @@ extension HolderDirectory.Client {
     /// Where a client at `origin` finds this one's feed. An address that the holder names itself is given only to its own
     /// network, so that no holder can send others to a third host.
     fileprivate func route(from origin: PeerAddress) -> (address: PeerAddress, isSure: Bool)? {
-        guard let told = report.address else { return nil }
-        if told.isLoopback { return observed.isSameHost(as: origin) ? (told, true) : nil }
-        if observed.isLoopback || told.isSameHost(as: observed) { return (told, true) }
-        if observed.isSameHost(as: origin), told.isPrivate { return (told, true) }
-        return (PeerAddress(high: observed.high, low: observed.low, port: told.port), false)
+        guard let reported = report.address else { return nil }
+        if reported.isLoopback { return observed.isSameHost(as: origin) ? (reported, true) : nil }
+        if observed.isLoopback || reported.isSameHost(as: observed) { return (reported, true) }
+        if observed.isSameHost(as: origin), reported.isPrivate { return (reported, true) }
+        return (PeerAddress(high: observed.high, low: observed.low, port: reported.port), false)
     }
 }

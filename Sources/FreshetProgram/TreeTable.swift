@@ -46,7 +46,7 @@ struct TreeTable {
             Column(title: "BY GROUP", priority: 9, needs: ["group"]) { number($0["receivedByGroup"]) },
             Column(title: "BY ISLAND", priority: 8, needs: ["island"]) { number($0["receivedByIsland"]) },
             Column(title: "CACHE", priority: 13, isOptional: true) {
-                integer($0["cache"]?["seconds"]).flatMap(span)
+                integer($0["cache"]?["seconds"]).flatMap(duration)
             },
             Column(title: "SERVED", priority: 9, isOptional: true) { count($0["cache"]?["served"]) },
             Column(title: "HEALED", priority: 8, isOptional: true) { count($0["cache"]?["healed"]) },
@@ -282,7 +282,7 @@ struct TreeTable {
 
     private static func count(_ value: JSONValue?) -> String? { integer(value) == 0 ? nil : number(value) }
 
-    private static func span(_ seconds: Int64) -> String? {
+    private static func duration(_ seconds: Int64) -> String? {
         seconds == 0 ? nil : seconds < 600 ? "\(seconds)s" : "\(seconds / 60)min"
     }
 

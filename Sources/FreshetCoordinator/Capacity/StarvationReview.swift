@@ -7,8 +7,8 @@ struct StarvationReview {
     private static let interval = Nanoseconds.seconds(5)
 
     /// What the source was last told, and which source that was.
-    private var told: [StarvedMembers] = []
-    private var toldSource = MemberID.none
+    private var reported: [StarvedMembers] = []
+    private var reportedSource = MemberID.none
     private var deadline = Instant.zero
 
     /// Why `member`, which is starved, gets nothing.
@@ -57,7 +57,7 @@ struct StarvationReview {
             tree.members[member].trial.isUnserved = true
         }
         let cause = shortage(for: member, in: tree)
-        guard exchange(&tree.members[member].trial.toldCause, with: cause) != cause else { return }
+        guard exchange(&tree.members[member].trial.reportedCause, with: cause) != cause else { return }
         Signalling.explain(cause, to: member, in: &tree)
     }
 
@@ -85,9 +85,11 @@ struct StarvationReview {
             let cause = Self.cause(of: member, in: tree)
             byCause[cause, default: StarvedMembers(cause)].add(tree.members[member].endpoint.address)
         }
-        if exchange(&toldSource, with: tree.members[source].id) != tree.members[source].id { told = [] }
+        if exchange(&reportedSource, with: tree.members[source].id) != tree.members[source].id {
+            reported = []
+        }
         let starved = StarvationCause.allCases.compactMap { byCause[$0] }
-        guard exchange(&told, with: starved) != starved else { return }
+        guard exchange(&reported, with: starved) != starved else { return }
         deadline = tree.now + Self.interval
         Signalling.sendState(to: source, starved: starved, in: &tree)
     }

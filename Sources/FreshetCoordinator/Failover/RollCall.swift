@@ -4,7 +4,7 @@ import FreshetCore
 /// for nobody complains of a relay whose children have died with it.
 struct RollCall {
     /// Complaints are counted over this span, and those within it after a roll call are of the failure that caused it.
-    private static let span = Nanoseconds.seconds(1)
+    private static let interval = Nanoseconds.seconds(1)
     /// A roll call is a message to everybody and one back, so there is none for so long after one…
     private static let rest = Nanoseconds.seconds(5)
     /// …unless so many times more complain: a false alarm must not hide the failure that follows it.
@@ -12,7 +12,7 @@ struct RollCall {
 
     private var complaintCount = 0
     private var countedSince = Instant.zero
-    /// The last roll call, and the most complaints within ``span`` that its cause brought.
+    /// The last roll call, and the most complaints within ``interval`` that its cause brought.
     private var last: (at: Instant, complaintCount: Int)?
 
     /// Counts a complaint; true when everybody is to be asked now.
@@ -20,13 +20,13 @@ struct RollCall {
     ///   - hopCount: Members times stripes: a few lost packets make any of these hops seem silent.
     ///   - now: When it came.
     mutating func noteComplaint(among hopCount: Int, now: Instant) -> Bool {
-        if now - countedSince > RollCall.span {
+        if now - countedSince > RollCall.interval {
             countedSince = now
             complaintCount = 0
         }
         complaintCount += 1
         guard complaintCount > max(8, hopCount / 100) else { return false }
-        if let last, now - last.at < RollCall.span {
+        if let last, now - last.at < RollCall.interval {
             self.last = (last.at, max(last.complaintCount, complaintCount))
             return false
         }

@@ -22,7 +22,7 @@ struct MemberMoves: Sendable {
 
     /// True while it may be serving two children from one slot.
     func isSwappingChild(now: Instant) -> Bool {
-        childSwappedAt.isWithin(ChildOverlap.overlapSpan, before: now)
+        childSwappedAt.isWithin(ChildOverlap.overlapInterval, before: now)
     }
 
     /// True if a review is due. The next interval then begins.

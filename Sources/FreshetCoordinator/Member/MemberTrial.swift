@@ -33,7 +33,7 @@ struct MemberTrial: Sendable {
     /// The member that has taken its slot without a proven uplink, and has become its parent.
     var displacer: (member: MemberID, at: Instant)?
     /// What it was last told about its lack of a parent.
-    var toldCause: StarvationCause?
+    var reportedCause: StarvationCause?
     private var startedAt: Instant?
     private var drop: (parent: MemberID, at: Instant)?
     private var slowParentAt: Instant?

@@ -85,7 +85,7 @@ enum Signalling {
         var message = siteState(for: member, in: tree)
         message.stripes = stripes.subtracting(tree.members[member].moves.unannounced)
         if message.stripes.isEmpty { return }
-        tree.members[member].trial.toldCause = nil
+        tree.members[member].trial.reportedCause = nil
         message.cause = StarvationReview.causeOfExport(to: member, in: tree)
         var parents: [Int] = []
         for stripe in tree.stripes where message.stripes.has(stripe) {

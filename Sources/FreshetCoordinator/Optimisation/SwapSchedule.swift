@@ -23,7 +23,7 @@ struct SwapSchedule {
     /// Who is told next.
     enum Step { case children, demoted }
 
-    /// One or two RTTs. The demoted member keeps its slot meanwhile, for at most ``ChildOverlap/overlapSpan``.
+    /// One or two RTTs. The demoted member keeps its slot meanwhile, for at most ``ChildOverlap/overlapInterval``.
     private static let stepInterval = Nanoseconds.milliseconds(250)
 
     /// In the order of their deadlines. Members are named by ID, since they may be removed meanwhile.

@@ -1,8 +1,8 @@
 /// Measures the peak rate of a stream: the most bytes in any 100 ms, to a step of 10 ms.
 package struct PeakMeter: Sendable {
     /// The time over which a peak is measured.
-    private static let span = Nanoseconds.milliseconds(100)
-    private static let spansPerSecond = 10
+    private static let interval = Nanoseconds.milliseconds(100)
+    private static let intervalsPerSecond = 10
     private static let step = Nanoseconds.milliseconds(10)
     /// A recent peak is remembered for one to two of these, which covers the keyframes of ordinary video.
     private static let period = Nanoseconds.seconds(5)
@@ -28,7 +28,7 @@ package struct PeakMeter: Sendable {
     }
 
     private static func bitRate(of byteCount: Int) -> Int {
-        byteCount &* 8 &* spansPerSecond
+        byteCount &* 8 &* intervalsPerSecond
     }
 
     /// Takes a packet of `byteCount` that passes at `now`.
@@ -41,7 +41,7 @@ package struct PeakMeter: Sendable {
     }
 
     private mutating func advance(to now: Instant) {
-        var end = max(stepEnd ?? now, now - PeakMeter.span)
+        var end = max(stepEnd ?? now, now - PeakMeter.interval)
         while end <= now {
             index = (index + 1) % steps.count
             byteCount -= exchange(&steps[index], with: 0)

@@ -19,7 +19,7 @@ package struct LossLog {
     ]
 
     /// The counters at the last line.
-    private var told = Counters()
+    private var reported = Counters()
     private var interval = Doubling(LossLog.intervals)
     private var nextDeadline: Instant?
 
@@ -29,13 +29,14 @@ package struct LossLog {
     /// The line that is due at `now`, if the totals `counters` have grown since the last.
     package mutating func line(_ counters: Counters, now: Instant) -> String? {
         if let nextDeadline, now < nextDeadline { return nil }
-        guard let news = LossLog.describe(counters, since: told) else {
+        guard let news = LossLog.describe(counters, since: reported) else {
             interval.reset()
             return nil
         }
         let total =
-            told[.lost] > 0 && counters[.lost] > told[.lost] ? " (\(counters[.lost]) lost in all)" : ""
-        told = counters
+            reported[.lost] > 0 && counters[.lost] > reported[.lost]
+            ? " (\(counters[.lost]) lost in all)" : ""
+        reported = counters
         nextDeadline = now + interval.next()
         return news + total
     }

@@ -61,9 +61,9 @@ struct AACFraming {
         // With checksums, several blocks have a table in front that a raw frame cannot have.
         guard rateIndex < 13, !hasChecksum || furtherBlockCount == 0 else { return nil }
         if hasChecksum { reader.skip(16) }
-        var behindIdentifier = reader
-        let hasLayout = channels == 0 && behindIdentifier.read(3) == AudioSpecificConfig.programConfigElement
-        if hasLayout { reader = behindIdentifier }
+        var afterIdentifier = reader
+        let hasLayout = channels == 0 && afterIdentifier.read(3) == AudioSpecificConfig.programConfigElement
+        if hasLayout { reader = afterIdentifier }
         let known = configuration.map { [$0.objectType, $0.rateIndex, $0.channels] }
         if hasLayout || known != [objectType, rateIndex, channels] {
             guard channels > 0 || hasLayout,

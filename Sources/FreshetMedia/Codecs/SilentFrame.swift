@@ -84,12 +84,12 @@ struct SilentFrame {
     static func make(zeroing frame: TrackFrame) -> SilentFrame? {
         let bytes = frame.sample.bytes
         guard [AV_CODEC_ID_S302M, AV_CODEC_ID_PCM_BLURAY].contains(frame.track.codec), bytes.count > 4,
-            (1000...1_000_000).contains(frame.span),
+            (1000...1_000_000).contains(frame.duration),
             let sample = try? Sample(
                 frame.track.ffmpeg, bytes: ArraySlice(bytes[..<4]) + repeatElement(0, count: bytes.count - 4))
         else { return nil }
         sample.packet.pointee.flags = AV_PKT_FLAG_KEY
-        return SilentFrame(sample: sample, duration: AVRational(num: Int32(frame.span), den: 1_000_000))
+        return SilentFrame(sample: sample, duration: AVRational(num: Int32(frame.duration), den: 1_000_000))
     }
 
     private static func encodeZeros(_ context: UnsafeMutablePointer<AVCodecContext>, _ ffmpeg: FFmpeg)

@@ -217,7 +217,7 @@ package final class FailoverSwitch {
             let (packet, base) = (frame.sample.packet, format.tracks[frame.sample.track].timeBase)
             ffmpeg.move(packet, in: base, by: offset, .microseconds)
             if format.tracks[frame.sample.track].isPlayed {
-                let stop = ffmpeg.calls.av_rescale_q(packet.pointee.pts, base, .microseconds) + frame.span
+                let stop = ffmpeg.calls.av_rescale_q(packet.pointee.pts, base, .microseconds) + frame.duration
                 end = max(end, min(stop, time + MonotonicTimeline.jumpLimit))
                 last = (time, context.now)
             }

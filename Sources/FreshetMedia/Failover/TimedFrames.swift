@@ -9,7 +9,7 @@ struct TimedFrames {
     struct Frame {
         var sample: Sample
         var time: Int64
-        var span: Int64
+        var duration: Int64
         /// True for a keyframe of the first video track, or any frame of a source without video.
         var isStart: Bool
     }
@@ -61,7 +61,8 @@ struct TimedFrames {
         }
         let isStart =
             video.map { $0 == sample.track && sample.isKeyframe } ?? format.tracks[sample.track].isAudio
-        waiting = Frame(sample: sample, time: placement.decode, span: placement.span, isStart: isStart)
+        waiting = Frame(
+            sample: sample, time: placement.decode, duration: placement.duration, isStart: isStart)
         guard format.tracks[sample.track].movesClock else { return deadline = now }
         latest = anchor == nil ? placement.decode : max(latest, placement.decode)
         let origin = anchor ?? (now, latest)

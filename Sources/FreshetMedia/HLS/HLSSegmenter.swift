@@ -95,7 +95,7 @@ private final class HLSSegmenter: FrameWriter {
     private func cut(_ source: TrackFrame) throws(StageError) {
         let sample = source.sample
         var frame = SegmentCutter.Frame(
-            payload: sample, time: source.time, duration: source.span, byteCount: sample.bytes.count,
+            payload: sample, time: source.time, duration: source.duration, byteCount: sample.bytes.count,
             isLeading: sample.track == 0, isKeyframe: sample.isKeyframe)
         frame.shift = sourceShift
         frame.followsPause = sample.followsPause && source.track.isVideo

@@ -41,8 +41,8 @@ final class Demuxer: FrameReader {
     /// Events that are ready, the next one last.
     private var queue: [FrameEvent] = []
     private var hasDamagedTimes = false
-    private var hasToldOfDamage = false
-    private var hasToldOfRepair = false
+    private var hasReportedDamage = false
+    private var hasReportedRepair = false
     private var isAtEnd = false
     /// What ended the input; thrown when the frames before it are given.
     private var failure: StageError?
@@ -265,14 +265,14 @@ final class Demuxer: FrameReader {
             }
         }
         if isAtEnd { tracks.finish() }
-        if !hasToldOfRepair, streams.contains(where: { $0?.repair?.hasRepaired == true }) {
-            hasToldOfRepair = true
+        if !hasReportedRepair, streams.contains(where: { $0?.repair?.hasRepaired == true }) {
+            hasReportedRepair = true
             tracks.events.append(.notice(TimestampRepair.notice(of: options.name)))
         }
         let hasDamage =
             container.isCutShort || hasDamagedTimes || streams.contains { $0?.follower.hasDamage == true }
-        if hasDamage, !hasToldOfDamage {
-            hasToldOfDamage = true
+        if hasDamage, !hasReportedDamage {
+            hasReportedDamage = true
             tracks.events.append(
                 .notice("\(options.name) is cut short or damaged: frames that are not whole are left out"))
         }

@@ -14,7 +14,7 @@ final class InputOpener {
     private var early: [String: OpenedInput] = [:]
     /// The last whole version of each playlist.
     private var lists = PassMemory<String, OpenedInput>()
-    private var told = PassMemory<String, Void>()
+    private var reported = PassMemory<String, Void>()
 
     /// Checks `options`; opens nothing.
     init(_ options: MediaInput.Options) throws(StageError) {
@@ -74,14 +74,14 @@ final class InputOpener {
     func beginPass() {
         isRepeating = true
         lists.beginPass()
-        told.beginPass()
+        reported.beginPass()
         early = [:]
     }
 
     /// Adds `notice` to ``notices``, unless this pass or the last one has had it.
-    func tell(_ notice: String) {
-        if told.recall(notice) == nil { notices.append(notice) }
-        told.remember((), for: notice)
+    func report(_ notice: String) {
+        if reported.recall(notice) == nil { notices.append(notice) }
+        reported.remember((), for: notice)
     }
 
     /// Opens `member` at `start`, in microseconds. A playlist that cannot be read whole is given as it was before.
@@ -99,12 +99,12 @@ final class InputOpener {
                 member, options, as: form, start: start, openNextSegment: openNextSegment)
         } catch {
             guard let former, error.kind == .failure else { throw error }
-            tell("\(error.message); \(kept)")
+            report("\(error.message); \(kept)")
             return former
         }
         guard let members = opened.members, opened.listState != .folder else { return opened }
         if let former, opened.listState == .halfWritten {
-            tell("\(member.location) is open for writing, or its last entry is cut short; \(kept)")
+            report("\(member.location) is open for writing, or its last entry is cut short; \(kept)")
             return former
         }
         if let former, opened.listState == .recent, members.count < former.members?.count ?? 0 {
@@ -149,7 +149,7 @@ final class InputOpener {
                     return play(members)
                 }
                 try Playlist.checkNesting(of: member, in: parents)
-                for notice in opened.notices { tell(notice) }
+                for notice in opened.notices { report(notice) }
                 parents.append(member)
                 member = members[0].inheriting(from: member)
                 continue

@@ -91,7 +91,7 @@ public struct MediaInput: ~Copyable {
             guard MediaInterrupt.isRequested else { throw error }
         }
         if let unused = opened?.unused(options.settings), !unused.isEmpty {
-            opener.tell(
+            opener.report(
                 "FFmpeg has no option \(unused.joined(separator: " or ")) for this input, so it has no effect"
             )
         }

@@ -2,7 +2,7 @@
 struct ProviderURL {
     /// The options that name a provider's servers for fast channel change and FEC.
     private static let serverOptions: Set<Substring> = ["fcc", "fcc-type", "fec"]
-    private static let mediaEndings = [
+    private static let mediaExtensions = [
         ".m3u8", ".m3u", ".mpd", ".ts", ".flv", ".mp4", ".mkv", ".mp3", ".aac", ".smil",
     ]
     private static let qualityLabels: Set = ["sd", "hd", "fhd", "uhd", "4k", "8k", "720p", "1080p"]
@@ -48,12 +48,12 @@ struct ProviderURL {
     private static func labelStart(in url: String) -> String.Index? {
         guard let dollar = url.lastIndex(of: "$") else { return nil }
         let label = url[dollar...].dropFirst().lowercased()
-        if label.contains(where: "/?&=@".contains) || mediaEndings.contains(where: label.hasSuffix) {
+        if label.contains(where: "/?&=@".contains) || mediaExtensions.contains(where: label.hasSuffix) {
             return nil
         }
         let isLabel =
             qualityLabels.contains(label) || label.contains { !$0.isASCII || $0 == " " }
-            || mediaEndings.contains(where: url[..<dollar].lowercased().hasSuffix)
+            || mediaExtensions.contains(where: url[..<dollar].lowercased().hasSuffix)
         return isLabel ? dollar : nil
     }
 }

@@ -18,7 +18,7 @@ final class TransportStreamSource {
     private let loop: TransportStreamLoop?
     private var isFirstPass = true
     private var isNewRound = false
-    private var hasToldOfDamage = false
+    private var hasReportedDamage = false
     private var canScatter = true
     private var scattered = ScatteredRead(packetLimit: 96, byteCountEach: fullByteCount)
     /// True when the last call of ``read(into:context:)`` gave nothing because nothing came.
@@ -160,8 +160,8 @@ final class TransportStreamSource {
         let size = TransportStreamSource.packetByteCount
         let limit = min(end - start, TransportStreamSource.fullByteCount)
         if limit == 0 { return 0 }
-        if !hasToldOfDamage {
-            hasToldOfDamage = true
+        if !hasReportedDamage {
+            hasReportedDamage = true
             context.report(.notice(damage(isTail: isAtEnd && end - start < size)))
         }
         context.counters.add(.malformed)
@@ -215,7 +215,7 @@ final class TransportStreamSource {
         canScatter = true
         isFirstPass = false
         isNewRound = loop?.isSteady != true
-        hasToldOfDamage = true
+        hasReportedDamage = true
         return true
     }
 }

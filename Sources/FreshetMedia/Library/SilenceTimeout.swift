@@ -15,24 +15,24 @@ final class SilenceTimeout {
     var onFirstPoll: (() -> Void)?
     /// The log of the SRT connection that this thread is opening.
     private let srtLog = SRTLog.ofThisThread.last
-    private let span: Nanoseconds
+    private let timeout: Nanoseconds
     private var deadline: Int64 = 0
     private var seenByteCount: Int64 = 0
 
-    /// A timeout after `span` of silence; zero is never.
-    init(_ span: Nanoseconds) {
-        self.span = span
+    /// A timeout after `timeout` of silence; zero is never.
+    init(_ timeout: Nanoseconds) {
+        self.timeout = timeout
         restart()
     }
 
     /// Data has come, or a wait begins.
     func restart() {
-        if span.count > 0 { deadline = SilenceTimeout.now() + span.count + graceInterval }
+        if timeout.count > 0 { deadline = SilenceTimeout.now() + timeout.count + graceInterval }
     }
 
     /// How many of `milliseconds` (-1: no limit) a call may still wait.
     func milliseconds(upTo milliseconds: Int32) -> Int32 {
-        guard span.count > 0 else { return milliseconds }
+        guard timeout.count > 0 else { return milliseconds }
         let left = Int32(clamping: max(0, deadline - SilenceTimeout.now() + 999_999) / 1_000_000)
         return milliseconds < 0 ? left : min(left, milliseconds)
     }
@@ -59,7 +59,7 @@ final class SilenceTimeout {
     private func mustEnd() -> Bool {
         onFirstPoll.take()?()
         if MediaInterrupt.isRequested || hasExpired || srtLog?.endsWait == true { return true }
-        if span.count == 0 { return false }
+        if timeout.count == 0 { return false }
         if takeProgress() { restart() }
         hasExpired = isOver
         return hasExpired
@@ -82,7 +82,7 @@ final class SilenceTimeout {
     }
 
     /// The timeout, in words.
-    var silence: String { "nothing came for \(span.count / 1_000_000) ms" }
+    var silence: String { "nothing came for \(timeout.count / 1_000_000) ms" }
 
     /// Why a call failed, in words.
     func explain(_ code: Int32, _ ffmpeg: FFmpeg) -> String {

@@ -14,7 +14,7 @@ package final class LiveOutput {
     /// The decoding time of the guess that was written last, until its picture has come.
     private var guessed: Int64?
     private var format: MediaFormat?
-    private var hasToldOfSkip = false
+    private var hasReportedSkip = false
 
     /// An output into `writer`, from the newest keyframe of `ring` or from the start of its history.
     /// `transcodes` says for which formats the writer does.
@@ -81,8 +81,8 @@ package final class LiveOutput {
     }
 
     private func write(_ sample: Sample, of next: MediaFormat) throws(StageError) -> Bool {
-        if cursor.hasSkipped, !hasToldOfSkip {
-            hasToldOfSkip = true
+        if cursor.hasSkipped, !hasReportedSkip {
+            hasReportedSkip = true
             _ = try writer.take(.notice("this machine is too slow for it, so frames are left out"))
         }
         if next !== format {

@@ -23,7 +23,7 @@ struct MainTracks {
     /// For how long the other tracks have played since a chosen one stopped, and the frame that was counted last.
     private var stoppedMicroseconds: Int64 = 0
     private var counted: (stream: Int, time: Int64)?
-    private var hasToldOfOthers = false
+    private var hasReportedOthers = false
     /// The audio that is played if the main track does not begin too, and how long it has lasted.
     private var substitute: MediaTrack?
     private var substituteMicroseconds: Int64 = 0
@@ -46,7 +46,7 @@ struct MainTracks {
             let frame = TrackFrame(sample, in: format)
             if chosen.contains(where: \.isStopped) { countStop(by: frame) }
             if frame.track === substitute {
-                substituteMicroseconds += max(frame.span, 5_000)
+                substituteMicroseconds += max(frame.duration, 5_000)
                 if substituteMicroseconds >= MainTracks.beginningMicroseconds { choose() }
             }
             guard let number = announced.firstIndex(where: { $0.track === frame.track }) else { return }
@@ -118,8 +118,10 @@ struct MainTracks {
         announced = next
         events.append(
             .format(MediaFormat(next.map { .init(track: $0.track, isStopped: $0.isStopped) }, format.medium)))
-        guard !hasToldOfOthers, listing.hasOthers || format.tracks.count(where: \.isAudio) > 1 else { return }
-        hasToldOfOthers = true
+        guard !hasReportedOthers, listing.hasOthers || format.tracks.count(where: \.isAudio) > 1 else {
+            return
+        }
+        hasReportedOthers = true
         let names = next.map { entry in
             (entry.track.isAudio ? "main " : "") + entry.track.name
                 + (entry.track.identity.language.map { " (\($0))" } ?? "")

@@ -48,7 +48,7 @@ struct SilenceFiller {
         if abs(gap) < SilenceFiller.shortestPause { burstInterval.add(sinceAudio, at: frame.time) }
         if silentCount > 0, case let overlap = duration(of: silentCount) - gap,
             gap > -SilenceFiller.shortestPause,
-            overlap > frame.span / 2, overlap < MonotonicTimeline.jumpLimit
+            overlap > frame.duration / 2, overlap < MonotonicTimeline.jumpLimit
         {
             // The audio lags by more than it has done. The silence now waits until it has caught up.
             return []
@@ -57,7 +57,7 @@ struct SilenceFiller {
             gap >= SilenceFiller.shortestPause
             && gap <= max(sinceAudio, duration(of: silentCount)) + SilenceFiller.leastTimeout
         let silent = isPause ? try fill(gap) : []
-        audioEnd = frame.time + frame.span
+        audioEnd = frame.time + frame.duration
         lead = (lastVideo ?? frame.time) - frame.time
         if lead < SilenceFiller.leastTimeout { longestRecentLead.add(lead, at: frame.time) }
         silentCount = 0

@@ -64,22 +64,22 @@ struct MediaContainer {
 
     /// The container that a file's name asks for by its extension; `nil` when it does not.
     static func ofFile(_ path: String) -> MediaContainer? {
-        guard let wanted = ending(of: path) else { return nil }
+        guard let wanted = fileExtension(of: path) else { return nil }
         return table.first { $0.extensions.contains(wanted) }?.container
     }
 
-    private static func ending(of path: String) -> String? {
+    private static func fileExtension(of path: String) -> String? {
         guard let dot = path.lastIndex(of: "."), !path[dot...].contains("/") else { return nil }
         return path[path.index(after: dot)...].lowercased()
     }
 
     /// The ending of `path` when it promises a container that is not written here: a transport stream of that name would
     /// only puzzle its players.
-    static func foreignEnding(of path: String) -> String? {
-        ending(of: path).flatMap { foreignEndings.contains($0) ? $0 : nil }
+    static func foreignExtension(of path: String) -> String? {
+        fileExtension(of: path).flatMap { foreignExtensions.contains($0) ? $0 : nil }
     }
 
-    private static let foreignEndings: Set = [
+    private static let foreignExtensions: Set = [
         "3gp", "asf", "avi", "flac", "flv", "m3u8", "mpd", "mxf", "ogv", "rm", "vob", "wav", "wma", "wmv",
     ]
 

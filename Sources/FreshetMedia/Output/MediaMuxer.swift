@@ -27,11 +27,11 @@ final class MediaMuxer {
     }
 
     /// So many notices are remembered, so that they are not told again.
-    private static let toldLimit = 4096
+    private static let reportedLimit = 4096
 
     /// One sentence for each thing that is left out or changed, until they are taken.
     var notices: [String] = []
-    private var told: Set<String> = []
+    private var reported: Set<String> = []
     private let ffmpeg: FFmpeg
     private let options: Options
     private let bytes: MuxedBytes
@@ -89,7 +89,7 @@ final class MediaMuxer {
         let notice = "\(changes); the transport stream has a new PMT version"
         if isPlaylist {
             // A loop would repeat it in each pass.
-            tell(
+            report(
                 notice
                     + (hasOtherCodec
                         ? ", whose new codec some players do not follow; --transcode all avoids that" : ""))
@@ -133,15 +133,15 @@ final class MediaMuxer {
         zeroMicroseconds = zero
         ffmpeg.move(sample.packet, in: base, by: -zero, .microseconds)
         if sample.isHidden, stream.track.isVideo {
-            tell(
+            report(
                 "pictures that the input's edit list hides are copied, since others need them; --transcode all removes them"
             )
         }
         if ordered != nil {
             try ordered?.write(sample, of: format.tracks[sample.track], to: stream)
-            while let notice = ordered?.notices.popLast() { tell(notice) }
+            while let notice = ordered?.notices.popLast() { report(notice) }
         } else if try !output.write(sample, to: stream, from: base) {
-            tell("damaged \(stream.track.kindName) frames are left out")
+            report("damaged \(stream.track.kindName) frames are left out")
         }
     }
 
@@ -169,9 +169,9 @@ final class MediaMuxer {
         try output?.finish()
     }
 
-    private func tell(_ notice: String) {
-        if told.count == MediaMuxer.toldLimit { told.removeAll() }
-        if told.insert(notice).inserted { notices.append(notice) }
+    private func report(_ notice: String) {
+        if reported.count == MediaMuxer.reportedLimit { reported.removeAll() }
+        if reported.insert(notice).inserted { notices.append(notice) }
     }
 
     /// The numbers of the tracks that the container takes now; tells of the others.
@@ -184,11 +184,11 @@ final class MediaMuxer {
         where !format.entries[index].isStopped {
             let track = format.tracks[index]
             if !track.isKnown {
-                tell("the \(track.name) has not begun: left out until it does")
+                report("the \(track.name) has not begun: left out until it does")
             } else if !container.carries(track) {
                 refused.append(track)
             } else if container.isElementary, !carried.isEmpty {
-                tell("\(container.name) holds one audio track: the others are left out")
+                report("\(container.name) holds one audio track: the others are left out")
             } else {
                 carried.append(index)
             }
@@ -200,7 +200,7 @@ final class MediaMuxer {
             if isNeeded, output == nil, !carried.contains(where: { format.tracks[$0].kind == track.kind }) {
                 throw .failure("\(container.name) cannot carry \(track.name); \(options.advice)")
             }
-            tell("\(container.name) cannot carry \(track.name): left out")
+            report("\(container.name) cannot carry \(track.name): left out")
         }
         if carried.isEmpty, output == nil, format.tracks.allSatisfy(\.isKnown) {
             throw .failure("\(container.name) can carry none of the input's streams")
@@ -238,18 +238,18 @@ final class MediaMuxer {
                 output.context.pointee.avoid_negative_ts = Int32(AVFMT_AVOID_NEG_TS_DISABLED)
             }
             if stream.losesAspect {
-                tell(
+                report(
                     "\(options.container.name) cannot carry the pixel aspect ratio \(track.pixelAspect.text) of this "
                         + "\(track.name); --transcode all keeps it")
             }
             if track.rotation != 0, !options.container.keepsRotation {
-                tell(
+                report(
                     "\(options.container.name) cannot carry the video's rotation by \(track.rotation) degrees; "
                         + "--transcode all turns the picture upright")
             }
         }
         let header = program?.beginVersion(of: format.medium, in: output)
-        if let notice = header?.notice { tell(notice) }
+        if let notice = header?.notice { report(notice) }
         try output.begin(
             settings: options.settings + (header?.settings ?? []),
             metadata: format.medium.metadata + (header?.metadata ?? []), examples: options.examples)

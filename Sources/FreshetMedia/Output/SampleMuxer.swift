@@ -42,7 +42,7 @@ public final class SampleMuxer {
     private var timeline: Timeline
     private var format: MediaFormat?
     private var firstTime: MediaTime?
-    private var hasToldOfRate = false
+    private var hasReportedRate = false
     private var ffmpeg: FFmpeg?
 
     /// A muxer that has taken nothing.
@@ -153,12 +153,12 @@ public final class SampleMuxer {
 
     /// At a constant rate that is too low, the clock falls behind the media without end.
     private func checkRate(at time: MediaTime) {
-        guard options.muxRate > 0, !hasToldOfRate else { return }
+        guard options.muxRate > 0, !hasReportedRate else { return }
         let first = firstTime ?? time
         firstTime = first
         let elapsed = Int64(Int128(buffer.writtenByteCount) * 8_000_000_000 / Int128(options.muxRate))
         if elapsed > time.since(first).count + options.delay.count {
-            hasToldOfRate = true
+            hasReportedRate = true
             notices.append(
                 "mux-rate \(options.muxRate) is too low for this input: "
                     + "its frames leave later than they are shown"

@@ -8,10 +8,10 @@ struct FolderListing {
         "$RECYCLE.BIN", "System Volume Information", "lost+found", "@eaDir",
     ]
     /// How browsers and copying programs end the name of a file until it is complete.
-    private static let partialEndings = [".part", ".partial", ".filepart", ".crdownload", ".tmp"]
+    private static let partialExtensions = [".part", ".partial", ".filepart", ".crdownload", ".tmp"]
     /// What music players take for an album's cover, and the endings of an album's files.
     private static let coverNames = ["cover.", "folder.", "front.", "albumart"]
-    private static let musicEndings = [".mp3", ".flac", ".m4a", ".ogg", ".opus", ".wav"]
+    private static let musicExtensions = [".mp3", ".flac", ".m4a", ".ogg", ".opus", ".wav"]
     /// A notice names so many files.
     private static let namedLimit = 10
 
@@ -38,7 +38,7 @@ struct FolderListing {
         }
         names.sort { $0.key.lexicographicallyPrecedes($1.key) }
         let prefix = path.hasSuffix("/") ? path : path + "/"
-        let isAlbum = names.contains { FolderListing.musicEndings.contains(where: $0.name.hasSuffix) }
+        let isAlbum = names.contains { FolderListing.musicExtensions.contains(where: $0.name.hasSuffix) }
         var hidden: [String] = []
         var covers: [String] = []
         for (_, name) in names {
@@ -66,7 +66,7 @@ struct FolderListing {
     static func isFolder(_ path: String) -> Bool { stat.of(path)?.fileType == S_IFDIR }
 
     /// True when the name of the file at `path` says that it is not complete.
-    static func hasPartialName(_ path: String) -> Bool { partialEndings.contains(where: path.hasSuffix) }
+    static func hasPartialName(_ path: String) -> Bool { partialExtensions.contains(where: path.hasSuffix) }
 
     /// Bytes that put names in natural order: without regard to case, and numbers by their value.
     static func sortKey(of name: String) -> [UInt8] {

@@ -74,11 +74,11 @@ final class FrameLimit: FrameReader {
         self.end = end
         let limit = end - FrameLimit.tolerance
         remaining = max(1, min(remaining, end - placement.decode))
-        var isOver = shown + frame.span / 2 >= end
+        var isOver = shown + frame.duration / 2 >= end
         if frame.track.isVideo {
             let last = latest[frame.stream] ?? (.min, shown)
             isOver = placement.decode >= limit || shown > last.shown && last.end >= limit
-            if shown > last.shown { latest[frame.stream] = (shown, shown + frame.span) }
+            if shown > last.shown { latest[frame.stream] = (shown, shown + frame.duration) }
         }
         if isOver { running.remove(frame.stream) }
         isReached = running.isEmpty || placement.decode > end + FrameLimit.overrun

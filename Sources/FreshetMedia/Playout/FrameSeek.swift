@@ -64,7 +64,7 @@ final class FrameSeek: FrameReader {
             }
             keep(frame, isKeyframe: isKeyframe, target: time)
             guard frame.track.movesClock, let time else { continue }
-            end = max(end ?? shown, shown + frame.span)
+            end = max(end ?? shown, shown + frame.duration)
             let limit = time + (frame.stream == video || video == nil ? 0 : FrameSeek.overrun)
             if frame.time > limit + FrameSeek.tolerance { return begin(at: time) }
         }
@@ -99,10 +99,10 @@ final class FrameSeek: FrameReader {
         let shown = frame.shownTime
         if isKeyframe, let target, shown <= target + FrameSeek.tolerance {
             keyframeTime = shown
-            kept.removeAll { $0.stream == video || $0.shownTime + $0.span <= shown }
+            kept.removeAll { $0.stream == video || $0.shownTime + $0.duration <= shown }
             keptByteCount = 0
         }
-        guard keyframeTime != nil || shown + frame.span > target ?? .min else { return }
+        guard keyframeTime != nil || shown + frame.duration > target ?? .min else { return }
         kept.append(frame)
         keptByteCount += frame.sample.bytes.count + InterleaveLimits.frameOverhead
         if keptByteCount > InterleaveLimits.byteCount { forgetKeyframe() }
@@ -128,8 +128,8 @@ final class FrameSeek: FrameReader {
 
     private func admits(_ frame: TrackFrame) -> Bool {
         if frame.stream == video { return decodable.admits(frame) }
-        guard let start, frame.shownTime + frame.span <= start else { return true }
-        // A time that is further back is behind a jump of the clock.
+        guard let start, frame.shownTime + frame.duration <= start else { return true }
+        // A time that is further back is after a jump of the clock.
         return start - frame.shownTime > MonotonicTimeline.jumpLimit
     }
 }

@@ -57,7 +57,7 @@ final class PlaylistReader: FrameReader {
             if let notice = opener.notices.popFirst() { return .notice(notice) }
             if let event = joiner.events.popFirst() {
                 guard case .notice(let text) = event else { return event }
-                opener.tell(text)
+                opener.report(text)
             } else if let failure {
                 throw failure
             } else if reader == nil, MediaInterrupt.isRequested || pause != nil {

@@ -103,7 +103,7 @@ final class PlaylistWalk {
             if let version, error.kind == .failure {
                 rejected.remember(Rejection(version: version, notice: notice), for: current.location)
             }
-            return opener.tell(notice)
+            return opener.report(notice)
         }
         // The only input's failure is that of the command. A loop waits, unless its file has never played.
         let hasNeverPlayed = isAtOpening && !opener.isRepeating && !Playlist.isNamedList(current.location)
@@ -111,7 +111,7 @@ final class PlaylistWalk {
             throw error
         }
         counts.failed += 1
-        opener.tell("\(error.message); skipped")
+        opener.report("\(error.message); skipped")
     }
 
     /// Calls `body` with the tracks of the local files that come next, `nil` for a picture, until it returns false.
@@ -151,17 +151,17 @@ final class PlaylistWalk {
         guard member.origin == .folder, !FolderListing.isFolder(path) else { return true }
         guard let version = FileVersion(path: path) else {
             let absence = path.contains("\u{FFFD}") ? "has a name that is not UTF-8" : "is gone"
-            opener.tell("\(path) \(FileBytes.exists(path) ? "is no regular file" : absence); left out")
+            opener.report("\(path) \(FileBytes.exists(path) ? "is no regular file" : absence); left out")
             return false
         }
         if let known = rejected.recall(path), known.version == version, SilenceTimeout.now() < known.end {
-            opener.tell(known.notice)
+            opener.report(known.notice)
             return false
         }
         guard opener.options.fileRule.allows(path, for: .input) else { return true }
         let isFinished = mayWait ? FileActivity.awaitFinish(of: path) : FileActivity(path: path) == .finished
         if isFinished, !FolderListing.hasPartialName(path) { return true }
-        opener.tell("\(path) is still being written; left out")
+        opener.report("\(path) is still being written; left out")
         return false
     }
 
@@ -205,9 +205,9 @@ final class PlaylistWalk {
         throws(StageError)
     {
         try Playlist.checkNesting(of: list, in: levels.compactMap(\.list))
-        for notice in notices { opener.tell(notice) }
+        for notice in notices { opener.report(notice) }
         if list.hasRange {
-            opener.tell("start-time and stop-time have no effect on the playlist \(list.location)")
+            opener.report("start-time and stop-time have no effect on the playlist \(list.location)")
         }
         counts.all -= 1
         levels.append(Level(list: list, members: members))

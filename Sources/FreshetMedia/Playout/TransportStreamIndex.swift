@@ -33,7 +33,7 @@ struct TransportStreamIndex {
     private let scanner: FrameScanner
     /// The first frame, the last one, and some between.
     private var marks: [Mark] = []
-    private var lastSpan: Int64 = 0
+    private var lastDuration: Int64 = 0
     private var isSteady = true
 
     /// `nil` where no frames with times are found. Moves the position of the scanner's bytes.
@@ -47,7 +47,7 @@ struct TransportStreamIndex {
         let ending = lastMarks(before: byteCount)
         guard let last = ending.last else { return nil }
         found.append(last)
-        lastSpan = min(max(0, Self.step(from: ending[0], to: last)), Self.second)
+        lastDuration = min(max(0, Self.step(from: ending[0], to: last)), Self.second)
         for var mark in found where mark.offset > marks.last?.offset ?? -1 {
             if let former = marks.last { mark.played = former.played + Self.step(from: former, to: mark) }
             marks.append(mark)
@@ -76,7 +76,9 @@ struct TransportStreamIndex {
     }
 
     /// How long the stream plays; `nil` where its clock jumps.
-    var lengthMicroseconds: Int64? { isSteady ? (marks[marks.count - 1].played + lastSpan) * 100 / 9 : nil }
+    var lengthMicroseconds: Int64? {
+        isSteady ? (marks[marks.count - 1].played + lastDuration) * 100 / 9 : nil
+    }
 
     /// How much later than its decoding times the stream is shown.
     var delayMicroseconds: Int64 { scanner.firstDelay * 100 / 9 }
@@ -111,7 +113,7 @@ struct TransportStreamIndex {
             var mark = Mark(offset: frame.offset, time: frame.time)
             let step = Self.step(from: last, to: mark)
             let isJump = !isSteady && !(-Self.second...PlayedTime.longestStep).contains(step)
-            mark.played = last.played + (isJump ? lastSpan : step)
+            mark.played = last.played + (isJump ? lastDuration : step)
             last = mark
             hasArrived = mark.played > target + Self.second / 1000
             // The keyframe of an open GOP is shown after the B-frames that follow it.
@@ -125,7 +127,7 @@ struct TransportStreamIndex {
             }
             return !hasArrived
         }
-        let length = last.played + lastSpan
+        let length = last.played + lastDuration
         guard hasArrived || last.offset >= marks[marks.count - 1].offset else { return nil }
         return hasArrived || target < length ? found : .pastEnd(lengthMicroseconds: length * 100 / 9)
     }

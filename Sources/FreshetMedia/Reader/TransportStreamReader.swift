@@ -46,8 +46,8 @@ final class TransportStreamReader {
     private var scrambledCount = 0
     /// The scrambled packets of video and audio since the first format.
     private var leftOutCount = 0
-    private var hasToldOfDamage = false
-    private var hasToldOfRepair = false
+    private var hasReportedDamage = false
+    private var hasReportedRepair = false
     /// The program of a multiplex that is read.
     private var chosenNumber: UInt16?
 
@@ -236,13 +236,13 @@ final class TransportStreamReader {
     }
 
     private func reportFaults() {
-        if !hasToldOfDamage, readers.all.contains(where: { $0.hasLeftOutDamage || $0.follower.hasDamage }) {
-            hasToldOfDamage = true
+        if !hasReportedDamage, readers.all.contains(where: { $0.hasLeftOutDamage || $0.follower.hasDamage }) {
+            hasReportedDamage = true
             tracks?.events.append(
                 .notice("\(name) is cut short or damaged: frames that are not whole are left out"))
         }
-        if !hasToldOfRepair, readers.all.contains(where: \.repair.hasRepaired) {
-            hasToldOfRepair = true
+        if !hasReportedRepair, readers.all.contains(where: \.repair.hasRepaired) {
+            hasReportedRepair = true
             tracks?.events.append(.notice(TimestampRepair.notice(of: name)))
         }
     }

@@ -46,7 +46,7 @@ final class FrameRecording: FrameWriter {
     private var first: Int64?
     /// Subtitles and data that have come before the first picture or sound.
     private var earlySubtitles: ArraySlice<(sample: Sample, time: Int64)> = []
-    private var told: Set<String> = []
+    private var reported: Set<String> = []
     private var isComplete = false
     private var lastFlush: Int64 = 0
 
@@ -141,7 +141,7 @@ final class FrameRecording: FrameWriter {
             // What the leading track brings is the new file's, even if its clock steps back a little.
             part = self.part(at: decode, for: track) ?? part
         }
-        try put(sample, until: decode + placement.span, in: part)
+        try put(sample, until: decode + placement.duration, in: part)
         try completeEndedParts()
     }
 
@@ -150,16 +150,17 @@ final class FrameRecording: FrameWriter {
         let frame = TrackFrame(sample, in: format)
         guard frame.track.isVideo, !options.container.isAudioOnly else { return true }
         let isAdmitted = tracks[sample.track].start.admits(frame)
-        if !isAdmitted { tell("pictures that need an earlier keyframe than the file has are left out") }
+        if !isAdmitted { reportOnce("pictures that need an earlier keyframe than the file has are left out") }
         if tracks[sample.track].start.isAtOpenGOP, frame.track.codec == AV_CODEC_ID_H264,
             !options.container.isTransportStream
         {
-            tell("the video has open GOPs, which Chromium may refuse to play; --transcode all closes them")
+            reportOnce(
+                "the video has open GOPs, which Chromium may refuse to play; --transcode all closes them")
         }
         return isAdmitted
     }
 
-    private func tell(_ notice: String) { if told.insert(notice).inserted { board.post([notice]) } }
+    private func reportOnce(_ notice: String) { if reported.insert(notice).inserted { board.post([notice]) } }
 
     /// Subtitles and data neither begin nor end a file.
     private func write(subtitle sample: Sample, at time: Int64) throws(StageError) {

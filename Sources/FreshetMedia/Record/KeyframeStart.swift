@@ -7,7 +7,7 @@ import FreshetCore
 /// or the video begins late, all frames pass. So do those of a format with several videos.
 final class KeyframeStart: FrameWriter {
     /// What becomes of the other tracks before that keyframe.
-    enum EarlySound {
+    enum EarlyAudio {
         case kept
         /// The keyframe is shown from their start. MP4 would otherwise need an empty edit, which VLC and Firefox ignore, so
         /// that they play the whole file out of sync.
@@ -21,7 +21,7 @@ final class KeyframeStart: FrameWriter {
     private static let keyframeTimeout = StreamCutter.keyframeTimeoutMicroseconds
 
     private let output: FrameWriter
-    private let earlySound: EarlySound
+    private let earlyAudio: EarlyAudio
     private var format = MediaFormat([], .init())
     private var isFormatGiven = false
     /// The frames so far; `nil` once the recording has begun.
@@ -32,9 +32,9 @@ final class KeyframeStart: FrameWriter {
     /// The video whose first keyframe was awaited, and which of its next pictures can be decoded.
     private var joined: (video: Int, start: DecodableStart)?
 
-    init(into output: FrameWriter, earlySound: EarlySound) {
+    init(into output: FrameWriter, earlyAudio: EarlyAudio) {
         self.output = output
-        self.earlySound = earlySound
+        self.earlyAudio = earlyAudio
     }
 
     override func take(_ event: FrameEvent) throws(StageError) -> Bool {
@@ -92,20 +92,20 @@ final class KeyframeStart: FrameWriter {
     private func begin(at keyframe: TrackFrame) throws(StageError) -> Bool {
         let missed = keyframe.time - (firstTimes[keyframe.stream] ?? keyframe.time)
         let tenths = max(1, (missed + 50_000) / 100_000)
-        let subject = earlySound == .leftOut ? "recording" : "video"
+        let subject = earlyAudio == .leftOut ? "recording" : "video"
         var notice =
             "the \(subject) begins at the first keyframe; the \(tenths / 10).\(tenths % 10) s before it cannot be decoded"
         var start = DecodableStart()
         _ = start.admits(keyframe)
         var others = (held ?? []).filter { $0.stream != keyframe.stream }
-        if earlySound == .leftOut { others.removeAll { $0.time < keyframe.time } }
+        if earlyAudio == .leftOut { others.removeAll { $0.time < keyframe.time } }
         let packet = keyframe.sample.packet
         let shown = keyframe.track.microseconds(packet.pointee.pts)
         // A time that is further off is on the clock of another program.
         let leads = others.filter(\.track.movesClock).map { shown - $0.time }
         let lead = leads.filter((0...2 * KeyframeStart.keyframeTimeout).contains).max() ?? 0
         held = others + [keyframe]
-        if earlySound == .keptUnderKeyframe, lead > 0 {
+        if earlyAudio == .keptUnderKeyframe, lead > 0 {
             let decode = packet.pointee.dts
             keyframe.track.ffmpeg.move(packet, in: keyframe.track.timeBase, by: -lead, .microseconds)
             packet.pointee.duration += decode - packet.pointee.dts
@@ -113,7 +113,7 @@ final class KeyframeStart: FrameWriter {
             notice += ", and the keyframe is shown from the start"
         }
         var medium = format.medium
-        medium.startMicroseconds = earlySound == .leftOut ? keyframe.time : shown - lead
+        medium.startMicroseconds = earlyAudio == .leftOut ? keyframe.time : shown - lead
         format = MediaFormat(format.entries.map { .init(track: $0.track, isStopped: $0.isStopped) }, medium)
         isFormatGiven = false
         guard try output.take(.notice(notice)), try release() else { return false }

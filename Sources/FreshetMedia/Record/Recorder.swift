@@ -117,9 +117,9 @@ public final class Recorder {
                     + "udp://, and serves it at http://ADDRESS:PORT")
         }
         if options.formatName.isEmpty {
-            if let ending = MediaContainer.foreignEnding(of: options.path) {
+            if let fileExtension = MediaContainer.foreignExtension(of: options.path) {
                 throw .usage(
-                    "\(options.path): .\(ending) is not written here; format= takes "
+                    "\(options.path): .\(fileExtension) is not written here; format= takes "
                         + MediaContainer.names.joined(separator: ", "))
             }
             return MediaContainer.ofFile(options.path) ?? .transportStream
@@ -310,7 +310,7 @@ public final class Recorder {
         let recording = FrameRecording(ffmpeg, frames, disk: disk, board: board)
         let transcoder = Transcoder(options.transcoding, for: container, into: recording)
         if container.isAudioOnly { return transcoder }
-        let sound: KeyframeStart.EarlySound = container.isMP4 ? .keptUnderKeyframe : .kept
-        return KeyframeStart(into: transcoder, earlySound: options.duration > .zero ? .leftOut : sound)
+        let audio: KeyframeStart.EarlyAudio = container.isMP4 ? .keptUnderKeyframe : .kept
+        return KeyframeStart(into: transcoder, earlyAudio: options.duration > .zero ? .leftOut : audio)
     }
 }

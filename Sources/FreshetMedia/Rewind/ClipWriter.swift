@@ -64,7 +64,7 @@ final class ClipWriter: FrameWriter {
         self.shift = shift
         let time = placement.decode + shift
         guard let header, let number = numbers[sample.track], time <= end else { return }
-        furthest = max(furthest ?? time, time + placement.span)
+        furthest = max(furthest ?? time, time + placement.duration)
         let track = header.tracks[number]
         track.ffmpeg.move(sample.packet, in: track.timeBase, by: shift, .microseconds)
         if muxer == nil {

@@ -34,7 +34,7 @@ final class RenditionScaler {
     private var isInKeyframe = false
     /// The slot of the frame that is being assembled.
     private var openSlot: RenditionMuxer.Slot?
-    private var told: Set<String> = []
+    private var reported: Set<String> = []
 
     init(_ plans: [RenditionPlan], _ ffmpeg: FFmpeg) { (waiting, self.ffmpeg) = (plans, ffmpeg) }
 
@@ -112,7 +112,7 @@ final class RenditionScaler {
 
     private func copy(_ packets: [UInt8]) { for encoder in encoders { encoder.muxer.copy(packets) } }
 
-    private func tell(_ notice: String) { if told.insert(notice).inserted { notices.append(notice) } }
+    private func report(_ notice: String) { if reported.insert(notice).inserted { notices.append(notice) } }
 
     /// The PMT names another video.
     private func follow() throws(StageError) {
@@ -120,9 +120,9 @@ final class RenditionScaler {
         stream = (finder.pid, finder.streamType)
         for encoder in encoders { encoder.muxer.pid = finder.isVideo ? finder.pid : TSPacket.nullPID }
         if !finder.isVideo {
-            tell("there are no renditions: the stream has no video")
+            report("there are no renditions: the stream has no video")
         } else if finder.streamType != RenditionTables.streamType {
-            tell(
+            report(
                 "renditions are H.264 and the source is not, so some players stop at a switch; add --transcode all"
             )
         }
@@ -130,7 +130,7 @@ final class RenditionScaler {
 
     private func begin(_ slot: RenditionMuxer.Slot) throws(StageError) {
         if decoder != nil, !encoders.isEmpty, lag > .seconds(1) {
-            tell(
+            report(
                 "this machine is too slow to encode the renditions, so they lack frames; make fewer or smaller ones"
             )
             decoder = nil
@@ -165,9 +165,9 @@ final class RenditionScaler {
         hasMeasuredSource = true
         waiting.removeAll { plan in
             if plan.rendition.height ?? 0 > height {
-                tell("the rendition \(plan.rendition) is left out: the source has only \(height) lines")
+                report("the rendition \(plan.rendition) is left out: the source has only \(height) lines")
             } else if plan.bitRate >= rate {
-                tell(
+                report(
                     "the rendition \(plan.rendition) is left out while the source's video has less than its bit rate"
                 )
             } else {

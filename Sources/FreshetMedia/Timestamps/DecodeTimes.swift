@@ -11,7 +11,7 @@ struct DecodeTimes {
     private static let longestMicroseconds: Int64 = 86_400_000_000
     private let ffmpeg: FFmpeg
     /// The last decoding time, and how long that frame lasts.
-    private var last: (time: Int64, span: Int64)?
+    private var last: (time: Int64, duration: Int64)?
 
     init(_ ffmpeg: FFmpeg) { self.ffmpeg = ffmpeg }
 
@@ -19,20 +19,20 @@ struct DecodeTimes {
     /// damaged.
     mutating func complete(_ packet: UnsafeMutablePointer<AVPacket>, _ track: MediaTrack) -> Bool {
         guard isUsable(packet.pointee.pts, track), isUsable(packet.pointee.dts, track) else { return false }
-        let span = span(of: packet, track)
+        let duration = duration(of: packet, track)
         defer {
-            last = (packet.pointee.dts, span)
+            last = (packet.pointee.dts, duration)
             if packet.pointee.pts == unknownTimestamp { packet.pointee.pts = packet.pointee.dts }
         }
         if packet.pointee.dts != unknownTimestamp { return true }
         if let last {
-            packet.pointee.dts = last.time + max(1, last.span)
+            packet.pointee.dts = last.time + max(1, last.duration)
             if packet.pointee.pts != unknownTimestamp, packet.pointee.dts > packet.pointee.pts {
                 packet.pointee.dts = max(last.time + 1, packet.pointee.pts)
             }
         } else {
             let shown = packet.pointee.pts == unknownTimestamp ? 0 : packet.pointee.pts
-            packet.pointee.dts = shown - Int64(max(0, track.parameters.pointee.video_delay)) * span
+            packet.pointee.dts = shown - Int64(max(0, track.parameters.pointee.video_delay)) * duration
         }
         return true
     }
@@ -44,7 +44,7 @@ struct DecodeTimes {
     /// How long the frame lasts, in the track's ticks: as it says itself, or by its codec, or by the frame
     /// rate. Frames read before libavformat knew the codec's rate do not say, and those that say more than a day
     /// are not believed.
-    private func span(of packet: UnsafeMutablePointer<AVPacket>, _ track: MediaTrack) -> Int64 {
+    private func duration(of packet: UnsafeMutablePointer<AVPacket>, _ track: MediaTrack) -> Int64 {
         let (rate, base) = (track.attributes.frameRate, track.timeBase)
         let said = ffmpeg.calls.av_rescale_q(packet.pointee.duration, base, .microseconds)
         if (1...DecodeTimes.longestMicroseconds).contains(said) { return packet.pointee.duration }
@@ -52,9 +52,9 @@ struct DecodeTimes {
         if track.kind == AVMEDIA_TYPE_AUDIO, track.parameters.pointee.sample_rate > 0 {
             let samples = ffmpeg.calls.av_get_audio_frame_duration2(track.parameters, packet.pointee.size)
             let sampleBase = AVRational(num: 1, den: track.parameters.pointee.sample_rate)
-            let span = ffmpeg.calls.av_rescale_q(Int64(max(0, samples)), sampleBase, base)
-            packet.pointee.duration = span
-            return span
+            let duration = ffmpeg.calls.av_rescale_q(Int64(max(0, samples)), sampleBase, base)
+            packet.pointee.duration = duration
+            return duration
         }
         guard rate.num > 0, rate.den > 0, base.num > 0 else { return 0 }
         return Int64(rate.den) * Int64(base.den) / (Int64(rate.num) * Int64(base.num))

@@ -60,7 +60,7 @@ struct LiveClock {
         waited += wait
         let start = windowStart ?? arrival
         windowStart = start
-        if arrival - start >= LiveClock.window { endWindow(span: arrival - start, at: arrival) }
+        if arrival - start >= LiveClock.window { endWindow(duration: arrival - start, at: arrival) }
         var track = tracks[index] ?? begin(track: index, at: time, arrival: arrival)
         if tracks[index] != nil {
             let step = stepSize(to: time, of: track, index, arrival: arrival)
@@ -111,8 +111,8 @@ struct LiveClock {
         return size
     }
 
-    private mutating func endWindow(span: Int64, at arrival: Int64) {
-        let hasWaited = waited * 2 >= span
+    private mutating func endWindow(duration: Int64, at arrival: Int64) {
+        let hasWaited = waited * 2 >= duration
         (windowStart, waited) = (arrival, 0)
         let seen = tracks.keys.sorted().filter { tracks[$0]?.endWindow() == true }
         // The first window has the frames that probing has read, and no rate.

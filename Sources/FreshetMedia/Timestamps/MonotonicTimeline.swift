@@ -9,7 +9,7 @@ struct MonotonicTimeline {
     private struct Track {
         /// The last decoding time, moved, and how long that frame lasts.
         var lastDecode: Int64?
-        var lastSpan: Int64 = 0
+        var lastDuration: Int64 = 0
         /// Which shift the track follows.
         var shiftIndex = 0
         /// True for a track that the medium has had from its start.
@@ -18,7 +18,7 @@ struct MonotonicTimeline {
         var hasNewSource = false
 
         /// Where the track is. A frame that lasts through a pause does not take the other tracks with it.
-        var position: Int64? { lastDecode.map { $0 + min(lastSpan, MonotonicTimeline.backwardLimit) } }
+        var position: Int64? { lastDecode.map { $0 + min(lastDuration, MonotonicTimeline.backwardLimit) } }
     }
 
     /// Where the clock may jump, a step of more than this is a jump and not a gap.
@@ -73,7 +73,8 @@ struct MonotonicTimeline {
             tracks[frame.stream].lastDecode = frame.time + newestShift
         }
         return shift(
-            track: frame.stream, decode: frame.time, span: frame.span, followsPause: frame.sample.followsPause
+            track: frame.stream, decode: frame.time, duration: frame.duration,
+            followsPause: frame.sample.followsPause
         )
     }
 
@@ -86,15 +87,16 @@ struct MonotonicTimeline {
     }
 
     /// What to add to the times of the next video or audio frame of `track`, which is decoded at `decode` and lasts
-    /// `span`. One that `followsPause` is known to be behind a gap and not behind a jump.
-    mutating func shift(track index: Int, decode: Int64, span: Int64, followsPause: Bool = false) -> Int64 {
+    /// `duration`. One that `followsPause` is known to be behind a gap and not behind a jump.
+    mutating func shift(track index: Int, decode: Int64, duration: Int64, followsPause: Bool = false) -> Int64
+    {
         while tracks.count <= index { tracks.append(Track(shiftIndex: shifts.count - 1)) }
         var track = tracks[index]
         start = start ?? decode
         if let furthest {
             let hasOneClock = followsPause || !(mayJump || track.hasNewSource)
             let forwardLimit =
-                hasOneClock ? longestGap : min(longestGap, MonotonicTimeline.jumpLimit + track.lastSpan)
+                hasOneClock ? longestGap : min(longestGap, MonotonicTimeline.jumpLimit + track.lastDuration)
             if let found = bestShift(track, decode: decode, forwardLimit: forwardLimit, furthest: furthest) {
                 track.shiftIndex = found
             } else {
@@ -110,7 +112,7 @@ struct MonotonicTimeline {
         }
         let shift = shifts[track.shiftIndex]
         track.lastDecode = decode + shift
-        track.lastSpan = max(0, span)
+        track.lastDuration = max(0, duration)
         track.hasNewSource = false
         tracks[index] = track
         return shift

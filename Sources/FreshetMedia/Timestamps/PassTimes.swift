@@ -17,7 +17,7 @@ struct PassTimes {
     /// What is known of one PID's presentation times, in ticks of 90 kHz.
     private struct Times {
         /// Subtitles and data are far apart, and do not last until the next ones.
-        private static let longestOtherSpan: Int64 = 45_000
+        private static let longestOtherDuration: Int64 = 45_000
 
         var clock = CounterUnwrapper(bitCount: ClockReference.timestampBitCount)
         var first = Int64.max
@@ -33,7 +33,7 @@ struct PassTimes {
             let average = (last - first) / (count - 1)
             let others = byteCount - lastByteCount
             guard others > 0 else { return last + average }
-            return last + min(average, (last - first) * lastByteCount / others, Times.longestOtherSpan)
+            return last + min(average, (last - first) * lastByteCount / others, Times.longestOtherDuration)
         }
 
         /// Adds the PES packet that begins with `header` and is shown at `shown`.

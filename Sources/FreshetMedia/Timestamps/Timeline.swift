@@ -5,7 +5,7 @@ struct Timeline {
     /// Where a frame was put, in microseconds.
     struct Placement {
         var decode: Int64
-        var span: Int64
+        var duration: Int64
         /// How far it was moved.
         var shift: Int64
     }
@@ -37,7 +37,7 @@ struct Timeline {
     mutating func locate(_ sample: Sample) -> Placement {
         let frame = TrackFrame(sample: sample, stream: sample.track, track: tracks[sample.track])
         let shift = timeline?.shift(of: frame) ?? 0
-        return Placement(decode: frame.time + shift, span: frame.span, shift: shift)
+        return Placement(decode: frame.time + shift, duration: frame.duration, shift: shift)
     }
 
     /// Moves the times of `sample`, the next frame.

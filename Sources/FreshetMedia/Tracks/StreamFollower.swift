@@ -12,7 +12,7 @@ struct TrackFrame {
     /// Its presentation time, in microseconds.
     var shownTime: Int64 { track.microseconds(sample.packet.pointee.pts) }
     /// How long it lasts, in microseconds.
-    var span: Int64 { track.microseconds(max(0, sample.packet.pointee.duration)) }
+    var duration: Int64 { track.microseconds(max(0, sample.packet.pointee.duration)) }
 }
 
 extension TrackFrame {
@@ -219,9 +219,9 @@ final class StreamFollower {
 
     private func adopt(_ next: MediaTrack) {
         // libavformat does not know how long the frames of AC-3 are.
-        let tellsFrameSize =
+        let hasFrameSize =
             track.parameters.pointee.frame_size == 0 && next.parameters.pointee.frame_size > 0
-        if !next.isCoded(like: track) || tellsFrameSize { track = next }
+        if !next.isCoded(like: track) || hasFrameSize { track = next }
         nextExtradata = nil
         (isDescribing, isSuspended) = (false, false)
     }

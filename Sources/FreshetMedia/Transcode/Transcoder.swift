@@ -25,7 +25,7 @@ final class Transcoder: FrameWriter {
     private var timeline = Timeline()
     /// For each audio track of a playlist: where its last frame ends, in microseconds.
     private var audioEnds: [Int64?] = []
-    private var told: Set<String> = []
+    private var reported: Set<String> = []
     private var isWanted = true
 
     /// A transcoder for `container` that hands all events to `output`.
@@ -121,9 +121,9 @@ final class Transcoder: FrameWriter {
                     : ": players of a playlist follow only its first audio codec"
             }
             if options.mode != .auto { reason = "" }
-            try tell("transcoding \(changes.joined(separator: " and "))\(reason)")
+            try report("transcoding \(changes.joined(separator: " and "))\(reason)")
         }
-        if let notice = options.unusedRates(encoded: running.map(\.source)) { try tell(notice) }
+        if let notice = options.unusedRates(encoded: running.map(\.source)) { try report(notice) }
         try giveFormat()
     }
 
@@ -166,8 +166,8 @@ final class Transcoder: FrameWriter {
             try job.encoder.encode(frame, of: job.source, ready: &ready)
         }
         if endsEncoder { try job.encoder.finish(ready: &ready) }
-        if !isIntact { try tell("\(job.source.name) frames that cannot be decoded are left out") }
-        if let notice = job.encoder.notice { try tell(notice) }
+        if !isIntact { try report("\(job.source.name) frames that cannot be decoded are left out") }
+        if let notice = job.encoder.notice { try report(notice) }
         try give(&ready, of: job.encoder, track: track)
     }
 
@@ -190,8 +190,8 @@ final class Transcoder: FrameWriter {
         try give(.frame(sample))
     }
 
-    private func tell(_ notice: String) throws(StageError) {
-        if told.insert(notice).inserted { try give(.notice(notice)) }
+    private func report(_ notice: String) throws(StageError) {
+        if reported.insert(notice).inserted { try give(.notice(notice)) }
     }
 
     private func give(_ event: FrameEvent) throws(StageError) {

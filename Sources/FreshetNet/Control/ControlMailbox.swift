@@ -12,7 +12,7 @@ final class ControlMailbox: Sendable {
         var learnedEndpoints: [ControlEndpoint] = []
         /// Connections opened, and how many of them the owner has been told of.
         var openCount = 0
-        var toldCount = 0
+        var reportedCount = 0
     }
 
     /// What a waiting message costs beside its bytes.
@@ -38,7 +38,7 @@ final class ControlMailbox: Sendable {
     func send(_ text: [UInt8]) -> Bool {
         let session = state.withLock { state in
             // What is meant for an earlier connection must not be the first message of this one.
-            let isKnown = state.openCount == 1 || state.toldCount == state.openCount
+            let isKnown = state.openCount == 1 || state.reportedCount == state.openCount
             return isKnown && !state.isClosed ? state.session : nil
         }
         return session?.send(WebSocketMessage(text, isText: true)) ?? false
@@ -51,7 +51,7 @@ final class ControlMailbox: Sendable {
         state.withLock { state in
             let event = state.events.popFirst()
             switch event {
-            case .connected: state.toldCount += 1
+            case .connected: state.reportedCount += 1
             case .message(let text):
                 state.waitingByteCount -= text.count + Self.messageOverhead
                 if state.waitingByteCount < ControlClient.receiveLimit / 2 { state.session?.setPaused(false) }

@@ -7,7 +7,7 @@ struct SecretMask {
     private typealias Bytes = ArraySlice<UInt8>
 
     /// An option is secret if its name ends with one of these.
-    private static let secretEndings = [
+    private static let secretSuffixes = [
         "token", "password", "passwd", "passphrase", "secret", "signature", "credential", "key", "auth",
         "authorization", "psk", "jwt", "hmac", "cookie", "cookies", "headers", "streamid", "_params",
         "rtmp_conn",
@@ -143,7 +143,7 @@ struct SecretMask {
             let isInQuery = place.lowerBound > 0 && bytes[place.lowerBound - 1].isOne(of: "?&;")
             let isGroupSource = name == "source" && SecretMask.groupSchemes.contains(scheme ?? "")
             let isSecret =
-                SecretMask.secretEndings.contains(where: name.hasSuffix)
+                SecretMask.secretSuffixes.contains(where: name.hasSuffix)
                 || isInQuery && SecretMask.secretQueryNames.contains(name) && !isGroupSource
             return isSecret ? value(from: start, isInQuery: isInQuery) : nil
         }

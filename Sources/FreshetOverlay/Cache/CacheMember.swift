@@ -42,7 +42,7 @@ package final class CacheMember {
     private var reported: (message: HoldsMessage, at: Instant)?
     private var advertised: (address: PeerAddress, pin: String, key: SipKey)?
     private var connectionCount = 0
-    private var end: (at: Instant, lastClient: Instant, hasTold: Bool)?
+    private var end: (at: Instant, lastClient: Instant, hasReported: Bool)?
 
     /// A member that reports what `cache` holds to `directory`.
     package init(_ configuration: Configuration, cache: (any LocalCache)?, directory: DirectoryClient) {
@@ -121,10 +121,10 @@ package final class CacheMember {
         if clientCount > 0 { end.lastClient = now }
         let graceEnd = end.lastClient + (configuration.serves ? CacheMember.endGrace : .zero)
         guard context.isStopping || now >= max(end.at + configuration.linger, graceEnd) else {
-            if !end.hasTold,
+            if !end.hasReported,
                 configuration.linger > .zero || clientCount > 0 && now - end.at >= CacheMember.endGrace
             {
-                end.hasTold = true
+                end.hasReported = true
                 context.report(.notice("the stream has ended; staying for peers that fetch it"))
             }
             self.end = end

@@ -46,7 +46,7 @@ final class FeedReceiver {
     private var lastLive: Instant
     private var advanceDeadline = Instant.zero
     private var locateDeadline = Instant.zero
-    private var hasToldUnserved = false
+    private var hasReportedUnserved = false
     private var pacer = ReplayPacer()
 
     /// A receiver that `stays` goes on with the next epoch after one that has ended.
@@ -318,10 +318,10 @@ final class FeedReceiver {
     private func judge(context: inout StageContext) throws(StageError) {
         let now = context.now
         if fetcher?.ready != nil { lastProgress = now }
-        guard !hasToldUnserved, fetcher?.hasDelivered == false, fetcher?.isUnserved(now: now) == true,
+        guard !hasReportedUnserved, fetcher?.hasDelivered == false, fetcher?.isUnserved(now: now) == true,
             member.directory.isConnected
         else { return }
-        hasToldUnserved = true
+        hasReportedUnserved = true
         let text = "no peer serves this stream; start its source or a relay with --cache DIR --serve :7410"
         let needsPast = options.from != nil && !wasEarly && begun.count == 1
         let isStored = member.cache?.holdings.contains { $0.epoch == fetcher?.epoch } == true

@@ -18,11 +18,11 @@ final class GroupFeed {
     /// A group that brings nothing is joined anew so often: a switch may have forgotten the membership.
     private static let rejoinInterval = Nanoseconds.seconds(30)
     /// A group that fails sooner than this after passing is flapping. Its probation doubles from the second time on.
-    private static let flapSpan = Nanoseconds.seconds(3)
+    private static let flapInterval = Nanoseconds.seconds(3)
     /// After so long without a failure, the group's earlier ones are forgotten.
-    private static let steadySpan = Nanoseconds.seconds(30)
+    private static let steadyInterval = Nanoseconds.seconds(30)
     /// The tree must be ahead of a silent group for so long: after a pause of the source, either may be first.
-    private static let takeoverSpan = Nanoseconds.milliseconds(100)
+    private static let takeoverInterval = Nanoseconds.milliseconds(100)
     private static let heldLimit = 512
 
     let path: FeedPath
@@ -119,7 +119,7 @@ final class GroupFeed {
         case .taken where !isUsable: enter(.probation, now)
         case .taken where now >= quality.silenceDeadline: state = .silent
         case .taken:
-            if now - since >= GroupFeed.steadySpan {
+            if now - since >= GroupFeed.steadyInterval {
                 retryInterval.reset()
                 flapCount = 0
             }
@@ -129,18 +129,18 @@ final class GroupFeed {
             retryLater(now)
         case .silent:
             if takeoverAt == nil, highest ?? .min > quality.highest ?? .min { takeoverAt = now }
-            guard let takeoverAt, now - takeoverAt >= GroupFeed.takeoverSpan else { return }
+            guard let takeoverAt, now - takeoverAt >= GroupFeed.takeoverInterval else { return }
             let milliseconds = (takeoverAt - quality.lastArrival).count / 1_000_000
             fallBack(
                 "fell silent: the stream went on after \(milliseconds) ms, by the tree", context: &context)
-            flapCount = quality.lastArrival - since < GroupFeed.flapSpan ? min(flapCount + 1, 5) : 0
+            flapCount = quality.lastArrival - since < GroupFeed.flapInterval ? min(flapCount + 1, 5) : 0
             enter(.probation, now)
         }
     }
 
     /// When ``advance(highest:isUsable:context:)`` is due if no packet comes.
     var nextDeadline: Instant? {
-        state == .taken ? quality.silenceDeadline : takeoverAt.map { $0 + GroupFeed.takeoverSpan }
+        state == .taken ? quality.silenceDeadline : takeoverAt.map { $0 + GroupFeed.takeoverInterval }
     }
 
     private func judgeProbation(highest: Int64?, isUsable: Bool, now: Instant) {

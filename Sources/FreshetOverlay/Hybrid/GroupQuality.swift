@@ -60,9 +60,9 @@ struct GroupQuality {
         return isBad ? .bad : lostCount * 100 <= expectedCount * 3 ? .good : .fair
     }
 
-    /// True if the group is more than `span` behind the stream's packet `newest`.
-    func lags(behind newest: Int64, by span: Nanoseconds) -> Bool {
-        meanGap * min(newest &- (highest ?? newest) &- 2, 1 << 20) > span
+    /// True if the group is more than `duration` behind the stream's packet `newest`.
+    func lags(behind newest: Int64, by duration: Nanoseconds) -> Bool {
+        meanGap * min(newest &- (highest ?? newest) &- 2, 1 << 20) > duration
     }
 
     /// Begins a new interval.

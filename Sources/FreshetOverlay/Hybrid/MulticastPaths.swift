@@ -49,7 +49,7 @@ final class MulticastPaths {
     private var listenDeadline = Instant.zero
     private var isTrusting = false
     /// Where the parent's stream was when it last said so.
-    private var toldSequence: Int64?
+    private var reportedSequence: Int64?
     private var isEnding = false
     private var isClosed = false
     private var member = MemberID.none
@@ -143,8 +143,8 @@ final class MulticastPaths {
     private func hasStarted(_ node: borrowing TreeNode, now: Instant) -> Bool {
         guard let deadline = startDeadline else { return true }
         // A slow replay is behind until the parent's next word on its position finds it level.
-        let isFresh = !isTrusting || toldSequence != nil && toldSequence != node.parentSequence
-        toldSequence = node.parentSequence
+        let isFresh = !isTrusting || reportedSequence != nil && reportedSequence != node.parentSequence
+        reportedSequence = node.parentSequence
         let hasCaughtUp = isFresh && node.highestSequence.map { $0 >= node.parentSequence ?? $0 } ?? false
         // History comes slowly into a site, and the group must not come beside it.
         if node.sharesUplink, !hasCaughtUp, now >= deadline, node.highestSequence != nil,

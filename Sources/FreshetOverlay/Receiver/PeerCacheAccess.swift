@@ -21,7 +21,7 @@ struct PeerCacheAccess {
     /// The last answer to `locate`.
     private var answer: HoldersMessage?
     private var locateDeadline = Instant.zero
-    private var hasToldUnserved = false
+    private var hasReportedUnserved = false
 
     init(_ configuration: ReceiverConfiguration, host: any ReceiverHost) {
         (self.configuration, self.host) = (configuration, host)
@@ -88,8 +88,8 @@ struct PeerCacheAccess {
         if member?.directory.isClosed == true { return .nothingNewer }
         guard let answer, answer.epoch == epoch, let holders = answer.holders else { return .unknown }
         if holders.contains(where: { $0.holding.last > position ?? -1 }) { return .ahead }
-        if holders.isEmpty, answer.highest ?? -1 > position ?? -1, cause == .noUDP, !hasToldUnserved {
-            hasToldUnserved = true
+        if holders.isEmpty, answer.highest ?? -1 > position ?? -1, cause == .noUDP, !hasReportedUnserved {
+            hasReportedUnserved = true
             context.report(
                 .notice(
                     "no UDP arrives, and no peer serves the stream over TCP (--serve); check the firewall"))

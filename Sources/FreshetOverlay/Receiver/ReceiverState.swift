@@ -140,7 +140,7 @@ package struct ReceiverState {
     /// The first wait on the fallback before the first stream is tried again, and the longest.
     private static let trialIntervals = Nanoseconds.seconds(20)...Nanoseconds.seconds(320)
     /// For so long after that, the first sign of overload sends the receiver back.
-    private static let trialSpan = Nanoseconds.seconds(60)
+    private static let trialDuration = Nanoseconds.seconds(60)
     /// A trial that brings no packet ends after so long.
     private static let trialTimeout = Nanoseconds.seconds(3)
     /// A stream that has no source for so long after a change of rendition has ended during the change.
@@ -272,7 +272,7 @@ package struct ReceiverState {
             phase = .leaving(.trial)
             return .tryFirstStream
         }
-        if let trialTime, facts.lastProgress == nil, now - trialTime < ReceiverState.trialSpan {
+        if let trialTime, facts.lastProgress == nil, now - trialTime < ReceiverState.trialDuration {
             guard facts.hasNodeEnded || now - trialTime >= ReceiverState.trialTimeout else { return nil }
             phase = .leaving(.fallback)
             return .endTrial
@@ -297,7 +297,7 @@ package struct ReceiverState {
         case .cancelProbe: return .cancelProbe
         case .missing(let offered): return end(.noRendition(offered))
         case nil:
-            guard let trialTime, now - trialTime < ReceiverState.trialSpan else { return nil }
+            guard let trialTime, now - trialTime < ReceiverState.trialDuration else { return nil }
             return facts.renditions.overloadKilobits == nil ? nil : trip(now: now)
         }
     }
@@ -339,7 +339,7 @@ package struct ReceiverState {
         case .pause:
             phase = .paused(until: now + pause.next())
         case .fallback:
-            let hasFailed = trialTime.map { now - $0 < ReceiverState.trialSpan } ?? false
+            let hasFailed = trialTime.map { now - $0 < ReceiverState.trialDuration } ?? false
             if hasFailed { trialInterval.double() } else { trialInterval.reset() }
             (phase, stream, trialTime) = (.receiving, stream + 1, now + trialInterval.value)
             return .open(stream)

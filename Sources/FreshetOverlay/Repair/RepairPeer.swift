@@ -6,7 +6,7 @@ struct RepairPeer: Sendable {
     var budget: RepairBudget
     var pacer = RetransmissionPacer()
     /// The round trip that the peer told in its last request.
-    var toldRoundTrip = Nanoseconds.zero
+    var reportedRoundTrip = Nanoseconds.zero
     /// True for a peer that asks the RIST way: its round trip is ours to measure.
     var wantsEcho = false
     /// True once it sent one of Freshet's requests: it understands heartbeats.
@@ -80,13 +80,14 @@ struct RepairPeer: Sendable {
     mutating func noteMissed(packetCount: UInt64, now: Instant) {
         missedCount += 1
         missedTotal &+= 1
-        let roundTrip = isFreshet ? toldRoundTrip : echo.roundTrip.smoothed ?? .zero
+        let roundTrip = isFreshet ? reportedRoundTrip : echo.roundTrip.smoothed ?? .zero
         congestion.noteRequest(roundTrip: roundTrip, packetCount: packetCount, now: now)
     }
 
     /// How long after a repair the same request says nothing new.
     var holdOff: Nanoseconds {
-        let known = echo.roundTrip.smoothed ?? (toldRoundTrip.count > 0 ? toldRoundTrip : .milliseconds(12))
+        let known =
+            echo.roundTrip.smoothed ?? (reportedRoundTrip.count > 0 ? reportedRoundTrip : .milliseconds(12))
         return max(known / 5 * 4, .milliseconds(2))
     }
 }

@@ -345,7 +345,7 @@ public struct RepairReceiver: ~Copyable {
     /// From when on the order of packets is the source's.
     var orderCounts = Instant.zero
     /// So long after a change of source it is not.
-    static let changeSpan = Nanoseconds.milliseconds(500)
+    static let changeInterval = Nanoseconds.milliseconds(500)
     /// When packets last overtook each other.
     var reorderedAt = Instant.zero
     /// Holes whose repairs may still come, too late.
@@ -379,7 +379,7 @@ public struct RepairReceiver: ~Copyable {
         echo = EchoExchange(assuming: roundTrip)
         loss = LossEstimate()
         tolerance = .zero
-        orderCounts = now + RepairReceiver.changeSpan
+        orderCounts = now + RepairReceiver.changeInterval
         nextReport = min(nextReport, now)
         for index in 0..<gaps.count where !gaps[index].isFilled {
             gaps[index].nextRound = now

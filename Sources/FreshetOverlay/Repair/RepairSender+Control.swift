@@ -82,14 +82,14 @@ extension RepairSender {
             settlePeers()
         }
         if request.roundTrip > 0 {
-            peers[peerIndex].toldRoundTrip = RepairRequest.span(tenths: request.roundTrip)
+            peers[peerIndex].reportedRoundTrip = RepairRequest.duration(tenths: request.roundTrip)
         }
         // A receiver that joined late may count from another multiple of 2^16.
         // Multicast may reach a parked peer sooner than this sender.
         let newest = highest &+ (peers[peerIndex].isParked ? Int64(history.capacity) : 0)
         let isNear = request.base <= newest && request.base > highest &- 1 << 15
         let base = isNear ? request.base : history.extend(UInt16(truncatingIfNeeded: request.base)) ?? highest
-        let spacing = RepairRequest.span(tenths: request.spacing)
+        let spacing = RepairRequest.duration(tenths: request.spacing)
         for index in 0..<min(packet.repairEntryCount, RepairRequest.entryLimit) {
             guard let entry = packet.repairEntry(at: index) else { return }
             take(entry, base: base, spacing, peerIndex, now)
@@ -101,8 +101,8 @@ extension RepairSender {
     ) {
         var sequence = base &+ Int64(entry.offset)
         var mask = UInt32(entry.lostMask) << 1 | 1
-        let window = RepairRequest.span(tenths: entry.window)
-        let holdOff = RoundHoldOff(roundTrip: peers[peerIndex].toldRoundTrip, window: window)
+        let window = RepairRequest.duration(tenths: entry.window)
+        let holdOff = RoundHoldOff(roundTrip: peers[peerIndex].reportedRoundTrip, window: window)
         while mask != 0 {
             if mask & 1 != 0, peers[peerIndex].isParked, !history.contains(sequence) {
                 if peers[peerIndex].takeToken(now) {
@@ -131,7 +131,7 @@ extension RepairSender {
     ) {
         if sequence < peers[peerIndex].skip.before, now < peers[peerIndex].skip.deadline { return }
         peers[peerIndex].noteMissed(packetCount: packetCount, now: now)
-        let roundTrip = peers[peerIndex].toldRoundTrip
+        let roundTrip = peers[peerIndex].reportedRoundTrip
         peers[peerIndex].pacer.noteRequest(sequence, roundTrip: roundTrip, now: now)
         let copies = wholeCopies(entry.quarterCopies)
         guard entry.allowsFEC, copies > 1, fec != nil else {
@@ -161,9 +161,9 @@ extension RepairSender {
     /// missed it: it asked before.
     private func isInFlight(_ sequence: Int64, _ peerIndex: Int, _ now: Instant) -> Bool {
         guard !peers[peerIndex].isParked, let sent = history.lateSince(sequence) else { return false }
-        let told = peers[peerIndex].toldRoundTrip
+        let reported = peers[peerIndex].reportedRoundTrip
         // A little more: the last request may have left just before the packet came.
-        let trip = told == .zero ? RepairSender.unknownRoundTrip : told + told / 8
+        let trip = reported == .zero ? RepairSender.unknownRoundTrip : reported + reported / 8
         return now - sent < trip + .milliseconds(5)
     }
 

@@ -6,7 +6,7 @@ struct RetransmissionPacer: Sendable {
     /// So many lost retransmissions within a second start the limit, which then holds for the interval.
     private static let lossLimit = 4
     private static let holdInterval = Nanoseconds.seconds(10)
-    private static let burstSpan = Nanoseconds.milliseconds(100)
+    private static let burstInterval = Nanoseconds.milliseconds(100)
 
     /// The time between two packets of the stream; `nil` where no uplink is crossed.
     var packetInterval: Nanoseconds?
@@ -23,7 +23,7 @@ struct RetransmissionPacer: Sendable {
         guard let packetInterval else { return }
         recent[Int(sequence & 15)] = (sequence, now)
         guard now < limitDeadline else { return }
-        tokenDeadline = max(tokenDeadline, now - Self.burstSpan) + packetInterval * 2
+        tokenDeadline = max(tokenDeadline, now - Self.burstInterval) + packetInterval * 2
     }
 
     /// A NACK for `sequence` has come. One that has crossed the retransmission shows no loss.

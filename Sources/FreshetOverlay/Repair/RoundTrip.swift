@@ -22,13 +22,13 @@ public struct RoundTrip: Sendable {
     /// Nothing measured.
     public init() {}
 
-    /// An answer came after `span`.
-    public mutating func note(_ span: Nanoseconds) {
-        guard span.count >= 0, span <= RoundTrip.limit else { return }
+    /// An answer came after `duration`.
+    public mutating func note(_ duration: Nanoseconds) {
+        guard duration.count >= 0, duration <= RoundTrip.limit else { return }
         // The shortest creeps up by 1/32 of its distance, so that a longer route is learnt too.
-        shortest = answerCount == 0 || span < shortest ? span : shortest + (span - shortest) / 32
+        shortest = answerCount == 0 || duration < shortest ? duration : shortest + (duration - shortest) / 32
         let isSettled = answerCount == 3
-        let usual = middle(with: span)
+        let usual = middle(with: duration)
         guard isSettled, let old = smoothed else {
             smoothed = usual
             // A quarter at first; each answer that agrees halves it.
@@ -41,14 +41,14 @@ public struct RoundTrip: Sendable {
         smoothed = old + (usual - old) / 4
     }
 
-    /// Takes `span` among the last three and gives the middle one of them; of two the shorter.
-    private mutating func middle(with span: Nanoseconds) -> Nanoseconds {
-        defer { (secondLast, last) = (last, span) }
+    /// Takes `duration` among the last three and gives the middle one of them; of two the shorter.
+    private mutating func middle(with duration: Nanoseconds) -> Nanoseconds {
+        defer { (secondLast, last) = (last, duration) }
         answerCount = min(answerCount + 1, 3)
         switch answerCount {
-        case 1: return span
-        case 2: return min(span, last)
-        default: return max(min(span, last), min(max(span, last), secondLast))
+        case 1: return duration
+        case 2: return min(duration, last)
+        default: return max(min(duration, last), min(max(duration, last), secondLast))
         }
     }
 

@@ -14,7 +14,7 @@ package struct FormatMismatchNotice {
 
     private var count = 0
     /// One of them was transport stream without RTP: not each shows it where packets cross their borders.
-    private var isBare = false
+    private var isRaw = false
 
     /// `packet` fits no stream, and there is none yet: what its sender sends; `nil` when it was said or may be a
     /// stray.
@@ -27,13 +27,13 @@ package struct FormatMismatchNotice {
             return nil
         }
         count += 1
-        isBare = isBare || FormatMismatchNotice.isTransportStream(bytes, from: 0) || TSRealigner.isCut(bytes)
+        isRaw = isRaw || FormatMismatchNotice.isTransportStream(bytes, from: 0) || TSRealigner.isCut(bytes)
         if count < FormatMismatchNotice.limit { return nil }
         return name(bytes, wantsRTP: wantsRTP)
     }
 
     private func name(_ bytes: RawSpan, wantsRTP: Bool) -> String {
-        if isBare && wantsRTP { return "a transport stream without RTP: take udp:// instead of rtp://" }
+        if isRaw && wantsRTP { return "a transport stream without RTP: take udp:// instead of rtp://" }
         if FormatMismatchNotice.isMainProfile(bytes) {
             return "RIST's main profile: it must speak the simple one (\(FormatMismatchNotice.simpleProfile))"
         }

@@ -113,7 +113,7 @@ struct Intake: ~Copyable {
             // No more numbers go by than a network can carry packets.
             if (0..<1 << 40).contains(number &- former.number) {
                 // While no media comes, 16 bits cannot place it.
-                guard arrival - lastArrival < SequenceContinuity.outageSpan else {
+                guard arrival - lastArrival < SequenceContinuity.outageTimeout else {
                     announced = (number, count)
                     return
                 }

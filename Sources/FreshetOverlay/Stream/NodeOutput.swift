@@ -33,7 +33,7 @@ package protocol NodeOutput: AnyObject {
     /// Tells how many packets each child was not sent since the last call.
     func takeDropped(_ body: (PeerAddress, Int) -> Void)
     /// Sends `message` to the coordinator.
-    func tell(_ message: ControlMessage)
+    func sendControl(_ message: ControlMessage)
     /// Connects to the coordinator again after a refusal; false when that is not possible now.
     func reconnect() -> Bool
     /// Joins the multicast groups of direct path `path` again.

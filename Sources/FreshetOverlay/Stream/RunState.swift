@@ -29,9 +29,11 @@ package struct RunState: Equatable, Sendable {
     /// Adds `other`, which is of the same run.
     mutating func merge(_ other: RunState) {
         // A message that was delayed makes the beginning seem later.
-        if let told = other.beginning, told.at < beginning?.at ?? .distantFuture { beginning = told }
-        if let told = other.oldest { oldest = min(oldest ?? told, told) }
-        if let told = other.newest { newest = max(newest ?? told, told) }
+        if let reported = other.beginning, reported.at < beginning?.at ?? .distantFuture {
+            beginning = reported
+        }
+        if let reported = other.oldest { oldest = min(oldest ?? reported, reported) }
+        if let reported = other.newest { newest = max(newest ?? reported, reported) }
         hasEnded = hasEnded || other.hasEnded
     }
 }

@@ -25,7 +25,7 @@ struct SequenceContinuity {
     }
 
     /// The shortest silence in which the numbers can wrap: 32,768 packets at 1.4 Gbit/s.
-    static let outageSpan = Nanoseconds.milliseconds(250)
+    static let outageTimeout = Nanoseconds.milliseconds(250)
     /// A step up to this is loss, whatever the timestamps say.
     static let stepLimit: Int64 = 16
     /// MAX_DROPOUT of RFC 3550 A.1.
@@ -67,8 +67,8 @@ struct SequenceContinuity {
             advance(to: sample, step: sample.number - number)
             return .continues
         }
-        if gap >= SequenceContinuity.outageSpan || hasNewSender,
-            let count = countThroughOutage(sample, step: step, told: announced.map { $0 - highest })
+        if gap >= SequenceContinuity.outageTimeout || hasNewSender,
+            let count = countThroughOutage(sample, step: step, reported: announced.map { $0 - highest })
         {
             (timestamp, arrival, hasNewSender) = (sample.timestamp, sample.arrival, false)
             number = highest + count
@@ -101,14 +101,14 @@ struct SequenceContinuity {
 
     /// The ticks that go by in `gap`. A file may be sent faster than real time.
     private func ticks(in gap: Nanoseconds) -> Int64 {
-        guard flow.span >= SequenceContinuity.outageSpan, flow.ticks > 0 else {
+        guard flow.span >= SequenceContinuity.outageTimeout, flow.ticks > 0 else {
             return scale(gap.count, SequenceContinuity.second, 1_000_000_000)
         }
         return scale(gap.count, flow.ticks, flow.span.count)
     }
 
     /// By how much the numbers have advanced if the source has run on; `nil` when it cannot have.
-    private func countThroughOutage(_ sample: Sample, step: Int64, told: Int64?) -> Int64? {
+    private func countThroughOutage(_ sample: Sample, step: Int64, reported: Int64?) -> Int64? {
         let gap = sample.arrival - arrival
         var estimate = scale(gap.count, flow.packets, flow.span.count)
         // Some senders leave the timestamp as it is.
@@ -120,7 +120,7 @@ struct SequenceContinuity {
             }
             estimate = scale(passed, flow.packets, flow.ticks)
         }
-        if let told, told > estimate / 2, told < 1 << 40 { estimate = told }
+        if let reported, reported > estimate / 2, reported < 1 << 40 { estimate = reported }
         var count = estimate + Int64(Int16(truncatingIfNeeded: step &- estimate))
         if count <= 0 { count += 1 << 16 }
         return count <= estimate * 4 + SequenceContinuity.dropoutLimit ? count : nil
@@ -129,7 +129,7 @@ struct SequenceContinuity {
     /// True when so many packets can be missing before `sample`.
     private func isLoss(_ sample: Sample, step: Int64) -> Bool {
         let (passed, gap) = (ticks(to: sample), sample.arrival - arrival)
-        if gap >= SequenceContinuity.outageSpan,
+        if gap >= SequenceContinuity.outageTimeout,
             abs(passed) > ticks(in: gap) * 4 + 10 * SequenceContinuity.second
         {
             return false

@@ -20,7 +20,7 @@ struct SourceFailover {
     /// A slow sender passes probation with so many packets over so long a time.
     private static let slowProbation = (count: 6, span: Nanoseconds.seconds(1))
     /// For so long such a sender gives way to one that sends a whole probation between two of its packets.
-    private static let tentativeSpan = Nanoseconds.seconds(5)
+    private static let tentativeInterval = Nanoseconds.seconds(5)
     /// A report tells nothing of raw transport stream but that its host sends: it counts so soon after a packet.
     private static let reportWindow = Nanoseconds.milliseconds(100)
     /// A source that has sent one packet is replaced at once by a sender of so many.
@@ -122,7 +122,7 @@ struct SourceFailover {
         let isSlow =
             candidate.packetCount < probation
             && now - candidate.firstArrival >= SourceFailover.slowProbation.span
-        tentativeUntil = isSlow ? now + SourceFailover.tentativeSpan : nil
+        tentativeUntil = isSlow ? now + SourceFailover.tentativeInterval : nil
         guard let source, reason != .primary, reason != .superseded else {
             primary = nil
             return

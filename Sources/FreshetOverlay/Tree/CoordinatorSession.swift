@@ -96,21 +96,21 @@ struct CoordinatorSession {
     }
 
     private mutating func note(_ message: ControlMessage, _ node: borrowing TreeNode, now: Instant) {
-        let told: (epoch: UInt32, highest: Int64, hasEnded: Bool, origin: StreamOrigin?)
+        let reported: (epoch: UInt32, highest: Int64, hasEnded: Bool, origin: StreamOrigin?)
         switch message {
         case .welcome(let welcome):
             backOff.reset()
             (renditions, reportedReason) = (welcome.renditions, nil)
-            told = (welcome.epoch, welcome.highestSequence, false, welcome.origin)
+            reported = (welcome.epoch, welcome.highestSequence, false, welcome.origin)
         case .streamState(let state):
             renditions = state.renditions
-            told = (state.epoch, state.highestSequence, state.hasEnded, state.origin)
+            reported = (state.epoch, state.highestSequence, state.hasEnded, state.origin)
         default: return
         }
-        guard !node.isSource, told.epoch != 0, told.epoch == node.epoch else { return }
-        var news = RunState(epoch: told.epoch)
-        (news.newest, news.hasEnded) = (told.highest > 0 ? told.highest : nil, told.hasEnded)
-        news.beginning = RunBeginning(told.origin, now: now)
+        guard !node.isSource, reported.epoch != 0, reported.epoch == node.epoch else { return }
+        var news = RunState(epoch: reported.epoch)
+        (news.newest, news.hasEnded) = (reported.highest > 0 ? reported.highest : nil, reported.hasEnded)
+        news.beginning = RunBeginning(reported.origin, now: now)
         if run.epoch == news.epoch { run.merge(news) } else { run = news }
     }
 
@@ -120,16 +120,16 @@ struct CoordinatorSession {
     }
 
     /// Sends a message of `node`. A source adds where its run began.
-    func tell(_ message: ControlMessage, of node: borrowing TreeNode, by output: any NodeOutput) {
+    func sendControl(_ message: ControlMessage, of node: borrowing TreeNode, by output: any NodeOutput) {
         switch message {
         case .join(var join) where node.isSource:
             join.origin = run.beginning?.origin(now: node.now)
-            output.tell(.join(join))
+            output.sendControl(.join(join))
         case .streamState(var state):
             state.origin = run.beginning?.origin(now: node.now)
-            output.tell(.streamState(state))
-        case .starving, .moved: if !isProbe || node.tally.moveCount > 0 { output.tell(message) }
-        default: output.tell(message)
+            output.sendControl(.streamState(state))
+        case .starving, .moved: if !isProbe || node.tally.moveCount > 0 { output.sendControl(message) }
+        default: output.sendControl(message)
         }
     }
 

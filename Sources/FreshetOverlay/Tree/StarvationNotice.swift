@@ -19,7 +19,7 @@ struct StarvationNotice {
         case upstream = "the parent answers, but has nothing to forward"
     }
 
-    private var told: [Cause] = []
+    private var reported: [Cause] = []
     /// When a member that had waited was first seen with a parent to ask.
     private var offeredAt: Instant?
     /// Why the coordinator has no reliable parent for the member.
@@ -27,7 +27,7 @@ struct StarvationNotice {
     /// When it has offered a parent on trial with that cause. The cause ends if that parent delivers.
     private var trialAt: Instant?
     /// The last such cause that was told in this silence.
-    private var toldCoordinatorCause: StarvationCause?
+    private var reportedCoordinatorCause: StarvationCause?
 
     /// Takes a message of the coordinator.
     mutating func note(_ message: ControlMessage, context: inout StageContext) {
@@ -60,20 +60,22 @@ struct StarvationNotice {
         let silence = context.now - (lastPacket ?? connectedAt)
         if let lastPacket, let trialAt, lastPacket - trialAt > Self.silenceLimit { coordinatorCause = nil }
         guard silence >= StarvationNotice.silenceLimit + (lastPacket == nil ? Self.joinGrace : .zero) else {
-            if !told.isEmpty { context.report(.resumed) }
-            (offeredAt, toldCoordinatorCause) = (nil, nil)
-            return told.removeAll(keepingCapacity: true)
+            if !reported.isEmpty { context.report(.resumed) }
+            (offeredAt, reportedCoordinatorCause) = (nil, nil)
+            return reported.removeAll(keepingCapacity: true)
         }
         if let coordinatorCause {
-            guard exchange(&toldCoordinatorCause, with: coordinatorCause) != coordinatorCause else { return }
-            told.append(.noSlot)
+            guard exchange(&reportedCoordinatorCause, with: coordinatorCause) != coordinatorCause else {
+                return
+            }
+            reported.append(.noSlot)
             return Self.report(silence, coordinatorCause.explanation, context: &context)
         }
         let cause = StarvationNotice.cause(node, now: context.now)
         // The first cause of a silence stands, unless it was only that the stream had not begun.
-        guard told.allSatisfy({ $0 != cause && ($0 == .noSource || $0 == .noParent) }) else { return }
-        if !told.isEmpty, cause != .noParent, !hasLasted(context.now) { return }
-        told.append(cause)
+        guard reported.allSatisfy({ $0 != cause && ($0 == .noSource || $0 == .noParent) }) else { return }
+        if !reported.isEmpty, cause != .noParent, !hasLasted(context.now) { return }
+        reported.append(cause)
         offeredAt = nil
         Self.report(silence, cause.rawValue, context: &context)
     }

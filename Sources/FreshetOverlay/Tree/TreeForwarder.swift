@@ -4,9 +4,9 @@ internal import FreshetWire
 /// Sends a member's packets to its children: live to those that are up to date, from the history to those that catch up.
 struct TreeForwarder {
     /// A child that joins so soon after the first packet gets the stream from its beginning.
-    private static let openingSpan = Nanoseconds.seconds(2)
+    private static let openingDuration = Nanoseconds.seconds(2)
     /// The same for a child that has waited for the trials of others.
-    private static let waitedOpeningSpan = Nanoseconds.seconds(4)
+    private static let waitedOpeningDuration = Nanoseconds.seconds(4)
     private static let pacedLimit = 16_384
 
     var replay = HistoryReplay()
@@ -68,9 +68,9 @@ struct TreeForwarder {
         if stripes.isEmpty { return }
         let (child, oldest) = (node.member(of: link) ?? .none, history.keptNumbers?.lowerBound)
         // Viewers that the source waited for get everything, however long their handshakes take.
-        let openingSpan =
-            waited.remove(child) != nil ? TreeForwarder.waitedOpeningSpan : TreeForwarder.openingSpan
-        let isOpening = !isScaled && firstPacketAt.map { now - $0 < openingSpan } ?? false
+        let openingDuration =
+            waited.remove(child) != nil ? TreeForwarder.waitedOpeningDuration : TreeForwarder.openingDuration
+        let isOpening = !isScaled && firstPacketAt.map { now - $0 < openingDuration } ?? false
         let keyframe = isOpening ? .min : start.sequence ?? oldest ?? .min
         // A rising pace would fill the queue that a trial watches. But a stripe must soon be level with the others.
         let isSteady = isOnTrial && stripes.count == node.stripeCount

@@ -27,7 +27,7 @@ package struct TreePath: ~Copyable {
     /// A parent's number so far ahead of the last packet tells of an outage: a quarter of the 16-bit range.
     private static let outageJump: Int64 = 1 << 14
     /// No parent changes the numbering unless new packets have stayed away so long.
-    private static let outageSpan = Nanoseconds.seconds(1)
+    private static let outageTimeout = Nanoseconds.seconds(1)
 
     /// Parents, backups and children.
     package private(set) var node: TreeNode
@@ -147,11 +147,11 @@ package struct TreePath: ~Copyable {
 
     /// Where a parent says the stream is, after an outage so long that 16 bits would place the next packet in the past.
     func sequenceAfterOutage(_ intake: borrowing Intake, now: Instant) -> Int64? {
-        guard now - forwarder.lastPacketAt >= TreePath.outageSpan, intake.ssrc == node.epoch,
-            let told = node.parentSequence, let highest = intake.highest,
-            told &- highest > TreePath.outageJump
+        guard now - forwarder.lastPacketAt >= TreePath.outageTimeout, intake.ssrc == node.epoch,
+            let reported = node.parentSequence, let highest = intake.highest,
+            reported &- highest > TreePath.outageJump
         else { return nil }
-        return told
+        return reported
     }
 
     /// Limits NACKs as `congestion` says, and tells the coordinator of a change.
@@ -408,7 +408,7 @@ package struct TreePath: ~Copyable {
         while let transmit = buffer.write({ node.nextTransmit(into: &$0) }) {
             send(transmit.byteCount, to: transmit.address)
         }
-        while let message = node.nextMessage() { session.tell(message, of: node, by: output) }
+        while let message = node.nextMessage() { session.sendControl(message, of: node, by: output) }
     }
 
     private func send(_ byteCount: Int, to address: PeerAddress) {

@@ -36,9 +36,9 @@ struct ChatLoop: ~Copyable {
         self.isQuiet = isQuiet
         lonelyDeadline = options.seeds.isEmpty ? nil : MonotonicClock.now + .seconds(5)
         input = options.role == .server || ChatInput.isAbsent ? nil : ChatInput()
-        if let trouble = session.groupTrouble { tell("\(trouble); going on without multicast") }
+        if let trouble = session.groupTrouble { report("\(trouble); going on without multicast") }
         let name = ChatText.name(nick: options.nick, key: session.publicKey)
-        tell((options.role == .server ? "serving" : "you are \(name),") + " on UDP port \(session.port)")
+        report((options.role == .server ? "serving" : "you are \(name),") + " on UDP port \(session.port)")
     }
 
     private static func signalSource() throws(PipelineError) -> SignalSource {
@@ -62,11 +62,11 @@ struct ChatLoop: ~Copyable {
         }
         session.node.finish()
         show(MonotonicClock.now)
-        tellDrops()
+        reportDrops()
         guard session.node.unconfirmedCount > 0 else { return CommandLineTool.Status.done }
         let message = "lines that no other member has confirmed: \(session.node.unconfirmedCount)"
         guard isStopped || input?.isInteractive == true else { throw PipelineError(.failure, message) }
-        tell(message)
+        report(message)
         return CommandLineTool.Status.done
     }
 
@@ -93,12 +93,12 @@ struct ChatLoop: ~Copyable {
         if hadPeer != (session.node.peerCount > 0) {
             hadPeer.toggle()
             if input?.isInteractive == true {
-                tell(hadPeer ? "connected to another member" : "no member answers")
+                report(hadPeer ? "connected to another member" : "no member answers")
             }
             lonelyDeadline = nil
         }
         if let deadline = lonelyDeadline, deadline <= now {
-            tell("no peer answers; still trying")
+            report("no peer answers; still trying")
             lonelyDeadline = nil
         }
         for event in session.node.takeEvents() {
@@ -108,24 +108,24 @@ struct ChatLoop: ~Copyable {
                 let text = ChatText.line(line, showsTime: input?.isInteractive == true)
                 write { Terminal.printUnmasked(text) }
             case .missed(let count, let line):
-                tell(
+                report(
                     "earlier lines of \(ChatText.name(nick: line.nick, key: line.key)) not received: \(count)"
                 )
             }
         }
     }
 
-    private func tellDrops() {
+    private func reportDrops() {
         let drops = [
             (session.malformedCount, "malformed"), (session.node.drops.forgedCount, "with a wrong signature"),
             (session.node.drops.excessCount, "over their author's rate"),
         ].filter { $0.0 > 0 }
         if !drops.isEmpty {
-            tell("dropped messages: " + drops.map { "\($0.0) \($0.1)" }.joined(separator: ", "))
+            report("dropped messages: " + drops.map { "\($0.0) \($0.1)" }.joined(separator: ", "))
         }
     }
 
-    private func tell(_ notice: String) { if !isQuiet { write { Terminal.error("freshet: " + notice) } } }
+    private func report(_ notice: String) { if !isQuiet { write { Terminal.error("freshet: " + notice) } } }
 
     private func write(_ print: () -> Void) {
         if let input { input.interrupt(print) } else { print() }

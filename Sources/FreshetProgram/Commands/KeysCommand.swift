@@ -29,7 +29,9 @@ enum KeysCommand {
 
     private static func run(_ given: Arguments) throws(PipelineError) -> Int32 {
         var name = try given.required("name")
-        for ending in [".key", ".secret"] where name.hasSuffix(ending) { name.removeLast(ending.count) }
+        for fileExtension in [".key", ".secret"] where name.hasSuffix(fileExtension) {
+            name.removeLast(fileExtension.count)
+        }
         guard !name.isEmpty, !name.hasSuffix("/") else {
             throw .usage("keys: NAME must name the files, as in 'freshet keys show'")
         }

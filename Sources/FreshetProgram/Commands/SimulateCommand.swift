@@ -88,7 +88,7 @@ struct SimulateCommand {
             running: scenario, seed: seed, threadTime: { MonotonicClock.threadTime.count },
             heapByteCount: { Heap.byteCount })
         let took = max(1, SimulateCommand.nanoseconds - began)
-        tell(result.report, result.span, took)
+        printReport(result.report, result.duration, took)
         return status(result.violation)
     }
 
@@ -110,7 +110,7 @@ struct SimulateCommand {
         if let seconds { scenario.duration = seconds }
         let began = SimulateCommand.nanoseconds
         let result = BrowserResult(running: scenario, seed: seed) { MonotonicClock.threadTime.count }
-        tell(result.report, scenario.duration, max(1, SimulateCommand.nanoseconds - began))
+        printReport(result.report, scenario.duration, max(1, SimulateCommand.nanoseconds - began))
         return status(result.violation)
     }
 
@@ -121,7 +121,7 @@ struct SimulateCommand {
         let began = SimulateCommand.nanoseconds
         let result = SweepResult(running: scenario, seed: seed)
         if !wantsJSON { Terminal.print(result.story.joined(separator: "\n")) }
-        tell(result.report, result.span, max(1, SimulateCommand.nanoseconds - began))
+        printReport(result.report, result.duration, max(1, SimulateCommand.nanoseconds - began))
         return status(result.violation)
     }
 
@@ -132,14 +132,14 @@ struct SimulateCommand {
         let began = SimulateCommand.nanoseconds
         let result = Simulation.run(scenario, seed: seed)
         let took = max(1, SimulateCommand.nanoseconds - began)
-        tell(result.report, result.span, took)
+        printReport(result.report, result.duration, took)
         return status(result.violation)
     }
 
-    private func tell(_ report: RunReport, _ span: Nanoseconds, _ took: Int64) {
+    private func printReport(_ report: RunReport, _ duration: Nanoseconds, _ took: Int64) {
         if wantsJSON { return Terminal.print(report.json(realNanoseconds: took)) }
         Terminal.print(report.table)
-        let speed = span.count / max(1, took / 10)
+        let speed = duration.count / max(1, took / 10)
         Terminal.print("  real time, ms                         \(took / 1_000_000)")
         Terminal.print("  times faster than real time           \(speed / 10).\(speed % 10)")
     }

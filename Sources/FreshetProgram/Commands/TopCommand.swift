@@ -147,7 +147,7 @@ struct TopCommand {
             case .connected: requestDeadline = .zero
             case .disconnected(let reason):
                 requestDeadline = nil
-                try tell(reason)
+                try report(reason)
             case .refused(let reason): throw PipelineError(.failure, reason)
             case .message(let text):
                 try show(text)
@@ -170,14 +170,14 @@ struct TopCommand {
             guard case .string(let reason)? = page["reason"] else { return }
             throw PipelineError(.failure, "the coordinator refuses: \(reason)")
         }
-        if case .string(let reason)? = page["error"] { return try tell(reason) }
+        if case .string(let reason)? = page["error"] { return try report(reason) }
         guard view != nil else { return print(TreeTable(page).text(width: Screen.size?.columns)) }
         view?.table = TreeTable(page)
         view?.trouble = nil
     }
 
     /// Ends a single look; of many, says what is wrong once, however often it is tried again.
-    private mutating func tell(_ reason: String) throws(PipelineError) {
+    private mutating func report(_ reason: String) throws(PipelineError) {
         if isOnce { throw PipelineError(.failure, reason) }
         view?.trouble = SafeText.line(reason)
         if view == nil, reason != trouble { Terminal.error("freshet: \(reason)") }

@@ -14,7 +14,7 @@ package struct BrowserResult: Sendable {
         var simulation = BrowserSimulation(scenario, seed: seed, threadTime: threadTime)
         simulation.run()
         let (model, totals) = (simulation.model, simulation.totals)
-        let (load, span) = (model.load, scenario.duration.count)
+        let (load, duration) = (model.load, scenario.duration.count)
         let share = Int(
             Int128(load.peerTime.count) * 1_000_000 / Int128(max(1, (load.peerTime + load.gatewayTime).count))
         )
@@ -23,7 +23,7 @@ package struct BrowserResult: Sendable {
         let figures: [RunReport.Figure] = [
             ("viewers", "viewers at the end", "\(model.pages.count { $0.isRunning })"),
             ("pages", "pages in all", "\(model.pages.count)"),
-            ("simulatedSeconds", "simulated time, s", RunReport.decimal(span, 1_000_000_000, 3)),
+            ("simulatedSeconds", "simulated time, s", RunReport.decimal(duration, 1_000_000_000, 3)),
             ("peerShare", "share of bytes from peers", RunReport.decimal(share, 1_000_000, 4)),
             (
                 "copiesMedian", "the gateway's copies, median second",
@@ -38,12 +38,12 @@ package struct BrowserResult: Sendable {
             ("messages", "signalling messages", "\(totals.messages)"),
             (
                 "directorCores", "the director's CPU, cores",
-                RunReport.decimal(totals.directorNanoseconds, span, 4)
+                RunReport.decimal(totals.directorNanoseconds, duration, 4)
             ),
         ]
         (self.share, self.violation) = (share, simulation.violation)
         report = RunReport(
-            scenario: scenario.name, seed: seed, figures: figures, wordWidth: 38, span: scenario.duration,
+            scenario: scenario.name, seed: seed, figures: figures, wordWidth: 38, duration: scenario.duration,
             digest: simulation.digest, violation: violation)
     }
 }

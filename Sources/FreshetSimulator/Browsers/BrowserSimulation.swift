@@ -16,11 +16,11 @@ struct BrowserSimulation: ~Copyable {
     /// Each page reports once in so many ticks.
     private static let reportTickCount = 20
     /// The gateway closes the WebSocket of a frozen page after so long.
-    private static let frozenSpan = Nanoseconds.seconds(30)
+    private static let frozenDuration = Nanoseconds.seconds(30)
 
     private let scenario: BrowserScenario
     private let threadTime: () -> Int64
-    private var queue = EventQueue<Kind>(spanShift: 22)
+    private var queue = EventQueue<Kind>(intervalShift: 22)
     private var random: PRNG
     private var director = BrowserDirector()
     /// The page of each number that the director has given, from 1, and the reverse.
@@ -118,7 +118,8 @@ struct BrowserSimulation: ~Copyable {
         let isFrozen = random.chance(scenario.shares.frozen, in: 1_000_000)
         schedule(
             .disconnect,
-            after: isFrozen ? BrowserSimulation.frozenSpan : Nanoseconds(scenario.roundTrip.count / 2), page)
+            after: isFrozen ? BrowserSimulation.frozenDuration : Nanoseconds(scenario.roundTrip.count / 2),
+            page)
         arrive()
         schedule(
             .churn,
@@ -168,7 +169,7 @@ struct BrowserSimulation: ~Copyable {
                 for _ in 0..<2 { _ = director.route(.candidate, on: link, from: id) }
             }
             totals.messages += 3
-            if let other { tell(other, step == .offer ? .offerArrives : .answerArrives, link: link) }
+            if let other { sendToPage(other, step == .offer ? .offerArrives : .answerArrives, link: link) }
         case .opened: direct { director, _ in director.noteOpen(link, by: id) }
         case .failedLate, .failedForged:
             direct { director, now in
@@ -193,7 +194,7 @@ struct BrowserSimulation: ~Copyable {
             switch instruction {
             case .accept(let link):
                 parent = pageByID[id]
-                tell(id, .accept, link: link)
+                sendToPage(id, .accept, link: link)
             case .connect(let link, let depth):
                 let child = pageByID[id]
                 model.links[link] = (parent, child, depth)
@@ -204,16 +205,16 @@ struct BrowserSimulation: ~Copyable {
                 if model.pages[parent].isMetered {
                     fail(.slots, parent, "it does not forward, and has a child")
                 }
-                tell(id, .connect, link: link)
+                sendToPage(id, .connect, link: link)
             case .close(let link):
                 model.links[link] = nil
-                tell(id, .close, link: link)
+                sendToPage(id, .close, link: link)
             }
         }
     }
 
     /// A message waits for the server's next wake, on average half the time between chunks.
-    private mutating func tell(_ id: Int, _ step: ModelPages.Step, link: Int) {
+    private mutating func sendToPage(_ id: Int, _ step: ModelPages.Step, link: Int) {
         totals.messages += 1
         schedule(
             .step(step), after: Nanoseconds(scenario.roundTrip.count / 2) + .milliseconds(20), pageByID[id],

@@ -27,7 +27,7 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
 
     /// A span has 2^`shift` ns.
     private let shift: Int64
-    private static var spanCount: Int64 { 1 << 14 }
+    private static var intervalCount: Int64 { 1 << 14 }
 
     /// Events of one span lie together, so many in a block: they are fetched from memory at once.
     private static var blockCount: Int { 8 }
@@ -55,17 +55,17 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
     private var far: EventHeap<Kind>
     private var serial: UInt64 = 0
 
-    /// An empty queue with places for `capacity` events in the wheel. Its spans have 2^`spanShift` ns, and are best
+    /// An empty queue with places for `capacity` events in the wheel. Its spans have 2^`intervalShift` ns, and are best
     /// shorter than the quickest link; the default makes a wheel of a quarter of a second.
-    init(capacity: Int = 1024, spanShift: Int64 = 14) {
-        precondition(spanShift >= Self.sliceShift)
-        shift = spanShift
+    init(capacity: Int = 1024, intervalShift: Int64 = 14) {
+        precondition(intervalShift >= Self.sliceShift)
+        shift = intervalShift
         self.capacity = max(capacity / Self.blockCount, 16)
         blocks = .allocate(capacity: self.capacity * Self.blockCount)
         nextBlocks = .allocate(capacity: self.capacity)
-        heads = .allocate(capacity: Int(Self.spanCount))
-        heads.initialize(repeating: (-1, 0), count: Int(Self.spanCount))
-        let words = Int(Self.spanCount) / 64
+        heads = .allocate(capacity: Int(Self.intervalCount))
+        heads.initialize(repeating: (-1, 0), count: Int(Self.intervalCount))
+        let words = Int(Self.intervalCount) / 64
         occupied = .allocate(capacity: words)
         occupied.initialize(repeating: 0, count: words)
         occupiedWords = .allocate(capacity: words / 64)
@@ -92,19 +92,19 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
     mutating func insert(_ kind: Kind, at time: Instant, target: Int32, cargo: Int32 = -1, extra: Int32 = 0) {
         let event = Item(time: time, serial: serial, kind: kind, target: target, cargo: cargo, extra: extra)
         serial &+= 1
-        let span = time.nanoseconds >> shift
-        if span <= cursor {
+        let interval = time.nanoseconds >> shift
+        if interval <= cursor {
             insertIntoTurn(event)
-        } else if span &- cursor < Self.spanCount {
-            append(event, to: span)
+        } else if interval &- cursor < Self.intervalCount {
+            append(event, to: interval)
         } else {
             far.insert(event)
         }
     }
 
     @inline(__always)
-    private mutating func append(_ event: Item, to span: Int64) {
-        let slot = Int(span & (Self.spanCount &- 1))
+    private mutating func append(_ event: Item, to interval: Int64) {
+        let slot = Int(interval & (Self.intervalCount &- 1))
         if heads[slot].block < 0 || Int(heads[slot].count) == Self.blockCount { openBlock(slot) }
         let place = Int(heads[slot].block) &* Self.blockCount &+ Int(heads[slot].count)
         (blocks + place).initialize(to: event)
@@ -144,7 +144,7 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
     /// Takes the first event if it happens by `end`.
     @inline(__always)
     mutating func popFirst(through end: Instant = .distantFuture) -> Item? {
-        if next == turn.count, !openNextSpan() { return nil }
+        if next == turn.count, !openNextInterval() { return nil }
         let first = turn[next]
         guard first.time <= end else { return nil }
         next &+= 1
@@ -157,15 +157,15 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
 
     /// Makes it the turn of the next span that has events; false when there is none.
     @inline(never)
-    private mutating func openNextSpan() -> Bool {
+    private mutating func openNextInterval() -> Bool {
         let near = nextOccupied()
         let distant = far.first.map { $0.time.nanoseconds >> shift }
-        guard let span = near.map({ min($0, distant ?? .max) }) ?? distant else { return false }
+        guard let interval = near.map({ min($0, distant ?? .max) }) ?? distant else { return false }
         turn.removeAll(keepingCapacity: true)
         next = 0
-        cursor = span
-        if near == span { take(slot: Int(span & (Self.spanCount &- 1))) }
-        while let event = far.first, event.time.nanoseconds >> shift == span {
+        cursor = interval
+        if near == interval { take(slot: Int(interval & (Self.intervalCount &- 1))) }
+        while let event = far.first, event.time.nanoseconds >> shift == interval {
             turn.append(event)
             far.removeFirst()
         }
@@ -239,8 +239,8 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
     /// The next span of the wheel that has events.
     private func nextOccupied() -> Int64? {
         if wheelCount == 0 { return nil }
-        let start = Int((cursor &+ 1) & (Self.spanCount &- 1))
-        let wordCount = Int(Self.spanCount) >> 6
+        let start = Int((cursor &+ 1) & (Self.intervalCount &- 1))
+        let wordCount = Int(Self.intervalCount) >> 6
         var word = start >> 6
         var bits = occupied[word] & (UInt64.max << UInt64(start & 63))
         if bits == 0 {
@@ -251,13 +251,13 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
         }
         if bits == 0 { return nil }
         let slot = (word % wordCount) << 6 | bits.trailingZeroBitCount
-        let distance = (slot &- start) & Int(Self.spanCount &- 1)
+        let distance = (slot &- start) & Int(Self.intervalCount &- 1)
         return cursor &+ 1 &+ Int64(distance)
     }
 
     /// The next word behind `word`, round the wheel, that has a bit; `word` itself when no other has.
     private func nextWord(after word: Int) -> Int {
-        let groupCount = Int(Self.spanCount) >> 12
+        let groupCount = Int(Self.intervalCount) >> 12
         var group = word >> 6
         let within = UInt64(word & 63)
         var bits = within == 63 ? 0 : occupiedWords[group] & (UInt64.max << (within &+ 1))

@@ -27,9 +27,9 @@ extension World where Node: ~Copyable {
             }
             if !losers.isEmpty { net.groups[group].noteMissed(number..<number + 1) }
             wakeLosers(group)
-            tellAwake(cargo, group, number)
+            deliverToAwake(cargo, group, number)
         } else {
-            tellEverybody(cargo, group)
+            deliverToAll(cargo, group)
         }
     }
 
@@ -76,7 +76,7 @@ extension World where Node: ~Copyable {
     }
 
     /// The packet goes to those who are awake; those asleep are told later. Then those go to sleep who may.
-    private mutating func tellAwake(_ cargo: consuming Cargo, _ group: Int, _ number: Int64) {
+    private mutating func deliverToAwake(_ cargo: consuming Cargo, _ group: Int, _ number: Int64) {
         note(number, cargo.packet, group)
         let first = Int32(net.groups[group].firstAttachment)
         let stamp = net.groups[group].stamp
@@ -104,17 +104,17 @@ extension World where Node: ~Copyable {
         (logs + group).pointee.note(number, at: now, packet.share())
     }
 
-    private mutating func tellEverybody(_ cargo: consuming Cargo, _ group: Int) {
+    private mutating func deliverToAll(_ cargo: consuming Cargo, _ group: Int) {
         let passing = passing(cargo, group)
         let members = net.groups[group]
-        told.removeAll(keepingCapacity: true)
+        recipients.removeAll(keepingCapacity: true)
         let isKept = passing.map { if case .trifle = $0 { false } else { true } } ?? false
         if isKept { excuseLosers(of: cargo, members) }
-        let excusedCount = told.count
-        members.list(into: &told, onlyAttentive: passing != nil)
-        for place in excusedCount..<told.count {
+        let excusedCount = recipients.count
+        members.list(into: &recipients, onlyAttentive: passing != nil)
+        for place in excusedCount..<recipients.count {
             if (place - excusedCount) % Self.glanceCount == 0 { glance(from: place, members) }
-            let member = Int(told[place])
+            let member = Int(recipients[place])
             let index = members.firstAttachment + Int32(member)
             let isSender = net.attachments[Int(index)].node == cargo.sender
             if isSender || net.attachments[Int(index)].isDownCut || members.lostStamp[member] == members.stamp
@@ -126,7 +126,7 @@ extension World where Node: ~Copyable {
         guard let passing else { return }
         if !isKept { return noteTrifle(passing, cargo, members) }
         keep(passing, cargo, group)
-        for place in told.indices { members.passedCount[Int(told[place])] = passings[group].end }
+        for place in recipients.indices { members.passedCount[Int(recipients[place])] = passings[group].end }
         if passings[group].end >= members.sweptCount + PassingLog.capacity * 5 / 8 { sweep(group) }
     }
 
@@ -136,13 +136,13 @@ extension World where Node: ~Copyable {
     /// Looks at the next of those who are to be told. Ten thousand hosts are more than the caches hold: looked at one right
     /// after the other they are all fetched at once, while each for itself waits for all that it is told.
     private mutating func glance(from start: Int, _ members: MemberGroup) {
-        let attachmentIndices = start..<min(start + Self.glanceCount, told.count)
+        let attachmentIndices = start..<min(start + Self.glanceCount, recipients.count)
         for place in attachmentIndices { glances &+= (nodes + node(place, members)).pointee.glance() ? 1 : 0 }
         let group = Int(net.attachments[Int(members.firstAttachment)].group)
         let log = UnsafePointer(passings + group)
         for place in attachmentIndices {
             let node = node(place, members)
-            for index in members.passedCount[Int(told[place])]..<log.pointee.end {
+            for index in members.passedCount[Int(recipients[place])]..<log.pointee.end {
                 if case .request(let request, _) = log.pointee.note(index).content {
                     glances &+= (nodes + node).pointee.glance(at: request) ? 1 : 0
                 }
@@ -150,7 +150,9 @@ extension World where Node: ~Copyable {
         }
     }
 
-    private func node(_ place: Int, _ members: MemberGroup) -> Int { Int(members.firstNode + told[place]) }
+    private func node(_ place: Int, _ members: MemberGroup) -> Int {
+        Int(members.firstNode + recipients[place])
+    }
 
     /// Inattentive members heard what changes nothing for them.
     private mutating func noteTrifle(
@@ -178,7 +180,7 @@ extension World where Node: ~Copyable {
     private mutating func excuse(_ member: Int, _ members: MemberGroup) {
         guard members.isPresent[member], !members.isAttentive(member) else { return }
         catchUp(members.firstNode + Int32(member))
-        told.append(Int32(member))
+        recipients.append(Int32(member))
     }
 
     /// Keeps what inattentive members are told later.
@@ -264,14 +266,15 @@ extension World where Node: ~Copyable {
     mutating func catchUp(_ node: Int32) {
         guard let (group, member) = sleeper(node) else { return }
         let members = net.groups[group]
-        let told = members.toldThrough[member]
+        let recipients = members.deliveredThrough[member]
         let passed = members.passedCount[member]
         let end = passings[group].end
-        if told >= members.last, passed >= end { return }
-        members.toldThrough[member] = max(told, members.last)
+        if recipients >= members.last, passed >= end { return }
+        members.deliveredThrough[member] = max(recipients, members.last)
         members.passedCount[member] = end
         let run = PacketRun(
-            first: told + 1, count: Int(max(0, members.last - told)), clock: net.stations[Int(node)].clock,
+            first: recipients + 1, count: Int(max(0, members.last - recipients)),
+            clock: net.stations[Int(node)].clock,
             log: UnsafePointer(logs + group))
         let slept = Slept(run: run, passings: UnsafePointer(passings + group), passed: passed..<end)
         call(node) { $0.catchUp(slept, &$1) }
@@ -314,7 +317,7 @@ extension World where Node: ~Copyable {
         let count = passings[group].end - PassingLog.capacity / 2
         for member in 0..<members.count
         where members.isPresent[member]
-            && (members.toldThrough[member] < through || members.passedCount[member] < count)
+            && (members.deliveredThrough[member] < through || members.passedCount[member] < count)
         {
             catchUp(members.firstNode + Int32(member))
         }
@@ -326,7 +329,7 @@ extension World where Node: ~Copyable {
     mutating func sweep(behind number: Int64) {
         for members in net.groups where !members.isPersonal {
             for member in 0..<members.count
-            where members.isPresent[member] && members.toldThrough[member] < number {
+            where members.isPresent[member] && members.deliveredThrough[member] < number {
                 catchUp(members.firstNode + Int32(member))
             }
         }

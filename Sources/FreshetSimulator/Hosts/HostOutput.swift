@@ -115,7 +115,7 @@ final class HostOutput: NodeOutput {
         }
     }
 
-    func tell(_ message: ControlMessage) {
+    func sendControl(_ message: ControlMessage) {
         if let link { link.send(message.text) } else { outbox.messages.append(message) }
     }
 

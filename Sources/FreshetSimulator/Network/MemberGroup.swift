@@ -24,7 +24,7 @@ final class MemberGroup {
     @exclusivity(unchecked) private var inattentive: [UInt64]
     @exclusivity(unchecked) var isPresent: [Bool]
     /// The last number that a member asleep was told of.
-    @exclusivity(unchecked) var toldThrough: [Int64]
+    @exclusivity(unchecked) var deliveredThrough: [Int64]
     /// How many of the datagrams in the log of those that passed a member was told of.
     @exclusivity(unchecked) var passedCount: [Int64]
     /// The last transmission that a member lost.
@@ -58,7 +58,7 @@ final class MemberGroup {
         awake = Array(repeating: 0, count: (count + 63) / 64)
         inattentive = awake
         isPresent = Array(repeating: false, count: count)
-        toldThrough = Array(repeating: -1, count: count)
+        deliveredThrough = Array(repeating: -1, count: count)
         passedCount = Array(repeating: 0, count: count)
         lostStamp = Array(repeating: 0, count: count)
     }
@@ -80,7 +80,7 @@ final class MemberGroup {
     func sleep(_ member: Int) {
         guard isAwake(member) else { return }
         awake[member >> 6] &= ~(1 << UInt64(member & 63))
-        toldThrough[member] = last
+        deliveredThrough[member] = last
     }
 
     /// `member` is gone.

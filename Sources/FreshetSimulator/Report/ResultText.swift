@@ -7,7 +7,7 @@ extension SimulationResult {
         let expected = totals.deliveredCount + totals.residualCount
         return [
             ("receivers", "receivers", "\(receiverCount)"),
-            ("simulatedSeconds", "simulated time, s", Self.decimal(span.count, 1_000_000_000, 3)),
+            ("simulatedSeconds", "simulated time, s", Self.decimal(duration.count, 1_000_000_000, 3)),
             ("packets", "packets sent", "\(totals.packetCount)"),
             ("delivered", "packets delivered", "\(totals.deliveredCount)"),
             ("deliveredByTree", "  that came by the tree first", "\(totals.treeCount)"),
@@ -107,7 +107,7 @@ extension SimulationResult {
     public var report: RunReport {
         RunReport(
             scenario: scenario, seed: seed, figures: figures + pathFigures + siteFigures, wordWidth: 38,
-            span: span,
+            duration: duration,
             digest: digest,
             violation: violation)
     }

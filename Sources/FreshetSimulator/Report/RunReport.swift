@@ -10,20 +10,21 @@ public struct RunReport: Sendable {
     private let seed: UInt64
     private let figures: [Figure]
     private let wordWidth: Int
-    private let span: Nanoseconds
+    private let duration: Nanoseconds
     private let digest: Digest
     private let violation: Violation?
 
     /// The words of the table's figures take `wordWidth` columns.
     init(
-        scenario: String, seed: UInt64, figures: [Figure], wordWidth: Int, span: Nanoseconds, digest: Digest,
+        scenario: String, seed: UInt64, figures: [Figure], wordWidth: Int, duration: Nanoseconds,
+        digest: Digest,
         violation: Violation?
     ) {
         self.scenario = scenario
         self.seed = seed
         self.figures = figures
         self.wordWidth = wordWidth
-        self.span = span
+        self.duration = duration
         self.digest = digest
         self.violation = violation
     }
@@ -50,7 +51,7 @@ public struct RunReport: Sendable {
             writer.member("digest", digest.description)
             if let realNanoseconds {
                 writer.member(named: "realSeconds", decimal: Self.decimal(realNanoseconds, 1_000_000_000, 3))
-                writer.member(named: "speed", decimal: Self.decimal(span.count, realNanoseconds, 2))
+                writer.member(named: "speed", decimal: Self.decimal(duration.count, realNanoseconds, 2))
             }
             if let violation {
                 let seconds = Self.decimal(violation.time.nanoseconds, 1_000_000_000, 6)

@@ -9,7 +9,7 @@ public struct SimulationResult: Sendable {
     /// How many receivers there were.
     public var receiverCount: Int
     /// Virtual time that passed.
-    public var span: Nanoseconds
+    public var duration: Nanoseconds
     /// Fingerprint of all that happened.
     public var digest: Digest
     /// The invariant that broke, if one did.
@@ -37,7 +37,7 @@ public struct SimulationResult: Sendable {
         scenario = world.scenario.name
         self.seed = seed
         receiverCount = world.blueprint.receiverCount
-        span = world.now - .zero
+        duration = world.now - .zero
         digest = world.digest
         violation = world.hostContext.checkers.violation
         totals = world.hostContext.checkers.totals

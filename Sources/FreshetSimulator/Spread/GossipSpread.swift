@@ -14,7 +14,7 @@ struct GossipSpread: ~Copyable {
     }
 
     private var network: SpreadNetwork
-    private var queue = EventQueue<Kind>(spanShift: 18)
+    private var queue = EventQueue<Kind>(intervalShift: 18)
     private var nodes: [GossipNode] = []
     /// Messages under way, and the free indices among them.
     private var inFlight: [GossipMessage] = []

@@ -5,7 +5,7 @@ struct TreeSpread: ~Copyable {
     enum Kind: BitwiseCopyable { case copy, acknowledgement, timeout }
 
     private var network: SpreadNetwork
-    private var queue = EventQueue<Kind>(spanShift: 18)
+    private var queue = EventQueue<Kind>(intervalShift: 18)
     private let childCount: Int
     private let tryCount: Int
     private let timeout: Nanoseconds

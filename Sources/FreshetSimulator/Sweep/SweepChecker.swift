@@ -8,7 +8,7 @@ final class SweepChecker {
     private struct Present { weak var viewer: SweepViewer? }
 
     /// So long before the end of the stream, everybody must play again.
-    private static let finalSpan = Nanoseconds.seconds(5)
+    private static let finalInterval = Nanoseconds.seconds(5)
     /// A bridge may repeat a packet that another has sent only so long afterwards.
     private static let islandLimit = Nanoseconds.milliseconds(2500)
 
@@ -33,7 +33,7 @@ final class SweepChecker {
     private var finalProblem: (invariant: Invariant, host: Int32, detail: String)?
     private var wasSettled = false
     private var shortage: SweepShortage?
-    private var spanDeadline = Instant.zero
+    private var intervalDeadline = Instant.zero
 
     init(_ plan: SweepPlan, clock: SimulatedTCP) {
         self.plan = plan
@@ -238,7 +238,7 @@ final class SweepChecker {
             fail(.copies, -1, problem)
         }
         guard shortage == nil else { return checkShortage() }
-        guard now >= plan.end - SweepChecker.finalSpan, !wasSettled else { return }
+        guard now >= plan.end - SweepChecker.finalInterval, !wasSettled else { return }
         finalCounts =
             finalCounts ?? Dictionary(viewers.map { ($0.record.host, $0.record.outputCount) }) { $1 }
         // A move holds two slots for a moment, so one good look is enough.
@@ -337,7 +337,7 @@ final class SweepChecker {
 
     private func playProblem() -> (Invariant, Int32, String)? {
         guard viewers.count == plan.viewers.count else { return (.healing, -1, "a viewer does not run") }
-        let span = now - (plan.end - SweepChecker.finalSpan)
+        let span = now - (plan.end - SweepChecker.finalInterval)
         guard span >= .seconds(2) else { return (.healing, -1, "too early to tell") }
         let idle = viewers.map(\.record).filter { !plays($0, in: span) }
         return idle.first.map {
@@ -362,15 +362,15 @@ final class SweepChecker {
 
     /// Ends a span of the ``SweepShortage`` when that is due.
     private func checkShortage() {
-        let start = plan.end - SweepShortage.span * Int64(SweepShortage.spanCount + 1)
-        guard now >= max(start, spanDeadline), now < plan.end else { return }
-        spanDeadline = now + SweepShortage.span
+        let start = plan.end - SweepShortage.interval * Int64(SweepShortage.intervalCount + 1)
+        guard now >= max(start, intervalDeadline), now < plan.end else { return }
+        intervalDeadline = now + SweepShortage.interval
         defer { finalCounts = Dictionary(viewers.map { ($0.record.host, $0.record.outputCount) }) { $1 } }
         guard finalCounts != nil else { return }
         let seen = viewers.map(\.record).map { record in
             SweepShortage.Viewer(
                 host: record.host, branch: record.options.branch,
-                plays: plays(record, in: SweepShortage.span),
+                plays: plays(record, in: SweepShortage.interval),
                 isShown: isShownInTrouble(record))
         }
         if let (host, detail) = shortage?.note(seen) { fail(.capacity, host, detail) }

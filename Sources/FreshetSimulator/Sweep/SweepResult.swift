@@ -5,7 +5,7 @@ package struct SweepResult: Sendable {
     /// The figures.
     package let report: RunReport
     /// Virtual time that passed.
-    package let span: Nanoseconds
+    package let duration: Nanoseconds
     /// The invariant that broke, if one did.
     package let violation: Violation?
     /// Fingerprint of all datagrams.
@@ -34,11 +34,13 @@ package struct SweepResult: Sendable {
             ("toCache", "changes to a cache", count("following a peer's cache")),
             ("toTree", "returns to the tree", count("the tree delivers again")),
         ]
-        (span, violation, digest) = (world.now - .zero, world.hostContext.checkers.violation, world.digest)
+        (duration, violation, digest) = (
+            world.now - .zero, world.hostContext.checkers.violation, world.digest
+        )
         report = RunReport(
             scenario: scenario.name, seed: seed, figures: figures.map { ($0.name, $0.words, "\($0.count)") },
             wordWidth: 38,
-            span: span, digest: digest, violation: violation)
+            duration: duration, digest: digest, violation: violation)
         story = sweep.plan.lines + checker.log
     }
 }

@@ -12,9 +12,9 @@ struct SweepShortage {
         let isShown: Bool
     }
 
-    static let span = Nanoseconds.seconds(2)
+    static let interval = Nanoseconds.seconds(2)
     /// So many spans before the end of the stream are judged.
-    static let spanCount = 11
+    static let intervalCount = 11
     /// A viewer that does not play is shown within so many spans.
     private static let unshownLimit = 4
 
@@ -42,8 +42,8 @@ struct SweepShortage {
         }
         let playing = Set(viewers.map(\.branch)).subtracting(viewers.filter { !$0.plays }.map(\.branch))
         playingCounts.append(playing.count)
-        guard playingCounts.count == Self.spanCount else { return nil }
-        let median = playingCounts.sorted()[Self.spanCount / 2]
+        guard playingCounts.count == Self.intervalCount else { return nil }
+        let median = playingCounts.sorted()[Self.intervalCount / 2]
         return median < servableCount
             ? (-1, "\(median) sites play, and the links can serve \(servableCount)") : nil
     }

@@ -66,7 +66,7 @@ struct TreeHost: ~Copyable {
 struct PacketRow: BitwiseCopyable {
     private var words: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
     private(set) var highest: Int64 = -1
-    static let span: Int64 = 256
+    static let windowSize: Int64 = 256
 
     @inline(__always)
     private func word(_ number: Int64) -> UInt64 {
@@ -93,9 +93,9 @@ struct PacketRow: BitwiseCopyable {
     @inline(__always)
     mutating func insert(_ number: Int64) -> Bool {
         if number <= highest {
-            if highest &- number >= PacketRow.span || contains(number) { return false }
+            if highest &- number >= PacketRow.windowSize || contains(number) { return false }
         } else {
-            var next = max(highest &+ 1, number &- PacketRow.span &+ 1)
+            var next = max(highest &+ 1, number &- PacketRow.windowSize &+ 1)
             while next < number {
                 set(next, to: false)
                 next &+= 1
@@ -108,7 +108,7 @@ struct PacketRow: BitwiseCopyable {
 
     @inline(__always)
     func contains(_ number: Int64) -> Bool {
-        number >= 0 && number <= highest && highest &- number < PacketRow.span
+        number >= 0 && number <= highest && highest &- number < PacketRow.windowSize
             && word(number) >> UInt64(number & 63) & 1 == 1
     }
 }

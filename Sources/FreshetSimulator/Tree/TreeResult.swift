@@ -9,7 +9,7 @@ public struct TreeResult: Sendable {
     /// Viewers at first.
     public var nodeCount: Int
     /// Virtual time that passed.
-    public var span: Nanoseconds
+    public var duration: Nanoseconds
     /// Fingerprint of all that happened.
     public var digest: Digest
     /// The invariant that broke, if one did.
@@ -38,7 +38,7 @@ public struct TreeResult: Sendable {
         self.scenario = scenario.name
         self.seed = seed
         nodeCount = scenario.nodeCount
-        span = world.now - .zero
+        duration = world.now - .zero
         digest = world.digest
         violation = world.violation
         totals = world.totals
@@ -64,7 +64,7 @@ public struct TreeResult: Sendable {
         let whole = totals.survivorCount - totals.brokenCount
         return [
             ("nodes", "viewers", "\(nodeCount)"),
-            ("simulatedSeconds", "simulated time, s", decimal(span.count, 1_000_000_000, 3)),
+            ("simulatedSeconds", "simulated time, s", decimal(duration.count, 1_000_000_000, 3)),
             ("changes", "joins and leaves", "\(totals.changeCount)"),
             ("crashes", "crashes", "\(totals.crashCount)"),
             ("due", "packets due at players", "\(totals.dueCount)"),
@@ -152,7 +152,7 @@ public struct TreeResult: Sendable {
             ),
             (
                 "coordinatorCPU", "coordinator, CPU seconds a simulated second",
-                decimal(coordinatorTime.count, max(1, span.count), 4)
+                decimal(coordinatorTime.count, max(1, duration.count), 4)
             ),
             ("coordinatorMB", "  its memory at the end, MB", decimal(coordinatorHeapByteCount, 1_000_000, 1)),
             (
@@ -167,7 +167,8 @@ public struct TreeResult: Sendable {
     /// What is told of the run.
     public var report: RunReport {
         RunReport(
-            scenario: scenario, seed: seed, figures: figures, wordWidth: 46, span: span, digest: digest,
+            scenario: scenario, seed: seed, figures: figures, wordWidth: 46, duration: duration,
+            digest: digest,
             violation: violation)
     }
 

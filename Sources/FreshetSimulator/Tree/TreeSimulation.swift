@@ -24,7 +24,7 @@ struct TreeSimulation: ~Copyable {
     let lives: UnsafeMutablePointer<Int32>
 
     var now = Instant.zero
-    var queue = EventQueue<TreeEventKind>(capacity: 1 << 16, spanShift: 19)
+    var queue = EventQueue<TreeEventKind>(capacity: 1 << 16, intervalShift: 19)
     var digest = Digest()
     /// Chance of the network, of what breaks, and of the nodes.
     var weather: PRNG

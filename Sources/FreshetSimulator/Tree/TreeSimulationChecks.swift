@@ -79,7 +79,7 @@ extension TreeSimulation {
         }
         let since = hosts[Int(index)].isOverSince ?? now
         hosts[Int(index)].isOverSince = since
-        if count > limit + ChildOverlap.overlap(of: limit) || now - since > ChildOverlap.overlapSpan * 2 {
+        if count > limit + ChildOverlap.overlap(of: limit) || now - since > ChildOverlap.overlapInterval * 2 {
             fail(.slots, index, "sends to \(count) children, its uplink carries \(limit)")
         }
     }

@@ -95,15 +95,16 @@ public struct OutageSchedule: Sendable {
         drawnCount += 1
         isOurs = random.below(UInt64(max(1, randomOutages.memberCount))) == UInt64(randomOutages.member)
         if isOurs { beginCount += 1 }
-        nextChange = nextChange + span(randomOutages.meanDown)
+        nextChange = nextChange + duration(randomOutages.meanDown)
     }
 
     private mutating func upTime() -> Nanoseconds {
-        randomOutages.leastUp + span(randomOutages.meanUp - min(randomOutages.leastUp, randomOutages.meanUp))
+        randomOutages.leastUp
+            + duration(randomOutages.meanUp - min(randomOutages.leastUp, randomOutages.meanUp))
     }
 
     /// A span with the given mean, exponentially distributed.
-    private mutating func span(_ mean: Nanoseconds) -> Nanoseconds {
+    private mutating func duration(_ mean: Nanoseconds) -> Nanoseconds {
         let product = Int128(mean.count) * Int128(OutageSchedule.negativeLogarithm(random.next()))
         return Nanoseconds(max(1, Int64(truncatingIfNeeded: product >> 24)))
     }

@@ -134,8 +134,8 @@ public struct JitterStage: Stage, ~Copyable {
     /// Takes the front packet of `input`; false when packets must go out first.
     private mutating func admit(_ input: inout PacketBatch, context: inout StageContext) -> Bool {
         let media = frontMedia ?? place(input[0].info)
-        let told = Nanoseconds.milliseconds(Int64(input[0].info.latencyMilliseconds))
-        if told != latency, told > .zero { change(to: told) }
+        let reported = Nanoseconds.milliseconds(Int64(input[0].info.latencyMilliseconds))
+        if reported != latency, reported > .zero { change(to: reported) }
         let admission = buffer.admit(&input, mark: media.ticks, counters: &context.counters)
         switch admission {
         case .blocked, .full:
@@ -152,10 +152,10 @@ public struct JitterStage: Stage, ~Copyable {
 
     /// The packets say how long to wait.
     @inline(never)
-    private mutating func change(to told: Nanoseconds) {
-        latency = told
-        clock.urgentExcess = told.count
-        schedule.setLatency(told)
+    private mutating func change(to reported: Nanoseconds) {
+        latency = reported
+        clock.urgentExcess = reported.count
+        schedule.setLatency(reported)
         planned = nil
     }
 
@@ -217,7 +217,7 @@ public struct JitterStage: Stage, ~Copyable {
         }
         deadline = buffer.suspectArrival.map { $0 + latency }
         releaseRTP(into: &output, context: &context)
-        if !queue.isEmpty { releaseBare(into: &output, context: &context) }
+        if !queue.isEmpty { releaseRaw(into: &output, context: &context) }
         note(&context)
     }
 
@@ -294,7 +294,7 @@ public struct JitterStage: Stage, ~Copyable {
     /// After so many gaps that stayed none is repaired, it seems.
     private static let unrepairedLimit = 8
 
-    private mutating func releaseBare(into output: inout PacketBatch, context: inout StageContext) {
+    private mutating func releaseRaw(into output: inout PacketBatch, context: inout StageContext) {
         var horizon = context.now
         while !output.isFull, var front = queue.front {
             let limit = front.arrival + latency

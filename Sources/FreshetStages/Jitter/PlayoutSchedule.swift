@@ -56,7 +56,7 @@ public struct PlayoutSchedule: Sendable {
         public let media: MediaTime
         /// When it is due.
         public let due: Instant
-        let span: Int64
+        let duration: Int64
         let step: Int64
     }
 
@@ -64,28 +64,28 @@ public struct PlayoutSchedule: Sendable {
     @inline(__always)
     public func plan(_ media: MediaTime, clock: borrowing SourceClock) -> Plan {
         let target = clock.floor(of: media) + latency
-        guard hasLast else { return Plan(media: media, due: target, span: 1, step: 0) }
-        let span = (media.ticks &- lastMedia.ticks) &* 1000 / 27
-        let plain = lastDue.nanoseconds &+ span &+ clock.driftSpan(span)
+        guard hasLast else { return Plan(media: media, due: target, duration: 1, step: 0) }
+        let duration = (media.ticks &- lastMedia.ticks) &* 1000 / 27
+        let plain = lastDue.nanoseconds &+ duration &+ clock.driftOver(duration)
         let error = target.nanoseconds &- plain
         if error.magnitude > UInt64(stepLimit) || mustWait && error > 0
             || error < -PlayoutSchedule.beginningLimit && media.ticks < beginningEnd
         {
-            return Plan(media: media, due: target, span: span, step: error)
+            return Plan(media: media, due: target, duration: duration, step: error)
         }
         let divisor = isHasty && error < 0 ? PlayoutSchedule.hasteDivisor : PlayoutSchedule.slewDivisor
-        let due = Instant(nanoseconds: plain &+ PlayoutSchedule.slew(error, over: span, divisor))
-        return Plan(media: media, due: due, span: span, step: 0)
+        let due = Instant(nanoseconds: plain &+ PlayoutSchedule.slew(error, over: duration, divisor))
+        return Plan(media: media, due: due, duration: duration, step: 0)
     }
 
-    /// How much of `error` is put right over `span`.
+    /// How much of `error` is put right over `duration`.
     @inline(__always)
-    private static func slew(_ error: Int64, over span: Int64, _ divisor: Int64) -> Int64 {
-        if span <= 0 { return 0 }
-        if span >= timeConstant { return max(-span / divisor, min(span / divisor, error)) }
+    private static func slew(_ error: Int64, over duration: Int64, _ divisor: Int64) -> Int64 {
+        if duration <= 0 { return 0 }
+        if duration >= timeConstant { return max(-duration / divisor, min(duration / divisor, error)) }
         // In whole microseconds of span the product stays in 64 bits for any latency below 10 days.
-        let share = error &* (span / 1000) / (timeConstant / 1000)
-        let limit = span / divisor
+        let share = error &* (duration / 1000) / (timeConstant / 1000)
+        let limit = duration / divisor
         return max(-limit, min(limit, share))
     }
 
@@ -95,7 +95,7 @@ public struct PlayoutSchedule: Sendable {
         if plan.step != 0 {
             stepCount += 1
             if plan.step > 0 { laterStepCount += 1 }
-        } else if plan.span <= 0 {
+        } else if plan.duration <= 0 {
             return
         }
         if !hasLast { beginningEnd = plan.media.ticks &+ PlayoutSchedule.beginningTicks }

@@ -100,12 +100,12 @@ public struct SourceClock: ~Copyable {
     public func floor(of media: MediaTime) -> Instant {
         let span = nanoseconds(media)
         return Instant(
-            nanoseconds: referenceArrival &+ span &+ lineDelay &+ driftSpan(span &- lineMedia))
+            nanoseconds: referenceArrival &+ span &+ lineDelay &+ driftOver(span &- lineMedia))
     }
 
     /// How much longer a span of media time, in nanoseconds, is on our clock.
     @inline(__always)
-    public func driftSpan(_ span: Int64) -> Int64 {
+    public func driftOver(_ span: Int64) -> Int64 {
         if span.magnitude < 1 << 36 { return (span &* drift) >> 32 }
         return Int64(truncatingIfNeeded: (Int128(span) * Int128(drift)) >> 32)
     }
@@ -130,7 +130,7 @@ public struct SourceClock: ~Copyable {
             current.peakMedia = span
         }
         current.packetCount &+= 1
-        let excess = delay &- lineDelay &- driftSpan(span &- lineMedia)
+        let excess = delay &- lineDelay &- driftOver(span &- lineMedia)
         meanExcess &+= (max(0, min(excess, 1 << 40)) &- meanExcess) / 256
         if excess > urgentExcess {
             weigh(excess, arrival)

@@ -35,7 +35,7 @@ extension SourceClock {
             current = .empty
         }
         if current.delay == .max { return }
-        let excess = current.delay &- binLineDelay &- driftSpan(current.media &- lineMedia)
+        let excess = current.delay &- binLineDelay &- driftOver(current.media &- lineMedia)
         let noise = max(SourceClock.leastStep, meanExcess / 8, envelope.scatter * 3)
         if excess < -noise && bins.count >= SourceClock.fitBinCount {
             step(bins.count, by: excess)
@@ -111,7 +111,7 @@ extension SourceClock {
         lineMedia = last.media
         var floor = last.delay
         for index in 0..<bins.count {
-            floor = min(floor, bins[index].delay &+ driftSpan(lineMedia &- bins[index].media))
+            floor = min(floor, bins[index].delay &+ driftOver(lineMedia &- bins[index].media))
         }
         lineDelay = floor
     }

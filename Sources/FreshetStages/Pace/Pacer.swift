@@ -87,7 +87,7 @@ public struct Pacer: Sendable {
     public mutating func departure(of time: MediaTime, now: Instant) -> Instant {
         let origin = anchor ?? (now + delay - lead, time)
         anchor = origin
-        let scheduled = origin.instant + span(from: origin.time, to: time)
+        let scheduled = origin.instant + duration(from: origin.time, to: time)
         if let last = lastScheduled, scheduled - last > Pacer.longestGap {
             return restart(at: time, now: now)
         }
@@ -121,7 +121,7 @@ public struct Pacer: Sendable {
     /// the line.
     public mutating func arrived(_ time: MediaTime, now: Instant, isBlocked: Bool) {
         guard followsSource, let origin = anchor else { return }
-        let slack = origin.instant + span(from: origin.time, to: time) - now
+        let slack = origin.instant + duration(from: origin.time, to: time) - now
         if slack < .zero, Nanoseconds.zero - slack <= lateLimit {
             anchor = (origin.instant - slack, origin.time)
         }
@@ -164,13 +164,13 @@ public struct Pacer: Sendable {
 
     /// The real time between two media times; exact to the nanosecond, however far apart they are.
     @inline(__always)
-    private func span(from first: MediaTime, to time: MediaTime) -> Nanoseconds {
+    private func duration(from first: MediaTime, to time: MediaTime) -> Nanoseconds {
         if speedPartsPerMillion == 1_000_000 { return time.since(first) }
-        return Pacer.span(from: first, to: time, speedPartsPerMillion)
+        return Pacer.duration(from: first, to: time, speedPartsPerMillion)
     }
 
     @inline(never)
-    private static func span(from first: MediaTime, to time: MediaTime, _ speedPartsPerMillion: Int64)
+    private static func duration(from first: MediaTime, to time: MediaTime, _ speedPartsPerMillion: Int64)
         -> Nanoseconds
     {
         let ticks = Int128(time.ticks &- first.ticks) * 1_000_000_000

@@ -84,7 +84,7 @@ public struct DepacketizeStage: Stage, ~Copyable {
             guard var packet = input.popFirst() else { return }
             packet.removeLast(packet.byteCount - range.upperBound)
             packet.removeFirst(range.lowerBound)
-            DepacketizeStage.markBare(packet)
+            DepacketizeStage.markRaw(packet)
             strip(&packet)
             output.append(packet)
         }
@@ -123,7 +123,7 @@ public struct DepacketizeStage: Stage, ~Copyable {
         return SignatureExtension(parsing: packet.bytes)?.flags
     }
 
-    private static func markBare(_ packet: borrowing Packet) {
+    private static func markRaw(_ packet: borrowing Packet) {
         packet.info.headerByteCount = 0
         packet.info.flags.remove(.hasSequence)
     }
@@ -134,7 +134,7 @@ public struct DepacketizeStage: Stage, ~Copyable {
         guard var copy = context.allocate() else { return nil }
         copy.info = packet.info
         copy.append(packet.bytes.extracting(range))
-        markBare(copy)
+        markRaw(copy)
         return copy
     }
 

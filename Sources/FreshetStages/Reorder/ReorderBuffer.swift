@@ -44,7 +44,7 @@ public struct ReorderBuffer: ~Copyable {
     }
 
     /// What packets ask for at most where the latency is left to them (`auto`).
-    static let longestToldLatency = Nanoseconds.seconds(5)
+    static let longestReportedLatency = Nanoseconds.seconds(5)
 
     /// How many packets a buffer must hold that keeps them for `latency`: as many as come at 100 Mbit/s with 1316 bytes
     /// in each; 8192 at least, and at most 65 536, which take 143 MB.
@@ -55,7 +55,7 @@ public struct ReorderBuffer: ~Copyable {
     /// The capacity that `arguments` ask for, a stage's with a `latency` and a `capacity`.
     static func capacity(_ arguments: StageArguments) -> Int {
         arguments.integer("capacity")?.roundedUpToPowerOfTwo(atLeast: 64)
-            ?? capacity(for: arguments.latency("latency") ?? longestToldLatency)
+            ?? capacity(for: arguments.latency("latency") ?? longestReportedLatency)
     }
 
     /// How many consecutive positions the ring can hold.

@@ -84,13 +84,13 @@ struct IntervalWriter {
             return Written(departure: departure, flags: flags)
         }
         let count = Int64(interval.packetCount)
-        let now = time + interval.span * Int64(done.all) / count
+        let now = time + interval.clockStep * Int64(done.all) / count
         let leaving = departure + interval.duration * Int64(done.all) / count
         append(of: interval, from: &buffer, to: &datagram, at: now)
         let flags = complete(&datagram, from: offset, at: now, counters: &buffer.counters)
         done.all += 1
         if done.all == interval.packetCount {
-            time += interval.span
+            time += interval.clockStep
             departure += interval.duration
             current = nil
         }

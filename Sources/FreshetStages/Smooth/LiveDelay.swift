@@ -31,14 +31,14 @@ struct LiveDelay {
         if lastNeeded == nil || lateness ?? .min > -LiveDelay.tolerance { lastNeeded = interval.start }
         if fixed == nil, interval.start - (lastNeeded ?? interval.start) > LiveDelay.holdTime {
             let shrinkage = min(duration / LiveDelay.slewDivisor, max(0, delay))
-            interval.span = duration + shrinkage
+            interval.clockStep = duration + shrinkage
             // The PCRs must not be further apart than their limit.
-            if interval.span > SmoothingLimits.interval {
+            if interval.clockStep > SmoothingLimits.interval {
                 interval.duration = SmoothingLimits.interval - shrinkage
-                interval.span = SmoothingLimits.interval
+                interval.clockStep = SmoothingLimits.interval
             }
         } else {
-            interval.span = max(duration - growth, duration / LiveDelay.slowestClockDivisor)
+            interval.clockStep = max(duration - growth, duration / LiveDelay.slowestClockDivisor)
         }
         let neededRate = buffer.video.schedule.leastRate(from: interval.start - growth)
         let count = max(usualRate, neededRate) * Double(duration)

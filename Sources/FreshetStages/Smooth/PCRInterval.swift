@@ -8,8 +8,8 @@ struct PCRInterval {
     /// The stream's clock at the first packet, as a media time of the input in ticks of 27 MHz.
     var start: Int64
     /// How far that clock moves.
-    var span = SmoothingLimits.interval
-    /// How long the interval takes. That is longer than ``span`` while the delay of a live stream grows.
+    var clockStep = SmoothingLimits.interval
+    /// How long the interval takes. That is longer than ``clockStep`` while the delay of a live stream grows.
     var duration = SmoothingLimits.interval
     var carrier = Carrier.added
     /// The packets from each queue of the ``SmoothingBuffer``, and those of repeated tables.
@@ -20,11 +20,11 @@ struct PCRInterval {
     var overdueCount = 0
 
     /// The time over which the rate of the other packets is averaged.
-    private static let otherRateSpan = 500 * SmoothingLimits.millisecond
+    private static let otherRateDuration = 500 * SmoothingLimits.millisecond
     /// With less video, a shorter interval might find no video packet for its PCR.
     private static let leastAlignedVideoCount = 4.0
 
-    var end: Int64 { start + span }
+    var end: Int64 { start + clockStep }
     var packetCount: Int { videoCount + otherCount + addedCount }
     private var addedCount: Int { tableCount + (carrier == .added ? 1 : 0) }
 
@@ -32,14 +32,14 @@ struct PCRInterval {
     /// PCR. `phase` packets of the first datagram, which has `size`, belong to the interval before.
     mutating func followShortestPath(in buffer: borrowing SmoothingBuffer, phase: Int, size: Int) {
         let video = buffer.video.schedule.shortestPath(from: start, to: end)
-        let otherRate = Double(buffer.others.count(before: start + PCRInterval.otherRateSpan))
-        let total = video + otherRate * Double(span) / Double(PCRInterval.otherRateSpan)
+        let otherRate = Double(buffer.others.count(before: start + PCRInterval.otherRateDuration))
+        let total = video + otherRate * Double(clockStep) / Double(PCRInterval.otherRateDuration)
         var count = Int(total.rounded())
         let aligned = Int(total) - (Int(total) + phase) % size
         if video >= PCRInterval.leastAlignedVideoCount, Double(aligned) >= total / 2 {
             count = aligned
-            span = Int64(Double(span) * Double(aligned) / total)
-            duration = span
+            clockStep = Int64(Double(clockStep) * Double(aligned) / total)
+            duration = clockStep
         }
         fill(from: buffer, videoCount: count - addedCount - buffer.others.count(before: end))
     }

@@ -18,7 +18,7 @@ struct SmoothingRule {
     /// A PCR has passed.
     private var isRunning = false
     private var notice = BurstNotice()
-    private var hasToldOfPrograms = false
+    private var hasReportedPrograms = false
 
     /// A rule with a stated `window` or the default ones. A live stream keeps a stated `delay`.
     init(window: Nanoseconds?, delay: Nanoseconds?) {
@@ -78,7 +78,7 @@ struct SmoothingRule {
             let clock = program.clock
         else { return nil }
         if program.hasSeveralPrograms {
-            if !exchange(&hasToldOfPrograms, with: true) {
+            if !exchange(&hasReportedPrograms, with: true) {
                 context.report(
                     .notice(
                         "a stream with several programs is not smoothed; choose one with --streams, such as p:1"

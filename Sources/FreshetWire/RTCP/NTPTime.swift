@@ -35,14 +35,14 @@ public struct NTPTime: Equatable, Hashable, Sendable {
     /// The middle 32 bits, in 2⁻¹⁶ s: what LSR and round trips are told in (RFC 3550 §6.4.1).
     public var middle: UInt32 { UInt32(truncatingIfNeeded: bits >> 16) }
 
-    /// `span` in 2⁻¹⁶ s, as DLSR is told (RFC 3550 §6.4.1); at most 18 hours, never negative.
-    public static func middle(of span: Nanoseconds) -> UInt32 {
-        if span.count <= 0 { return 0 }
-        return UInt32(clamping: Int128(span.count) * 65_536 / 1_000_000_000)
+    /// `duration` in 2⁻¹⁶ s, as DLSR is told (RFC 3550 §6.4.1); at most 18 hours, never negative.
+    public static func middle(of duration: Nanoseconds) -> UInt32 {
+        if duration.count <= 0 { return 0 }
+        return UInt32(clamping: Int128(duration.count) * 65_536 / 1_000_000_000)
     }
 
     /// The span of `middle` ticks of 2⁻¹⁶ s, rounded down.
-    public static func span(ofMiddle middle: UInt32) -> Nanoseconds {
+    public static func duration(ofMiddle middle: UInt32) -> Nanoseconds {
         Nanoseconds(Int64(middle) &* 1_000_000_000 / 65_536)
     }
 
@@ -51,6 +51,6 @@ public struct NTPTime: Equatable, Hashable, Sendable {
     public static func roundTrip(now: NTPTime, lastReport: UInt32, delay: UInt32) -> Nanoseconds? {
         guard lastReport != 0 else { return nil }
         let ticks = Int32(truncatingIfNeeded: now.middle &- lastReport &- delay)
-        return ticks >= 0 ? span(ofMiddle: UInt32(ticks)) : nil
+        return ticks >= 0 ? duration(ofMiddle: UInt32(ticks)) : nil
     }
 }

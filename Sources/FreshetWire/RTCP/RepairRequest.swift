@@ -90,7 +90,7 @@ public struct RepairRequest: Equatable, Sendable {
     public static func tenths(_ span: Nanoseconds) -> UInt16 { UInt16(clamping: span.count / 100_000) }
 
     /// The span of `tenths` of a millisecond.
-    public static func span(tenths: UInt16) -> Nanoseconds { .microseconds(Int64(tenths) * 100) }
+    public static func duration(tenths: UInt16) -> Nanoseconds { .microseconds(Int64(tenths) * 100) }
 }
 
 extension RTCPPacket {

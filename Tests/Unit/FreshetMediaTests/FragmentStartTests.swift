@@ -34,7 +34,7 @@ import Testing
         #expect(earlyByteCount > 10_000)
         let out = try clips.write("b.mp4", Array(muxer.unread))
         #expect(try Contents.times(out, 0).count == 125)
-        let sound = try #require(Contents.times(out, 1).first)
-        #expect(abs(sound.presentation - 3.5) < 0.05)
+        let audio = try #require(Contents.times(out, 1).first)
+        #expect(abs(audio.presentation - 3.5) < 0.05)
     }
 }

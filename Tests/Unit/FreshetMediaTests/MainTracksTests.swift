@@ -20,7 +20,7 @@ import Testing
     private func expectContinuous(_ frames: [TrackFrame], seconds: Int64) throws {
         let first = try #require(frames.first)
         let steps = zip(frames, frames.dropFirst()).map { $1.time - $0.time }
-        #expect(steps.filter { $0 <= 0 || $0 > 2 * first.span + 100 } == [])
+        #expect(steps.filter { $0 <= 0 || $0 > 2 * first.duration + 100 } == [])
         #expect(abs(steps.reduce(0, +) - seconds * 1_000_000) < 100_000)
         #expect(frames.allSatisfy { $0.track.attributes.identifier == first.track.attributes.identifier })
     }

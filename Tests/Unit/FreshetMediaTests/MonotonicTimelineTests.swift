@@ -7,8 +7,8 @@ import Testing
     @Test func aSteadyClockIsLeftAlone() {
         var timeline = MonotonicTimeline(trackCount: 2, mayJump: true)
         for frame in 0..<1000 {
-            #expect(timeline.shift(track: 0, decode: Int64(frame) * 40_000, span: 40_000) == 0)
-            #expect(timeline.shift(track: 1, decode: Int64(frame) * 40_000 - 300_000, span: 40_000) == 0)
+            #expect(timeline.shift(track: 0, decode: Int64(frame) * 40_000, duration: 40_000) == 0)
+            #expect(timeline.shift(track: 1, decode: Int64(frame) * 40_000 - 300_000, duration: 40_000) == 0)
         }
         #expect(timeline.jumpCount == 0)
     }
@@ -17,29 +17,31 @@ import Testing
     func aJumpMovesAllTracksAlike(_ jump: Int64) {
         var timeline = MonotonicTimeline(trackCount: 2, mayJump: true)
         for frame in 0..<50 {
-            _ = timeline.shift(track: 0, decode: Int64(frame) * 40_000, span: 40_000)
-            _ = timeline.shift(track: 1, decode: Int64(frame) * 40_000 - 300_000, span: 40_000)
+            _ = timeline.shift(track: 0, decode: Int64(frame) * 40_000, duration: 40_000)
+            _ = timeline.shift(track: 1, decode: Int64(frame) * 40_000 - 300_000, duration: 40_000)
         }
-        let video = timeline.shift(track: 0, decode: 2_000_000 + jump, span: 40_000)
+        let video = timeline.shift(track: 0, decode: 2_000_000 + jump, duration: 40_000)
         #expect(video == -jump)
         // The other track still has frames from before the jump, then follows.
-        #expect(timeline.shift(track: 1, decode: 1_700_000, span: 40_000) == 0)
-        #expect(timeline.shift(track: 1, decode: 1_740_000 + jump, span: 40_000) == -jump)
+        #expect(timeline.shift(track: 1, decode: 1_700_000, duration: 40_000) == 0)
+        #expect(timeline.shift(track: 1, decode: 1_740_000 + jump, duration: 40_000) == -jump)
         #expect(timeline.jumpCount == 1)
     }
 
     @Test func subtitlesMayBeSilentForLong() {
         var timeline = MonotonicTimeline(trackCount: 2, mayJump: true)
-        _ = timeline.shift(track: 1, decode: 0, span: 2_000_000)
-        for frame in 0..<10_000 { _ = timeline.shift(track: 0, decode: Int64(frame) * 40_000, span: 40_000) }
-        #expect(timeline.shift(track: 1, decode: 400_000_000, span: 2_000_000) == 0)
+        _ = timeline.shift(track: 1, decode: 0, duration: 2_000_000)
+        for frame in 0..<10_000 {
+            _ = timeline.shift(track: 0, decode: Int64(frame) * 40_000, duration: 40_000)
+        }
+        #expect(timeline.shift(track: 1, decode: 400_000_000, duration: 2_000_000) == 0)
         #expect(timeline.jumpCount == 0)
     }
 
     @Test func aGapInAFileStaysAGap() {
         var timeline = MonotonicTimeline(trackCount: 1, mayJump: false)
-        _ = timeline.shift(track: 0, decode: 0, span: 40_000)
-        #expect(timeline.shift(track: 0, decode: 60_000_000, span: 40_000) == 0)
+        _ = timeline.shift(track: 0, decode: 0, duration: 40_000)
+        #expect(timeline.shift(track: 0, decode: 60_000_000, duration: 40_000) == 0)
     }
 
     @Test func manyJumpsAreForgottenInTime() {
@@ -51,7 +53,7 @@ import Testing
             for frame in 0..<5 {
                 for track in 0...1 {
                     let decode = start + Int64(frame) * 40_000
-                    let place = decode + timeline.shift(track: track, decode: decode, span: 40_000)
+                    let place = decode + timeline.shift(track: track, decode: decode, duration: 40_000)
                     if let end { #expect(place >= end - 40_000 && place <= end + 10_040_000) }
                     end = max(end ?? place, place + 40_000)
                 }
@@ -63,9 +65,9 @@ import Testing
         var timeline = MonotonicTimeline(trackCount: 1, mayJump: false)
         for _ in 0..<10_000 {
             let far: Int64 = 2_600_000_000_000_000
-            let place = far + timeline.shift(track: 0, decode: far, span: 0)
+            let place = far + timeline.shift(track: 0, decode: far, duration: 0)
             #expect(place < 4 * far)
-            _ = timeline.shift(track: 0, decode: 0, span: 0)
+            _ = timeline.shift(track: 0, decode: 0, duration: 0)
         }
     }
 }

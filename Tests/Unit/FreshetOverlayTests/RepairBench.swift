@@ -143,14 +143,14 @@ enum RepairBench {
     }
 
     /// What ``request(_:_:)`` says of the round trip.
-    static let toldRoundTrip = Nanoseconds.milliseconds(20)
+    static let reportedRoundTrip = Nanoseconds.milliseconds(20)
 
     static func request(_ base: Int64, _ entries: [RepairEntry]) -> [UInt8] {
         compound {
             $0.write(
                 RepairRequest(
                     senderSSRC: 7, mediaSSRC: ssrc, spacing: 20,
-                    roundTrip: RepairRequest.tenths(toldRoundTrip),
+                    roundTrip: RepairRequest.tenths(reportedRoundTrip),
                     base: base),
                 entries: entries.span)
         }

@@ -21,7 +21,7 @@ import Testing
             sender.read(RepairBench.request(1010, [entry(0, mask: 5)]).span.bytes, from: Peer(1), now: now)
         }
         #expect(RepairBench.repairs(&sender, pool: pool, now).map(\.number).sorted() == [1010, 1011, 1013])
-        let later = now + RepairBench.toldRoundTrip
+        let later = now + RepairBench.reportedRoundTrip
         sender.read(RepairBench.request(1010, [entry(0, round: 1)]).span.bytes, from: Peer(1), now: later)
         #expect(RepairBench.repairs(&sender, pool: pool, later).map(\.number) == [1010])
         sender.read(RepairBench.request(1010, [entry(0)]).span.bytes, from: Peer(2), now: later)
@@ -44,7 +44,7 @@ import Testing
         var sender = senderThatAnswered(at: first)
         // The first requests of the round before were lost: it was answered late, and the next was due already.
         let again = RepairBench.request(1010, [entry(0, round: 1)])
-        let due = first + RepairBench.toldRoundTrip
+        let due = first + RepairBench.reportedRoundTrip
         for early in [first, first + .milliseconds(10), due - .microseconds(1)] {
             sender.read(again.span.bytes, from: Peer(1), now: early)
             #expect(RepairBench.repairs(&sender, pool: pool, early).isEmpty)

@@ -5,8 +5,8 @@ import Testing
 
 struct EventQueueTests {
     /// Events in order, whatever came between: some are put in while others are taken out.
-    private func check(spread: UInt64, chunk: Int, spanShift: Int64 = 14) {
-        var queue = EventQueue<WorldEvent>(capacity: 16, spanShift: spanShift)
+    private func check(spread: UInt64, chunk: Int, intervalShift: Int64 = 14) {
+        var queue = EventQueue<WorldEvent>(capacity: 16, intervalShift: intervalShift)
         var random = PRNG(seed: spread)
         var last: Event<WorldEvent>?
         var taken = 0
@@ -34,7 +34,7 @@ struct EventQueueTests {
     func order(spread: UInt64) {
         check(spread: spread, chunk: 5000)
         check(spread: spread, chunk: 7)
-        check(spread: spread, chunk: 5000, spanShift: 19)
+        check(spread: spread, chunk: 5000, intervalShift: 19)
     }
 
     @Test("The next events of a span can be seen before their turn")

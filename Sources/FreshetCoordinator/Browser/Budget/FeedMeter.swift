@@ -33,7 +33,7 @@ struct FeedMeter {
     /// The queue that a download builds, and the repair of a loss behind it, seldom cause a longer delay.
     private static let lateDelay = Nanoseconds.milliseconds(1500)
     /// Rates and trends are taken over at least this time.
-    private static let span = Nanoseconds.seconds(1)
+    private static let interval = Nanoseconds.seconds(1)
     /// Older acknowledgements say nothing about the present.
     private static let lifetime = Nanoseconds.seconds(2)
     /// Unless more arrives, a page acknowledges a message 0.38 s late if it came within 0.19 s of its last acknowledgement.
@@ -58,7 +58,7 @@ struct FeedMeter {
         if let last = lastSent {
             let step = max(dueAt - last.dueAt, .zero)
             // A feed that is far behind skips to a newer keyframe.
-            let hasSkipped = now - last.dueAt > Self.lateDelay && step > Self.span / 2
+            let hasSkipped = now - last.dueAt > Self.lateDelay && step > Self.interval / 2
             mediaTime = last.mediaTime + (hasSkipped ? .zero : step)
         }
         let sent = Sent(total: total, mediaTime: mediaTime, dueAt: dueAt, sentAt: now)
@@ -83,7 +83,7 @@ struct FeedMeter {
             samples.removeLast()
         }
         samples.append(Sample(time: now, delay: delay, message: last))
-        while samples.count > 3, now - samples[2].time >= Self.span * 3 { samples.removeFirst() }
+        while samples.count > 3, now - samples[2].time >= Self.interval * 3 { samples.removeFirst() }
         return rate
     }
 
@@ -104,7 +104,7 @@ struct FeedMeter {
 
     /// The same, or how long the last message took if that has only just been acknowledged.
     func recentTransitTime(at now: Instant) -> Nanoseconds {
-        guard let last = samples.last, now - last.time < Self.span else { return transitTime(at: now) }
+        guard let last = samples.last, now - last.time < Self.interval else { return transitTime(at: now) }
         return max(transitTime(at: now), last.time - last.message.sentAt - roundTrip)
     }
 
@@ -112,7 +112,7 @@ struct FeedMeter {
 
     /// How many bytes may be on their way: those of `duration` at `rate`, or as in slow start, twice what has just arrived.
     func window(rate: Int, duration: Nanoseconds, at now: Instant) -> Int {
-        let recentCount = receivedByteCount - receivedByteCount(at: now - Self.span / 2 - roundTrip)
+        let recentCount = receivedByteCount - receivedByteCount(at: now - Self.interval / 2 - roundTrip)
         return max(Self.byteCount(at: rate, in: duration + roundTrip), 2 * recentCount)
     }
 
@@ -133,7 +133,7 @@ struct FeedMeter {
     }
 
     /// The rate before the last acknowledgement. A late one can make that of one span too high.
-    var latestRate: Int { [Self.span, Self.span * 2].compactMap { rate(over: $0) }.min() ?? 0 }
+    var latestRate: Int { [Self.interval, Self.interval * 2].compactMap { rate(over: $0) }.min() ?? 0 }
 
     /// The newest acknowledgement that is at least `duration` older than the last one, or else the oldest.
     func acknowledgement(before duration: Nanoseconds) -> Acknowledgement? {
@@ -154,7 +154,7 @@ struct FeedMeter {
     /// True when a stream of `rate` has just arrived at its own speed or faster, whatever its delay.
     func keepsUp(with rate: Int, at now: Instant) -> Bool {
         guard hasRecentSample(at: now), let last = samples.last else { return false }
-        guard let first = sample(Self.span, before: last) else { return false }
+        guard let first = sample(Self.interval, before: last) else { return false }
         return Self.rate(from: first, to: last) * 100 >= rate * Self.slowPercent
             || Self.mediaPercent(from: first, to: last) >= Self.slowPercent
     }
@@ -169,7 +169,7 @@ struct FeedMeter {
 
     /// An earlier and less certain sign than ``isFallingBehind(_:isStrict:at:)``.
     func isSlowing(_ rate: Int, at now: Instant) -> Bool {
-        hasQueue && hasRecentSample(at: now) && !isLastSampleDelayed && self.rate(over: Self.span) != nil
+        hasQueue && hasRecentSample(at: now) && !isLastSampleDelayed && self.rate(over: Self.interval) != nil
             && !keepsUp(with: rate, at: now)
     }
 
@@ -178,8 +178,9 @@ struct FeedMeter {
     /// Bytes and media time must both be short. A large keyframe takes long, and a still picture has few bytes.
     func isFallingBehind(_ rate: Int, isStrict: Bool = false, at now: Instant) -> Bool {
         guard hasRecentSample(at: now), let last = samples.last, isLate,
-            let middle = sample(Self.span, before: last),
-            let first = sample(max(Self.span * 5 / 2 - (last.time - middle.time), Self.span), before: middle)
+            let middle = sample(Self.interval, before: last),
+            let first = sample(
+                max(Self.interval * 5 / 2 - (last.time - middle.time), Self.interval), before: middle)
         else { return false }
         let percent = isStrict ? Self.strictPercent : Self.slowPercent
         return first.delay > Self.queueDelay && Self.mediaPercent(from: first, to: last) < percent
@@ -208,11 +209,11 @@ struct FeedMeter {
         rate(last.message.total - first.message.total, in: last.time - first.time)
     }
 
-    static func byteCount(at rate: Int, in span: Nanoseconds) -> Int {
-        rate * Int(span.count / 1_000_000) / 1000
+    static func byteCount(at rate: Int, in interval: Nanoseconds) -> Int {
+        rate * Int(interval.count / 1_000_000) / 1000
     }
 
-    static func rate(_ byteCount: Int, in span: Nanoseconds) -> Int {
-        byteCount * 1000 / max(1, Int(span.count / 1_000_000))
+    static func rate(_ byteCount: Int, in interval: Nanoseconds) -> Int {
+        byteCount * 1000 / max(1, Int(interval.count / 1_000_000))
     }
 }

@@ -27,7 +27,7 @@ final class PacketCache: LocalCache {
     private var unreportedByteCount = 0
     private var serial = 0
     private var overflowCount = 0
-    private var hasToldOverflow = false
+    private var hasReportedOverflow = false
 
     /// Opens the folder of `options`, or a temporary one, and starts to listen.
     init(_ options: CacheOptions, stream: String, isReadOnly: Bool = false) throws(StageError) {
@@ -153,8 +153,8 @@ final class PacketCache: LocalCache {
             return output
         }
         for notice in status.notices { context.report(.notice(notice)) }
-        if overflowCount > 0, !hasToldOverflow {
-            hasToldOverflow = true
+        if overflowCount > 0, !hasReportedOverflow {
+            hasReportedOverflow = true
             context.report(
                 .notice("the cache's disk is too slow: packets are left out of it; the stream goes on"))
         }

@@ -40,7 +40,7 @@ final class PacketStore: PacketArchive {
     private var files: [ChunkFile] = []
     /// What it stores now is only for viewers with a token.
     private var isClosed = false
-    private var told: Set<String> = []
+    private var reported: Set<String> = []
     private let buffer = UnsafeMutableRawBufferPointer.allocate(
         byteCount: ChunkFile.slotByteCount, alignment: 8)
 
@@ -80,7 +80,7 @@ final class PacketStore: PacketArchive {
         for chunk in names.compactMap({ Int64($0.dropLast(6), radix: 16) }).sorted() {
             guard (0..<FeedRecord.numberLimit / ChunkFile.slotCount).contains(chunk) else { continue }
             guard let (valid, damagedCount) = file(epoch, chunk)?.entries() else {
-                tell("cannot read \(path(epoch, chunk)): \(Errno(errno))", once: "read")
+                report("cannot read \(path(epoch, chunk)): \(Errno(errno))", once: "read")
                 continue
             }
             for entry in valid { stored.note(entry) }
@@ -99,19 +99,19 @@ final class PacketStore: PacketArchive {
     /// False, with a notice and `errno` set, when the folder's rule refuses `path`.
     private func allows(_ path: String) -> Bool {
         do { try folder.rule.check(path, for: .output) } catch {
-            tell("cannot use the cache: \(error.message)", once: "rule")
+            report("cannot use the cache: \(error.message)", once: "rule")
             errno = EACCES
             return false
         }
         return true
     }
 
-    private func tell(_ text: String, once kind: String) {
-        if told.insert(kind).inserted { notices.append(text) }
+    private func report(_ text: String, once kind: String) {
+        if reported.insert(kind).inserted { notices.append(text) }
     }
 
     private func noteDamage() {
-        tell("the cache \(folder.path) has damaged packets; they are left out", once: "damage")
+        report("the cache \(folder.path) has damaged packets; they are left out", once: "damage")
     }
 
     private func file(_ epoch: UInt32, _ chunk: Int64, creates: Bool = false) -> ChunkFile? {
@@ -159,7 +159,7 @@ final class PacketStore: PacketArchive {
         guard limits != nil, (RTPHeader.fixedByteCount...ChunkFile.slotByteCount).contains(packet.count),
             (0..<FeedRecord.numberLimit).contains(number)
         else {
-            tell("a packet of \(packet.count) bytes does not fit a slot of the cache", once: "size")
+            report("a packet of \(packet.count) bytes does not fit a slot of the cache", once: "size")
             return .dropped
         }
         let known = self[epoch].map {
@@ -169,7 +169,8 @@ final class PacketStore: PacketArchive {
         let isNewFile = known?.file != true
         if isNewFile {
             guard evict() else {
-                tell("the cache \(folder.path) is full of packets that are still to be played", once: "full")
+                report(
+                    "the cache \(folder.path) is full of packets that are still to be played", once: "full")
                 return .dropped
             }
             if number < self[epoch]?.floor ?? 0 { return .unneeded }
@@ -183,7 +184,7 @@ final class PacketStore: PacketArchive {
             try file.write(packet, entry)
         } catch {
             if isNewFile { remove(epoch, chunk) }
-            tell("cannot write to the cache \(folder.path): \(error); the stream goes on", once: "write")
+            report("cannot write to the cache \(folder.path): \(error); the stream goes on", once: "write")
             return .dropped
         }
         epochs[register(epoch, stream: stream)].note(entry)

@@ -42,9 +42,9 @@ final class ChildProgram {
     @exclusivity(unchecked) private var lastMove = Instant.zero
     /// Freshet has cut the program short: what it ends with is no failure of its own.
     private var isCutShort = false
-    private var isToldToEnd = false
+    private var isEndRequested = false
     /// Somebody was told that the program is waited for.
-    private var isWaitTold = false
+    private var isWaitReported = false
     private var exitStatus: Int32?
     /// What the program's output inherits from its input: the source, and how that delivers.
     @exclusivity(unchecked) private var inherited = PacketInfo()
@@ -326,12 +326,12 @@ final class ChildProgram {
             return
         }
         if context.now >= lastMove
-            + (isToldToEnd ? ChildProgram.terminationTimeout : ChildProgram.noticeTimeout)
+            + (isEndRequested ? ChildProgram.terminationTimeout : ChildProgram.noticeTimeout)
         {
             if context.isStopping {
                 hurry(context.now)
-            } else if !isWaitTold {
-                isWaitTold = true
+            } else if !isWaitReported {
+                isWaitReported = true
                 context.report(.notice("waiting for \(name) to exit; press Ctrl-C to stop it"))
             }
         }
@@ -340,8 +340,8 @@ final class ChildProgram {
 
     /// Tells the program and what it has started to end; the second time it ends them.
     private func hurry(_ now: Instant) {
-        kill(-pid, isToldToEnd ? SIGKILL : SIGTERM)
-        isToldToEnd = true
+        kill(-pid, isEndRequested ? SIGKILL : SIGTERM)
+        isEndRequested = true
         isCutShort = true
         lastMove = now
     }

@@ -45,9 +45,9 @@ public struct HTTPServeStage: Stage, ~Copyable {
     private static let wakeByteCount = 64 * 1024
     private static let wakeInterval = Nanoseconds.milliseconds(10)
     /// How long clients may take to have the rest: without any progress, in all, and when the user wants to end.
-    private static let stallSpan = Nanoseconds.seconds(2)
-    private static let drainSpan = Nanoseconds.seconds(30)
-    private static let stopSpan = Nanoseconds.seconds(1)
+    private static let stallTimeout = Nanoseconds.seconds(2)
+    private static let drainTimeout = Nanoseconds.seconds(30)
+    private static let stopTimeout = Nanoseconds.seconds(1)
     /// The server has a loop for so many of its `clients`.
     private static let clientsPerLoop = 256
 
@@ -156,9 +156,9 @@ public struct HTTPServeStage: Stage, ~Copyable {
             lastProgress = context.now
         }
         let drained = context.now - (drainStart ?? context.now)
-        let limit = context.isStopping ? HTTPServeStage.stopSpan : HTTPServeStage.drainSpan
+        let limit = context.isStopping ? HTTPServeStage.stopTimeout : HTTPServeStage.drainTimeout
         let isReading =
-            board.counts.clients > 0 && context.now - lastProgress < HTTPServeStage.stallSpan
+            board.counts.clients > 0 && context.now - lastProgress < HTTPServeStage.stallTimeout
         if drained < limit, isReading || board.hasHLSPlayers(at: context.now) {
             wakeDeadline = context.now + HTTPServeStage.wakeInterval
             return false

@@ -120,7 +120,7 @@ final class NodeDriver: NodeRunner {
             context.counters[.repairMilliseconds] = Int(latency.count / 1_000_000)
         }
         node = StreamNode(configuration, output: sockets, context: &context)
-        sockets.tellAddresses(to: &node)
+        sockets.reportAddresses(to: &node)
         do { try watch() } catch { throw .failure(error.message) }
         if let options = plan.direct { planBatches(options, context: context) }
         if let address = plan.tree?.options.coordinator, !address.isLoopback,
@@ -397,7 +397,7 @@ final class NodeDriver: NodeRunner {
 
     private func followInterfaces(context: inout StageContext) {
         sockets.confirm()
-        sockets.tellAddresses(to: &node)
+        sockets.reportAddresses(to: &node)
         followAddress(context: &context)
     }
 

@@ -137,7 +137,7 @@ final class NodeSockets: NodeOutput {
     // MARK: The host
 
     /// Tells `node` this host's present addresses on the interfaces of its groups.
-    func tellAddresses(to node: inout StreamNode) {
+    func reportAddresses(to node: inout StreamNode) {
         for group in groups {
             let named = group.interface.flatMap { try? NetworkInterface.named($0) }
             // An interface that is gone may come back as it was.
@@ -213,7 +213,7 @@ final class NodeSockets: NodeOutput {
         }
     }
 
-    func tell(_ message: ControlMessage) { channel?.send(message.text) }
+    func sendControl(_ message: ControlMessage) { channel?.send(message.text) }
 
     func reconnect() -> Bool { channel?.reopen() ?? false }
 

@@ -12,7 +12,7 @@ struct ReceiveBuffer {
     private var dropCount = 0
     /// When packets last waited on purpose.
     private var lastWait: Instant?
-    private var isTold = false
+    private var isReported = false
 
     /// The kernel tells of an overflow with the next datagram, which may come this much later.
     private static let reportDelay = Nanoseconds.seconds(1)
@@ -41,7 +41,7 @@ struct ReceiveBuffer {
         if let lastWait, context.now - lastWait < ReceiveBuffer.reportDelay {
             return headroom.noteOverflow(now: context.now)
         }
-        guard byteCount < wantedByteCount, !exchange(&isTold, with: true) else { return }
+        guard byteCount < wantedByteCount, !exchange(&isReported, with: true) else { return }
         context.report(
             .notice(
                 "packets were lost because the kernel limits the receive buffer to \(byteCount) bytes; "

@@ -39,7 +39,7 @@ final class ReceiverSockets: ReceiverHost {
 
     deinit {
         // A later stage has failed, so the receiver was not finished. Its slot is free all the same.
-        if driver?.node.tree?.isLeaving == false { driver?.sockets.tell(.leave(LeaveMessage())) }
+        if driver?.node.tree?.isLeaving == false { driver?.sockets.sendControl(.leave(LeaveMessage())) }
     }
 
     /// Becomes readable with everything but the first node's media.

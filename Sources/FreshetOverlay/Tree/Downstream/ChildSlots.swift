@@ -79,8 +79,8 @@ struct ChildSlots {
             let leaving = leavingCount(link, in: state)
             missing -= leaving
             guard leaving > 0, state.links[link]?.down?.stopDeadline == nil else { continue }
-            state.links.entries[link]?.down?.stopDeadline = state.now + ChildOverlap.overlapSpan
-            state.checkLinks(by: state.now + ChildOverlap.overlapSpan)
+            state.links.entries[link]?.down?.stopDeadline = state.now + ChildOverlap.overlapInterval
+            state.checkLinks(by: state.now + ChildOverlap.overlapInterval)
         }
         return true
     }

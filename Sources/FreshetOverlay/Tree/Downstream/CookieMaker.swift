@@ -5,7 +5,7 @@ package import FreshetWire
 /// coarse time. Who gives one back hears what is sent to its address.
 package struct CookieMaker {
     /// A cookie is good for one to two of these spans.
-    static let span: Nanoseconds = .seconds(16)
+    static let interval: Nanoseconds = .seconds(16)
     private let key: SipKey
 
     /// A maker whose cookies are tagged under `key`.
@@ -23,12 +23,12 @@ package struct CookieMaker {
 
     /// The cookie of `address` for `nonce` now.
     package func cookie(for address: PeerAddress, nonce: UInt64, now: Instant) -> UInt64 {
-        tag(address, nonce, now.nanoseconds / CookieMaker.span.count)
+        tag(address, nonce, now.nanoseconds / CookieMaker.interval.count)
     }
 
     /// True when `cookie` was made for `address` and `nonce` in this span or the last.
     package func accepts(_ cookie: UInt64, from address: PeerAddress, nonce: UInt64, now: Instant) -> Bool {
-        let period = now.nanoseconds / CookieMaker.span.count
+        let period = now.nanoseconds / CookieMaker.interval.count
         return cookie == tag(address, nonce, period) || cookie == tag(address, nonce, period &- 1)
     }
 }

@@ -22,7 +22,7 @@ struct LocationSurvey {
         /// Microseconds; the least of a round of greetings, since all that a queue does is add.
         var roundTrip: Int32
         /// When its coordinate was told.
-        var told: Instant
+        var reportedAt: Instant
     }
     private var samples: [Sample] = []
     private var nextIndex = 0
@@ -64,7 +64,7 @@ struct LocationSurvey {
 
     private mutating func finish(now: Instant) {
         due = nil
-        samples.removeAll { now - $0.told > LocationSurvey.memory }
+        samples.removeAll { now - $0.reportedAt > LocationSurvey.memory }
         for place in landmarks.indices where shortest[place] < .max {
             let landmark = landmarks[place]
             note(shortest[place], to: landmark.coordinate, at: landmark.address, now: now, isShortest: true)
@@ -93,12 +93,12 @@ struct LocationSurvey {
         if let place = samples.firstIndex(where: { $0.address == address }) {
             let old = samples[place].roundTrip
             samples[place].coordinate = coordinate
-            samples[place].told = now
+            samples[place].reportedAt = now
             samples[place].roundTrip =
                 isShortest || roundTrip < old ? roundTrip : old + (roundTrip - old) / 8
             return
         }
-        let sample = Sample(address: address, coordinate: coordinate, roundTrip: roundTrip, told: now)
+        let sample = Sample(address: address, coordinate: coordinate, roundTrip: roundTrip, reportedAt: now)
         if samples.count < LocationSurvey.sampleLimit {
             samples.append(sample)
         } else {

@@ -18,7 +18,7 @@ struct OutsideSearch {
     private var nextIndex = 0
     private var tries = 0
     /// What the coordinator was told last.
-    private var told: OutsideMessage?
+    private var reported: OutsideMessage?
     /// When to ask next.
     private(set) var deadline: Instant?
 
@@ -28,7 +28,7 @@ struct OutsideSearch {
         if nonce == self.nonce, reflectors == given { return }
         self.nonce = nonce
         reflectors = given
-        told = nil
+        reported = nil
         startRound(now)
     }
 
@@ -74,8 +74,8 @@ struct OutsideSearch {
         deadline = isInside ? nil : now + OutsideSearch.renewInterval
         var message = OutsideMessage()
         message.seen = seen.compactMap { $0 }
-        if message.seen.isEmpty || message == told { return nil }
-        told = message
+        if message.seen.isEmpty || message == reported { return nil }
+        reported = message
         return message
     }
 }

@@ -39,7 +39,7 @@ struct ChildTrials {
     /// A child that has passed may still fail until this age, since a token bucket hides overload at first.
     private static let finalAge = Nanoseconds.seconds(10)
     /// Children that have begun within this time of the newest fail with it.
-    private static let batchSpan = Nanoseconds.milliseconds(300)
+    private static let batchInterval = Nanoseconds.milliseconds(300)
     /// How long two children may lose packets, and how long one. A policer passes the probes, so only loss shows it.
     private static let lossLimits = (
         shared: Nanoseconds.milliseconds(160), single: Nanoseconds.milliseconds(800)
@@ -138,10 +138,10 @@ struct ChildTrials {
     private mutating func isOverloaded(now: Instant) -> Bool {
         if verdict.isOverloaded(delay: delay(now: now), now: now) { return true }
         if !verdict.hasQueue { clearAt = now }
-        if !isSource, children.contains(where: { $0.loss.span >= Self.lossLimits.single }) { return true }
+        if !isSource, children.contains(where: { $0.loss.duration >= Self.lossLimits.single }) { return true }
         let lossyCount =
-            witnesses.count { $0.loss.span >= Self.lossLimits.shared }
-            + children.suffix(Self.newestCount).count { $0.loss.span >= Self.lossLimits.shared }
+            witnesses.count { $0.loss.duration >= Self.lossLimits.shared }
+            + children.suffix(Self.newestCount).count { $0.loss.duration >= Self.lossLimits.shared }
         return lossyCount + (verdict.hasQueue ? 1 : 0) >= 2
     }
 
@@ -149,8 +149,8 @@ struct ChildTrials {
         var report = TrialReport()
         guard let newest = children.map(\.age).filter({ $0 > .zero }).min() else { return report }
         let failed = children.filter {
-            !$0.hasPassed || $0.age - newest <= Self.batchSpan
-                || !isSource && $0.loss.span >= Self.lossLimits.single
+            !$0.hasPassed || $0.age - newest <= Self.batchInterval
+                || !isSource && $0.loss.duration >= Self.lossLimits.single
         }
         report.failed = failed.map(\.member)
         children.removeAll { report.failed.contains($0.member) }
@@ -161,7 +161,7 @@ struct ChildTrials {
     private mutating func pass() -> TrialReport {
         var report = TrialReport()
         for index in children.indices where !children[index].hasPassed {
-            let isClean = !verdict.hasQueue && children[index].loss.span == .zero
+            let isClean = !verdict.hasQueue && children[index].loss.duration == .zero
             guard children[index].age >= (isClean ? Self.passingAges.clean : Self.passingAges.other) else {
                 continue
             }

@@ -13,7 +13,7 @@ struct NACKMeter {
     private static let severePercent = 40
 
     /// Zero while the child's loss is not unusual.
-    private(set) var span = Nanoseconds.zero
+    private(set) var duration = Nanoseconds.zero
     private var total: Int?
     /// What the child's usual loss adds up to, if that is known.
     private var usual: Int?
@@ -22,7 +22,7 @@ struct NACKMeter {
 
     /// Takes the sample of one ``ChildTrials/interval``. Without one, the meter starts again and keeps the usual loss.
     mutating func note(_ sample: ChildTrials.Sample?) {
-        guard let sample else { return (span, total, requested, sent) = (.zero, nil, 0, 0) }
+        guard let sample else { return (duration, total, requested, sent) = (.zero, nil, 0, 0) }
         guard let former = exchange(&total, with: sample.requestedCount) else {
             let samplesPerSecond = Int(Nanoseconds.seconds(1).count / ChildTrials.interval.count)
             usual = usual ?? sample.usualCount.map { $0 * Self.unit * Self.memory / samplesPerSecond }
@@ -32,6 +32,6 @@ struct NACKMeter {
         sent += sample.sentCount * Self.unit - sent / Self.memory
         let percent = usual == nil ? Self.severePercent : Self.leastPercent
         let isLossy = requested - 2 * (usual ?? 0) > max(Self.leastCount * Self.unit, sent * percent / 100)
-        span = isLossy ? span + ChildTrials.interval : .zero
+        duration = isLossy ? duration + ChildTrials.interval : .zero
     }
 }

@@ -30,7 +30,7 @@ final class NodeBench {
         }
         func flush(now: Instant) {}
         func takeDropped(_ body: (PeerAddress, Int) -> Void) {}
-        func tell(_ message: ControlMessage) { messages.append(message) }
+        func sendControl(_ message: ControlMessage) { messages.append(message) }
         func reconnect() -> Bool { false }
         func rejoin(path: Int) {}
         func open(_ port: MulticastPort, group: PeerAddress, source: PeerAddress?) -> String? {

@@ -7,7 +7,7 @@ import Testing
 @Suite struct ChildSlotsTests: LoneNodeSuite {
     private enum Word { case stays, goes, isGone }
 
-    private func tell(_ node: inout TreeNode, that child: UInt32, _ word: Word, at now: Instant) {
+    private func sendControl(_ node: inout TreeNode, that child: UInt32, _ word: Word, at now: Instant) {
         let order = ForwardMessage(
             child: MemberID(child), address: Self.address(child), stripes: word == .stays ? StripeSet(0) : [],
             backupStripes: [], isGone: word == .isGone)
@@ -16,7 +16,7 @@ import Testing
 
     private func displace(_ child: UInt32, by other: UInt32, _ node: inout TreeNode, at now: Instant) {
         pass(&node, until: now)
-        tell(&node, that: child, .goes, at: now)
+        sendControl(&node, that: child, .goes, at: now)
         subscribe(other, to: &node, at: now)
     }
 
@@ -35,7 +35,7 @@ import Testing
             // Nobody has said that the first one is to go.
             subscribe(6, to: &node, at: at(20))
             #expect(node.children == [MemberID(5)])
-            tell(&node, that: 5, .goes, at: at(30))
+            sendControl(&node, that: 5, .goes, at: at(30))
             subscribe(6, to: &node, at: at(40))
             #expect(node.children == [MemberID(5), MemberID(6)])
             // There is one such place and no more.
@@ -55,7 +55,7 @@ import Testing
     @Test func placesOfChildrenThatAreGoneAreFreeAtOnce() {
         var node = node(limit: 4)
         for child in 5...8 { subscribe(UInt32(child), to: &node, at: at(10)) }
-        for child in 5...7 { tell(&node, that: UInt32(child), .isGone, at: at(20)) }
+        for child in 5...7 { sendControl(&node, that: UInt32(child), .isGone, at: at(20)) }
         // Nobody needs their places yet.
         #expect(node.childCount == 4)
         for child in 9...11 {
@@ -72,7 +72,7 @@ import Testing
         hear(.leave(token: 10, stripes: StripeSet(0), keepsSlot: false), from: 10, &node, at: at(30))
         displace(11, by: 21, &node, at: at(40))
         subscribe(21, to: &node, at: at(140))
-        tell(&node, that: 11, .stays, at: at(300))
+        sendControl(&node, that: 11, .stays, at: at(300))
         pass(&node, until: at(1_000))
         #expect(node.childCount == 3)
         _ = node.takeSaid()
@@ -85,8 +85,8 @@ import Testing
     @Test func childThatIsGoneMakesRoomBeforeOneThatCameEarly() {
         var node = fullNode(limit: 2)
         displace(10, by: 20, &node, at: at(20))
-        tell(&node, that: 10, .stays, at: at(300))
-        tell(&node, that: 11, .isGone, at: at(400))
+        sendControl(&node, that: 10, .stays, at: at(300))
+        sendControl(&node, that: 11, .isGone, at: at(400))
         pass(&node, until: at(1_020))
         #expect(node.children == [MemberID(10), MemberID(20)])
     }
@@ -114,12 +114,12 @@ import Testing
                 let child = 10 + UInt32(random.below(14))
                 switch random.below(4) {
                 case 0: subscribe(child, to: &node, at: now)
-                case 1: tell(&node, that: child, .goes, at: now)
-                default: tell(&node, that: child, .stays, at: now)
+                case 1: sendControl(&node, that: child, .goes, at: now)
+                default: sendControl(&node, that: child, .stays, at: now)
                 }
                 if node.childCount > before { admitted = now }
                 if node.childCount > 8 { overCount += 1 }
-                let most = now - admitted < ChildOverlap.overlapSpan ? 10 : 8
+                let most = now - admitted < ChildOverlap.overlapInterval ? 10 : 8
                 let count = node.childCount
                 try #require(count <= most, "seed \(seed), step \(step)")
             }

@@ -36,6 +36,6 @@ import Testing
     @Test func spansAreHeldInTheirRange() {
         #expect(NTPTime.middle(of: .seconds(1)) == 65_536 && NTPTime.middle(of: .seconds(-1)) == 0)
         #expect(NTPTime.middle(of: .seconds(100_000)) == .max)
-        #expect(NTPTime.span(ofMiddle: 65_536) == .seconds(1))
+        #expect(NTPTime.duration(ofMiddle: 65_536) == .seconds(1))
     }
 }

@@ -34,7 +34,7 @@ import Testing
         #expect(RepairRequest.tenths(.milliseconds(12)) == 120)
         #expect(RepairRequest.tenths(.milliseconds(-1)) == 0)
         #expect(RepairRequest.tenths(.seconds(60)) == .max)
-        #expect(RepairRequest.span(tenths: 120) == .milliseconds(12))
+        #expect(RepairRequest.duration(tenths: 120) == .milliseconds(12))
     }
 
     @Test func theMostEntriesFitADatagram() {

@@ -148,7 +148,7 @@ import Testing
         #expect(isNear() == true)
         driver.node.setHost(PeerAddress("192.0.2.1:0"), own: [], path: 0)
         #expect(isNear() == false)
-        driver.sockets.tellAddresses(to: &driver.node)
+        driver.sockets.reportAddresses(to: &driver.node)
         #expect(isNear() == true)
     }
 
