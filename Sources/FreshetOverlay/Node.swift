@@ -1,8 +1,8 @@
-/// Another party on the network, as a pure room knows it: a number that the edge gives and understands.
+/// Another party on the network. It is an opaque handle; the I/O layer maps it to an address.
 ///
-/// The edge keeps the table of addresses behind the numbers; a simulator uses its own.
+/// A simulator keeps its own table of these handles.
 public struct Peer: Hashable, Sendable {
-    /// The edge's number.
+    /// The number that the I/O layer has assigned.
     public var number: UInt32
     /// The peer with that number.
     @inlinable public init(_ number: UInt32) { self.number = number }

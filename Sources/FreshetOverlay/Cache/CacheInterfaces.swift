@@ -44,7 +44,7 @@ package protocol FeedLink: AnyObject {
     func close()
 }
 
-/// What a member tells its cache.
+/// What a member reports to its cache.
 package struct CacheState: Sendable {
     /// The epoch that still arrives. One that another replaces has not ended, but was interrupted.
     package var live: UInt32? {
@@ -54,7 +54,7 @@ package struct CacheState: Sendable {
     package var interrupted: UInt32?
     /// How far the member's own reader is.
     package var reader: (epoch: UInt32, number: Int64)?
-    /// The era of new tickets.
+    /// The key period of new admission tokens.
     package var keyPeriod: UInt32 = 0
 
     /// Nothing arrives.
@@ -69,9 +69,9 @@ package protocol LocalCache: AnyObject {
     var clientCount: Int { get }
     /// Stores an RTP packet.
     func store(_ packet: RawSpan, epoch: UInt32, number: Int64)
-    /// Tells it `state`, and takes its counts and notices.
+    /// Passes it `state`, and takes its counts and notices.
     func update(_ state: CacheState, context: inout StageContext)
-    /// Asks for packets as a peer would. The answer covers all that was stored before.
+    /// Requests packets as a peer would. The answer covers all that was stored before.
     func fetch(_ request: FeedRequest)
     /// The messages that have come in answer to the last request.
     func takeAnswers() -> [[UInt8]]

@@ -23,7 +23,7 @@ package final class CacheMember {
     /// How often the cache and the directory are looked at.
     private static let pollInterval = Nanoseconds.milliseconds(100)
     private static let reportInterval = Nanoseconds.seconds(1)
-    /// How long an era of tickets lasts, while the coordinator can be told.
+    /// How long a key period of admission tokens lasts, while the coordinator can be reached.
     private static let keyPeriodInterval = Nanoseconds.seconds(60)
     /// A holder stays so long after the end and after its last client, for peers that miss the last packets or reconnect.
     private static let endGrace = Nanoseconds.seconds(2)
@@ -32,7 +32,7 @@ package final class CacheMember {
     let cache: (any LocalCache)?
     /// Its connection to the coordinator.
     package let directory: DirectoryClient
-    /// What the cache is told. A new live epoch is told at once.
+    /// The state for the cache. A new live epoch is reported at once.
     var state = CacheState() { didSet { if state.live != oldValue.live { deadline = .zero } } }
     /// Its number in the tree.
     package var member = MemberID.none
@@ -82,7 +82,7 @@ package final class CacheMember {
             (connectionCount, reported, advertised) = (directory.connectionCount, nil, nil)
         }
         let message = report(context: &context)
-        // A new epoch and the end of one are told at once.
+        // A new epoch and the end of one are reported at once.
         func outline(_ message: HoldsMessage?) -> [Int64]? {
             message?.holdings.map { $0.isLive ? $0.began : -$0.began }
         }

@@ -252,7 +252,7 @@ final class FeedReceiver {
         }
     }
 
-    /// Takes a fetched packet; false when it is not what was asked for.
+    /// Takes a fetched packet; false when it is not what was requested.
     private func take(_ packet: RawSpan, number: Int64, context: inout StageContext) -> Bool {
         guard packet.byteCount <= context.pool.slotByteCount - context.pool.headroomByteCount,
             let header = RTPHeader(parsing: packet), fetcher?.isWanted(header, number: number) == true
@@ -290,7 +290,7 @@ final class FeedReceiver {
 
     // MARK: A turn
 
-    /// Does all there is to do now, and gives what is in order. One place of `output` stays free.
+    /// Does all there is to do now, and gives what is in order. One slot of `output` stays free.
     func run(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
         let now = context.now
         if now >= deadline {

@@ -1,17 +1,17 @@
 package import FreshetCore
 internal import FreshetWire
 
-/// Serves a store to the clients that have a ticket, in turns and within one rate limit for all of them.
+/// Serves a store to the clients that have an admission token, in turns and within one rate limit for all of them.
 ///
 /// The store is read only as fast as a client's socket drains, so a slow client costs no memory.
 package final class FeedServer {
     private struct Client {
-        /// The epoch that its ticket was good for. A ticket does not expire on an open connection.
+        /// The epoch that its admission token was good for. A token does not expire on an open connection.
         var epoch: UInt32?
         var answer: FeedAnswer?
         /// Its last request was for packets that were still to come.
         var follows = false
-        /// It is closed when it has not asked for or taken anything by then.
+        /// It is closed when it has not requested or taken anything by then.
         var deadline: Instant
     }
 
@@ -25,7 +25,7 @@ package final class FeedServer {
     private static let seekCost = 32 * 1024
     private static let admissionTimeout = Nanoseconds.seconds(5)
     private static let idleTimeout = Nanoseconds.seconds(120)
-    /// A ticket is good for so many eras after its own.
+    /// An admission token is good for so many key periods after its own.
     private static let keyPeriodLimit: UInt32 = 2
 
     /// Packets sent.
@@ -42,14 +42,14 @@ package final class FeedServer {
     private var tokens = 0
     private var filledAt = Instant.zero
 
-    /// A feed at `port` that takes tickets under `key`, and sends at most `bitRate`; `nil` for the default.
+    /// A feed at `port` that takes admission tokens under `key`, and sends at most `bitRate`; `nil` for the default.
     package init(_ port: any FeedPort, key: SipKey, bitRate: Int?) {
         self.port = port
         self.key = key
         givenRate = bitRate.map { max(1, $0 / 8) }
     }
 
-    /// Clients that have shown a ticket.
+    /// Clients that have shown an admission token.
     package var clientCount: Int { clients.values.count { $0.epoch != nil } }
 
     /// Takes requests and sends what the limits allow. `streamRate` is in bytes a second.
@@ -109,7 +109,7 @@ package final class FeedServer {
         clients[number] = client
     }
 
-    /// Sends one message; false when there is none or no room.
+    /// Sends one message; false when there is none or no space.
     private func send(to number: UInt32, from store: any PacketArchive, _ state: CacheState, now: Instant)
         -> Bool
     {

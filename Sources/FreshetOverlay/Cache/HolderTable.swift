@@ -4,11 +4,11 @@ internal import FreshetWire
 /// The holders that one client knows, what each has turned out to lack, and which have failed. It chooses whom to ask:
 /// the member's own cache, then peers, and the source only for what every working peer lacks.
 struct HolderTable {
-    /// One place to fetch from.
+    /// One holder to fetch from.
     struct Entry {
         /// `nil` for the member's own cache.
         var holder: Holder?
-        /// Packets that it was asked for and did not have.
+        /// Packets that were requested from it, and that it did not have.
         var refused = RangeSet<Int64>()
         /// When to try it again; `nil` while it works.
         var retryDeadline: Instant?
@@ -122,7 +122,7 @@ struct HolderTable {
         return (0...4).flatMap { wanted in usable.filter { rank($0) == wanted } }
     }
 
-    /// Whom to ask for which of `missing`: the best entry that may hold the earliest packet that anybody may hold.
+    /// Where to request which part of `missing`: the best entry that may hold the earliest packet that anybody may hold.
     func choose(for missing: RangeSet<Int64>, allowsSource: Bool, now: Instant) -> (
         holder: Holder?, ranges: RangeSet<Int64>
     )? {
@@ -153,7 +153,7 @@ struct HolderTable {
         entries.contains { !$0.isBanned && $0.retryDeadline != nil && !$0.lacks.contains(number) }
     }
 
-    /// Whom to ask for the keyframe `back` ago: a holder that reaches the newest packets and far enough back, or else
+    /// Where to request the keyframe `back` ago: a holder that reaches the newest packets and far enough back, or else
     /// furthest.
     func chooseForSeek(back: Nanoseconds, now: Instant) -> Holder? {
         var holders = candidates(now: now).compactMap(\.holder)

@@ -1,6 +1,6 @@
 internal import FreshetWire
 
-/// Finds the last place where a decoder can start in a run of stored packets.
+/// Finds the last point where a decoder can start in a run of stored packets.
 package struct KeyframeSearch {
     /// Far below any sequence number.
     private static let past: Int64 = -(1 << 53)

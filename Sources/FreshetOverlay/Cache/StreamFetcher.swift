@@ -189,7 +189,7 @@ package struct StreamFetcher {
         own = min(own?.lowerBound ?? number, number)...max(own?.upperBound ?? number, number)
     }
 
-    /// The coordinator has told the state of this epoch, and perhaps its holders.
+    /// The coordinator has reported the state of this epoch, and perhaps its holders.
     package mutating func take(_ message: HoldersMessage, now: Instant) {
         if let holders = message.holders {
             if now - (unansweredSince ?? now) > .seconds(1) { table.forgetFailures() }
@@ -224,7 +224,7 @@ package struct StreamFetcher {
         hangUp()
     }
 
-    /// True when the open request asks for `packet` under this `number`, by its RTP header.
+    /// True when the open request covers `packet` under this `number`, by its RTP header.
     package func isWanted(_ header: RTPHeader, number: Int64) -> Bool {
         open?.wanted.contains(number) == true && header.ssrc == epoch && header.payloadByteCount > 0
             && header.sequenceNumber == UInt16(truncatingIfNeeded: number)
@@ -324,15 +324,15 @@ package struct StreamFetcher {
 
     // MARK: Time
 
-    /// Asks for what is missing, and skips what has been waited for long enough. Call it after each input, and every
-    /// 100 ms.
+    /// Requests what is missing, and skips what has been waited for long enough. Call it after each input, and every 100
+    /// ms.
     package mutating func advance(to now: Instant) {
         if let deadline = openingDeadline {
             guard now >= deadline else { return }
             openingDeadline = nil
             window.skip(to: window.firstHeld ?? window.next)
         }
-        // Whether the coordinator answers tells a holder's stall from this member's own outage.
+        // Whether the coordinator answers distinguishes a holder's stall from this member's own outage.
         if let request = open, request.deadline - now < .milliseconds(1500) {
             locate(every: .seconds(1), now: now)
         }

@@ -1,6 +1,6 @@
 internal import FreshetCore
 
-/// How far an epoch had come at what time. It tells since when a packet has been missing.
+/// How far an epoch had come at what time. It shows since when a packet has been missing.
 struct StreamProgress {
     /// Marks are at least this far apart.
     private static let grain = Nanoseconds.milliseconds(50)

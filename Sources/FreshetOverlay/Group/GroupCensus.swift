@@ -53,7 +53,7 @@ public struct GroupCensus: Sendable {
     /// A report came from `ssrc`, sent every `interval`; `roundTrip` is `nil` when it could not be measured.
     public mutating func note(ssrc: UInt32, interval: Nanoseconds, roundTrip: Nanoseconds?) {
         let believed = min(max(interval, GroupCensus.shortestInterval), GroupCensus.longestInterval)
-        // A report that claims a longer interval than was ever asked for stands for no more members than that.
+        // A report that claims a longer interval than was ever requested stands for no more members than that.
         let weight = min(believed, reportInterval * 4).count / 1_000_000
         buckets[current].weight &+= UInt64(weight)
         buckets[current].reports &+= 1
@@ -106,7 +106,7 @@ public struct GroupCensus: Sendable {
 
     private mutating func resize(weight: UInt64, reports: UInt32) {
         if reports < 4 {
-            // Hardly anyone spoke: there are fewer than thought, or none. Asking more often soon tells.
+            // Hardly anyone spoke: there are fewer than thought, or none. More frequent reports soon show which.
             size = max(1, max(size / 4, UInt64(reports)))
         } else {
             size = max(UInt64(reports) / 8, weight / (UInt64(filled) &* 1000))

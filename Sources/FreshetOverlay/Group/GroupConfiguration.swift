@@ -3,7 +3,7 @@ public import FreshetWire
 
 /// What a member of a group is.
 public enum GroupRole: UInt8, Sendable {
-    /// Receives the stream, and answers on its segment when it ``GroupConfiguration/serves``.
+    /// Receives the stream, and retransmits on its segment when it ``GroupConfiguration/serves``.
     case member
     /// Receives the stream and is the repairer of its segment without election; others send it their digests.
     case designatedReceiver
@@ -11,13 +11,13 @@ public enum GroupRole: UInt8, Sendable {
     case source
 }
 
-/// How a member tells that it misses something.
+/// How a member reports a loss.
 public enum GroupFeedback: UInt8, Sendable {
-    /// It asks aloud, so that others hear it and need not.
+    /// It multicasts its NACKs, which suppresses those of others.
     case multicast
-    /// It asks the source alone: a plain RIST source, or a group on which only the source is heard.
+    /// It sends NACKs to the source alone: a plain RIST source, or a group on which only the source is heard.
     case unicast
-    /// It never asks, but sends bitmaps to its designated receiver.
+    /// It sends no NACKs, but bitmaps to its designated receiver.
     case digest
 }
 
@@ -25,7 +25,7 @@ public enum GroupFeedback: UInt8, Sendable {
 public struct GroupConfiguration: Sendable {
     /// What this member is.
     public var role = GroupRole.member
-    /// How it asks.
+    /// How it reports losses.
     public var feedback = GroupFeedback.multicast
     /// The member's own SSRC; random, as RTCP wants it.
     public var ssrc: UInt32
@@ -33,7 +33,7 @@ public struct GroupConfiguration: Sendable {
     public var mediaSSRC: UInt32
     /// The member's canonical name, sent with its requests; `nil` sends none.
     public var name: CanonicalName?
-    /// How long a hole is of interest: from its being noticed to its being given up.
+    /// How long a gap is of interest: from its being noticed to its being given up.
     public var latency: Nanoseconds
     /// About how many members the group has, until the source says (RFC 5740's default).
     public var groupSizeEstimate: UInt64 = 10_000
@@ -43,27 +43,26 @@ public struct GroupConfiguration: Sendable {
     public var roundTripLimit: Nanoseconds = .seconds(1)
     /// About how many members a segment has.
     public var segmentSizeEstimate: UInt64 = 256
-    /// How long an answer from the own segment takes, until it was measured.
+    /// How long a retransmission from the own segment takes, until it was measured.
     public var segmentRepairDelay: Nanoseconds = .milliseconds(5)
-    /// K: the window of waits before asking, in round trips. RFC 5401 takes 4, or 6 where requests are not
-    /// heard by all.
+    /// K: the back-off window before a NACK, in round trips. RFC 5401 takes 4, or 6 where requests are not heard by all.
     public var backoffFactor: Int64 = 6
     /// How long a host may take to read what was sent to it, at least as far as the window of waits reckons:
     /// on a network of a few microseconds a window of round trips would be over before anybody was heard.
     public var reactionTime: Nanoseconds = .milliseconds(1)
-    /// Requests to the own segment before the whole group is asked.
+    /// NACKs to the member's own segment before one goes to the whole group.
     public var segmentRounds: UInt8 = 2
     /// How long a gap is taken for reordering before anything is done; grows by itself where packets do come late.
     public var reorderWait: Nanoseconds = .zero
     /// How many missing packets are tracked; the oldest is given up for more.
     public var gapCapacity = 512
-    /// True when the member keeps packets and answers others on its segment. The source always keeps and answers.
+    /// True when the member keeps packets and retransmits them to others on its segment. The source always does.
     public var serves = true
-    /// Packets kept to answer with.
+    /// Packets kept for retransmission.
     public var historyCapacity = 1024
     /// How long packets are kept.
     public var historyDuration: Nanoseconds = .seconds(2)
-    /// How long the source leaves an answer to others; 0 where members ask their segments first.
+    /// How long the source leaves a retransmission to others; 0 where members send NACKs to their segments first.
     public var retransmissionHoldOff: Nanoseconds = .zero
     /// Repair bytes the source sends for a thousand bytes of media.
     public var repairPerMille = 250
@@ -72,9 +71,9 @@ public struct GroupConfiguration: Sendable {
     public var segmentRepairPerMille = 1000
     /// Repair bytes it may send at once.
     public var repairBurst = 128 * 1024
-    /// Of a thousand packets, how many one peer may ask for.
+    /// Of a thousand packets, how many one peer may request.
     public var requesterPerMille = 125
-    /// Packets one peer may ask for at once.
+    /// Packets one peer may request at once.
     public var requesterBurst = 128
     /// Time between an elected repairer's notices, and between the source's advices.
     public var noticeInterval: Nanoseconds = .seconds(1)
@@ -84,7 +83,7 @@ public struct GroupConfiguration: Sendable {
     /// from, or for digests the elected repairer.
     public var upstream: Peer?
 
-    /// The defaults, for a member `ssrc` of the group of `mediaSSRC`, whose holes are given up after `latency`.
+    /// The defaults, for a member `ssrc` of the group of `mediaSSRC`, whose gaps are given up after `latency`.
     public init(ssrc: UInt32, mediaSSRC: UInt32, latency: Nanoseconds) {
         self.ssrc = ssrc
         self.mediaSSRC = mediaSSRC
@@ -109,9 +108,9 @@ public struct GroupCounts: Equatable, Sendable {
     public var missing: UInt64 = 0
     /// Of those, filled by a late original: reordering, not loss.
     public var reordered: UInt64 = 0
-    /// Filled by a repair that was asked for on the own segment.
+    /// Filled by a repair that was requested on the own segment.
     public var recoveredByNeighbour: UInt64 = 0
-    /// Filled by a repair that was asked for in the group.
+    /// Filled by a repair that was requested in the group.
     public var recoveredBySource: UInt64 = 0
     /// Given up.
     public var lost: UInt64 = 0
@@ -119,7 +118,7 @@ public struct GroupCounts: Equatable, Sendable {
     public var segmentRequests: UInt64 = 0
     /// Datagrams of requests sent to the group or the source.
     public var groupRequests: UInt64 = 0
-    /// Times that what was heard kept this member from asking for a packet.
+    /// Times that what was heard kept this member from requesting a packet.
     public var suppressed: UInt64 = 0
     /// Repairs sent.
     public var repairs: UInt64 = 0
@@ -127,7 +126,7 @@ public struct GroupCounts: Equatable, Sendable {
     public var repairBytes: UInt64 = 0
     /// Requests for packets that are not, or no longer, held, or were never sent.
     public var refused: UInt64 = 0
-    /// Requests not answered because the asker asked for too much, or the allowance was used up.
+    /// Requests not served because the requester was over its limit, or the token bucket was empty.
     public var overLimit: UInt64 = 0
     /// Requests and notices of peers that are ignored because they promised what did not come.
     public var ignored: UInt64 = 0

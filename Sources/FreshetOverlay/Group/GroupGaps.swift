@@ -10,15 +10,15 @@ public enum RepairScope: UInt8, Sendable {
 
 /// One missing packet, and how far its repair has come.
 public struct GroupGap: Sendable {
-    /// Where a hole stands.
+    /// Where a gap stands.
     public enum Phase: UInt8, Sendable {
-        /// A wait before asking runs; `due` is its end.
+        /// The back-off before a NACK runs; `due` is its end.
         case waiting
-        /// It is to be asked for with the next datagram.
+        /// It is to be requested with the next datagram.
         case nackDue
-        /// It was asked for, or somebody takes care of it: quiet until `due`.
+        /// It was requested, or somebody takes care of it: quiet until `due`.
         case quiet
-        /// Filled, or given up; kept until the holes before it go.
+        /// Filled, or given up; kept until the gaps before it go.
         case closed
     }
 
@@ -32,15 +32,15 @@ public struct GroupGap: Sendable {
     public var phase: Phase
     /// Whom the next request goes to.
     public var scope: RepairScope
-    /// Rounds of asking in the present scope: own requests and those of others that were waited for.
+    /// NACK rounds in the present scope: own requests and those of others that were waited for.
     public var rounds: UInt8 = 0
     /// Own requests.
     public var nackCount: UInt8 = 0
     /// Requests of others that were heard.
     public var heard: UInt8 = 0
-    /// Of those, requests of members that go first when two ask at once.
+    /// Of those, requests of members that go first when two send a NACK at once.
     public var betterHeard: UInt8 = 0
-    /// How often it was kept from being asked for by what was heard.
+    /// How often it was kept from being requested by what was heard.
     public var suppressions: UInt8 = 0
     /// The first own request went out without a wait.
     public var wasNackedAtOnce = false
@@ -48,15 +48,15 @@ public struct GroupGap: Sendable {
     public var wasNackedFirst = false
     /// It is quiet because of an announcement, not of a request.
     public var wasPromised = false
-    /// The segment is asked only when nobody has asked the group by then.
+    /// A NACK goes to the segment only if none has gone to the group by then.
     public var yields = false
     /// The segment was told that this member takes care of it.
     public var wasAnnounced = false
-    /// It is never asked for, because of congestion. What others ask for may fill it.
+    /// It is never requested, because of congestion. What others request may fill it.
     var isMuted = false
-    /// The place, in the table of promises, of who made this hole quiet; 255: nobody.
+    /// The ``PromiseTable`` slot of the peer that suppressed this gap's NACK; 255: nobody.
     public var promiser: UInt8 = .max
-    /// The place of one whose announcement of this packet's repair came to nothing; 255: nobody.
+    /// The slot of a peer whose announcement of this packet's repair came to nothing; 255: nobody.
     public var liar: UInt8 = .max
     /// When the first request in the present scope went out or was heard.
     public var firstNackTime: Instant
@@ -97,27 +97,27 @@ public struct GroupGap: Sendable {
 
 /// The packets a member misses, in order, in storage taken once.
 ///
-/// When it is full the oldest hole is given up for the newest: it is the next to be too late.
+/// When it is full the oldest gap is given up for the newest: it is the next to be too late.
 public struct GroupGaps: ~Copyable {
     private var ring: FixedRing<GroupGap>
-    /// Not later than the earliest `due` of an open hole; `nil` when there is none.
+    /// Not later than the earliest `due` of an open gap; `nil` when there is none.
     public private(set) var nextDue: Instant?
-    /// Holes that are open.
+    /// Gaps that are open.
     public private(set) var openCount = 0
 
-    /// A table for `capacity` holes.
+    /// A table for `capacity` gaps.
     public init(capacity: Int) { ring = FixedRing(capacity: capacity) }
 
-    /// How many holes are in the table, the closed ones among them.
+    /// How many gaps are in the table, the closed ones among them.
     public var count: Int { ring.count }
 
-    /// GroupHole `index` from the oldest on.
+    /// Gap `index` from the oldest on.
     public subscript(index: Int) -> GroupGap {
         get { ring[index] }
         set { ring[index] = newValue }
     }
 
-    /// Adds a hole newer than all others; gives the one that had to go, if any.
+    /// Adds a gap newer than all others; gives the one that had to go, if any.
     public mutating func append(_ gap: GroupGap) -> GroupGap? {
         var lost: GroupGap?
         if ring.isFull, let oldest = ring.popFirst(), oldest.phase != .closed {
@@ -130,7 +130,7 @@ public struct GroupGaps: ~Copyable {
         return lost
     }
 
-    /// Adds a hole older than all others; false when the table is full.
+    /// Adds a gap older than all others; false when the table is full.
     mutating func prepend(_ gap: GroupGap) -> Bool {
         if ring.isFull { return false }
         ring.prepend(gap)
@@ -142,7 +142,7 @@ public struct GroupGaps: ~Copyable {
     /// Has ``nextDue`` be no later than `instant`.
     public mutating func wake(at instant: Instant) { nextDue = earliest(nextDue, instant) }
 
-    /// The place of the hole `sequence`; `nil` when that packet is not missing.
+    /// The index of the gap `sequence`; `nil` when that packet is not missing.
     public func index(of sequence: Int64) -> Int? {
         if openCount == 0 { return nil }
         let slot = firstIndex(from: sequence)
@@ -152,7 +152,7 @@ public struct GroupGaps: ~Copyable {
         return slot
     }
 
-    /// The place of the first hole at or after `sequence`; ``count`` when there is none.
+    /// The index of the first gap at or after `sequence`; ``count`` when there is none.
     public func firstIndex(from sequence: Int64) -> Int {
         var low = 0
         var high = ring.count
@@ -171,7 +171,7 @@ public struct GroupGaps: ~Copyable {
         return nil
     }
 
-    /// Closes hole `index`; the closed ones at the front leave the table, so places move.
+    /// Closes gap `index`; the closed ones at the front leave the table, so indices change.
     public mutating func close(_ index: Int) {
         if ring[index].phase != .closed {
             ring[index].phase = .closed

@@ -3,7 +3,7 @@ import FreshetWire
 
 /// The port of a group on which a retransmission travels.
 public enum RetransmissionPort: UInt8, Sendable {
-    /// The media port, as bare RTP. Plain players get it too, so it is only for requesters that listen nowhere else.
+    /// The media port, as plain RTP. Plain players get it too, so it is only for requesters that listen nowhere else.
     case media
     /// The control port, inside RTCP.
     case control
@@ -32,8 +32,8 @@ public struct GroupStanding: Sendable {
     public let openGapCount: Int
     /// The newest packet that is known to have been sent; `nil` before the first.
     public let newest: Int64?
-    /// Who answers for the segment, while the node is at rest and leaves that to another: then repairs, notices of others,
-    /// and requests of others for a packet that was not asked for before are only noted.
+    /// Who retransmits for the segment, while the node is at rest and leaves that to another: then repairs, notices of
+    /// others, and requests of others for a packet that was not requested before are only noted.
     public let localRepairer: Peer?
 }
 
@@ -42,7 +42,7 @@ public struct GroupStanding: Sendable {
 /// A member NACKs on its LAN first, where the local repairer responds. If the LAN lacks the packet, one member NACKs to the
 /// group, which suppresses the others (RFC 5401), and the source retransmits once for all.
 ///
-/// The caller passes in packets, control datagrams and the time, and drains datagrams and retransmissions. This type hands
+/// The driver passes in packets, control datagrams and the time, and drains datagrams and retransmissions. This type hands
 /// each event to its parts. All storage is bounded, and allocated when a stream starts.
 public struct GroupRepair: ~Copyable {
     /// The size of the longest control datagram.
@@ -141,8 +141,8 @@ public struct GroupRepair: ~Copyable {
         }
     }
 
-    /// Takes consecutive packets of `byteCount` bytes each, which follow the newest one and are on `sharedCache`. This equals
-    /// ``note(_:isLocal:port:now:)`` for each, except that they do not expire by age.
+    /// Takes consecutive packets of `byteCount` bytes each, which follow the newest one and are on `sharedCache`. This
+    /// equals ``note(_:isLocal:port:now:)`` for each, except that they do not expire by age.
     public mutating func noteRun(
         _ run: ClosedRange<Int64>, byteCount: Int, from sharedCache: SharedPacketCache
     ) {

@@ -1,14 +1,14 @@
 import FreshetCore
 import FreshetWire
 
-/// A request of another member, read once for all who hear it: a host with hundreds of members of a group, which all
-/// hear the same datagram, tells each what it says by ``GroupRepair/hear(_:now:)``.
+/// A request of another member, read once for all who hear it: a host with hundreds of members of a group, which all hear
+/// the same datagram, passes it to each by ``GroupRepair/hear(_:now:)``.
 public struct HeardRequest: Sendable {
     var origin: NackOrigin
     let mediaSSRC: UInt32
     let entry: NACKEntry
 
-    /// What `control` says, which came from `peer`; `nil` when it says anything else, or asks for more than one entry
+    /// What `control` says, which came from `peer`; `nil` when it says anything else, or requests more than one entry
     /// names, which is left to ``GroupRepair/read(_:from:isLocal:isFromSource:now:)``.
     public init?(_ control: RawSpan, from peer: Peer, isLocal: Bool) {
         guard var packets = CompoundPacket(parsing: control, allowsReducedSize: true) else { return nil }

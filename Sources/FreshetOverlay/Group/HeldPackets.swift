@@ -4,9 +4,9 @@ import FreshetWire
 /// The packets of the last moments, to be given to those who miss them: a ring by sequence number that
 /// shares the packets' slots and copies nothing.
 ///
-/// What is kept is bounded twice: by the number of places, and by age, which is looked at once in eight packets. A
-/// packet takes the place of the one `capacity` before it. Whole runs of packets may stay on a ``SharedPacketCache``; their
-/// age is not looked at, the number of places bounds them.
+/// What is kept is bounded twice: by the number of slots, and by age, which is looked at once in eight packets. A packet
+/// takes the slot of the one `capacity` before it. Whole runs of packets may stay in a ``SharedPacketCache``; their age is
+/// not looked at, the number of slots bounds them.
 public struct HeldPackets: ~Copyable {
     /// Old packets go once in so many.
     private static let expiryStride: Int64 = 8
@@ -21,13 +21,13 @@ public struct HeldPackets: ~Copyable {
     private var isEmpty = true
     private let inPlace = InPlace()
     private var sharedCache: SharedPacketCache?
-    /// What is held by way of the shelf.
+    /// What is held in the shared cache.
     private var runs = SequenceRuns()
-    /// Between these numbers are the packets that have places of their own.
+    /// Between these numbers are the packets that have slots of their own.
     private var firstOwn = Int64.max
     private var lastOwn = Int64.min
 
-    /// Room for `capacity` packets, rounded up to a power of two, none older than `duration`.
+    /// Space for `capacity` packets, rounded up to a power of two, none older than `duration`.
     public init(capacity: Int, duration: Nanoseconds) {
         let size = capacity.roundedUpToPowerOfTwo()
         slots = FixedSlots(capacity: size)
@@ -94,7 +94,7 @@ public struct HeldPackets: ~Copyable {
             oldest = first
             isEmpty = false
         }
-        // A few runs are remembered; the packets of an older one get places of their own.
+        // A few runs are remembered; the packets of an older one get slots of their own.
         if let old = runs.append(first, run.upperBound) { takeFromSharedCache(old) }
         newest = max(newest, run.upperBound)
         oldest = max(min(oldest, first), newest &- mask)
@@ -109,7 +109,7 @@ public struct HeldPackets: ~Copyable {
         lastOwn = max(lastOwn, sequence)
     }
 
-    // Runs take no places, so what stands in them is not replaced by itself.
+    // Runs take no slots, so what stands in them is not replaced by itself.
     private mutating func releaseOwn(below limit: Int64) {
         let end = lastOwn < limit ? lastOwn &+ 1 : limit
         while firstOwn < end {
@@ -152,7 +152,7 @@ public struct HeldPackets: ~Copyable {
     @inline(__always)
     public func contains(_ sequence: Int64) -> Bool {
         if isEmpty || sequence > newest || sequence < oldest { return false }
-        // The shelf first: it is looked at by many.
+        // The shared cache first: it is looked at by many.
         return runs.contains(sequence) && sharedCache?.contains(sequence) == true || isInOwnSlot(sequence)
     }
 
@@ -177,7 +177,7 @@ public struct HeldPackets: ~Copyable {
 }
 
 extension Packet {
-    /// Takes the bytes and the notes of `other`; false when there is no room.
+    /// Takes the bytes and the notes of `other`; false when there is no space.
     fileprivate mutating func fill(from other: borrowing Packet) -> Bool {
         guard other.byteCount <= spareByteCount else { return false }
         append(other.bytes)

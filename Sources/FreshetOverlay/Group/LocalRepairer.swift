@@ -1,8 +1,8 @@
 public import FreshetCore
 public import FreshetWire
 
-/// Who answers first on a segment: the member with the best reception, nearest to the source, elected by
-/// what the members say.
+/// Who retransmits first on a segment: the member with the best reception, nearest to the source, elected by what the
+/// members say.
 ///
 /// ```
 ///            nobody heard for a while,             a better one is heard
@@ -34,7 +34,7 @@ public struct LocalRepairer: Sendable {
     private var isStarted = false
     /// The member elected, when it is not this one and was heard of late.
     public private(set) var holder: Holder?
-    /// True while this member answers for the segment.
+    /// True while this member retransmits for the segment.
     public private(set) var isElected = false
     /// When the next notice, or the next look at the office, is due; `nil` for a member that never serves.
     public private(set) var due: Instant?
@@ -54,7 +54,7 @@ public struct LocalRepairer: Sendable {
         self.interval = interval
     }
 
-    /// True when somebody on the segment, this member included, answers for it.
+    /// True when somebody on the segment, this member included, retransmits for it.
     public var hasRepairer: Bool { isElected || holder != nil }
 
     /// This member missed `fractionLost` of 256 packets of late.

@@ -1,8 +1,8 @@
 public import FreshetCore
 
-/// How long to wait before asking, so that of thousands who miss the same packet only a few do: a random
-/// time in a window, late instants far likelier than early ones, the more so the larger the group (RFC 5401
-/// §3.2.2, truncated exponential).
+/// How long to wait before a NACK, so that of thousands who miss the same packet only a few send one: a random time in a
+/// window, late instants far likelier than early ones, the more so the larger the group (RFC 5401 §3.2.2, truncated
+/// exponential).
 ///
 /// The wait is `window × (1 - x / λ)`, where λ = ln(group size) + 1 and x is exponentially distributed with
 /// mean 1, drawn again until it is below λ. Integers only, so that a seed gives the same waits everywhere.
@@ -25,7 +25,7 @@ public enum NackBackoff {
         return Nanoseconds(max(0, window.count &- lead))
     }
 
-    /// Bits behind the point in the logarithms below.
+    /// Bits after the point in the logarithms below.
     public static let fractionBitCount: Int64 = 16
 
     /// ln `value` in 1/65536, rounded down; 0 for 0.
@@ -34,7 +34,7 @@ public enum NackBackoff {
         (binaryLogarithm(of: value) &* 45_426) >> fractionBitCount
     }
 
-    /// log₂ `value` in 1/65536, rounded down; 0 for 0. One squaring gives one bit behind the point.
+    /// log₂ `value` in 1/65536, rounded down; 0 for 0. One squaring gives one bit after the point.
     static func binaryLogarithm(of value: UInt64) -> Int64 {
         if value == 0 { return 0 }
         let zeros = value.leadingZeroBitCount

@@ -1,7 +1,7 @@
 import FreshetCore
 import FreshetWire
 
-/// Who sent a NACK or a digest, and how it wants to be answered.
+/// Who sent a NACK or a digest, and where it wants the retransmission.
 struct NackOrigin {
     /// The requester's entry in the ``PromiseTable``, looked up at most once per datagram.
     enum Promise {

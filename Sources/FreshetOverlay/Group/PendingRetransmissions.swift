@@ -1,11 +1,10 @@
 public import FreshetCore
 
-/// The requests that a holder of packets has heard and may answer: one place a packet, so that a thousand
-/// requests for it are one answer, and a time after each answer in which requests for it are taken as sent
-/// before it was heard.
+/// The NACKs that a holder of packets has heard and may serve. Each packet has one slot, so a thousand NACKs for it cause
+/// one retransmission. For a while after that, further NACKs are taken to have crossed it.
 ///
-/// Places are by sequence number; two packets that want the same place at once are `capacity` apart, and the
-/// newer one has to wait for the next request.
+/// Slots are by sequence number; two packets that want the same slot at once are `capacity` apart, and the newer one has to
+/// wait for the next request.
 public struct PendingRetransmissions: ~Copyable {
     struct Entry {
         var sequence = Int64.min
@@ -15,20 +14,20 @@ public struct PendingRetransmissions: ~Copyable {
         var scope = RepairScope.segment
         // While pending, the port that all requesters listen on; afterwards, the port of the last retransmission.
         var port = RetransmissionPort.control
-        // The only one who asked, when a repair to it alone would do.
+        // The only requester, when a repair to it alone would do.
         var onlyRequester: Peer?
         var isPending = false
-        // In the queue of answers to send now; a repair that is heard still cancels it.
+        // In the queue of retransmissions to send now; a repair that is heard still cancels it.
         var isReady = false
     }
 
     private var entries: FixedRing<Entry>
     private var ready: FixedRing<Int64>
     private let mask: Int64
-    /// Not later than the next answer's instant; `nil` when none is pending.
+    /// Not later than the next retransmission's instant; `nil` when none is pending.
     public private(set) var nextDue: Instant?
 
-    /// A table of `capacity` places, rounded up to a power of two.
+    /// A table of `capacity` slots, rounded up to a power of two.
     public init(capacity: Int) {
         let size = capacity.roundedUpToPowerOfTwo()
         entries = FixedRing(capacity: size)
@@ -39,12 +38,12 @@ public struct PendingRetransmissions: ~Copyable {
 
     private func slot(_ sequence: Int64) -> Int { Int(sequence & mask) }
 
-    /// Somebody asks for `sequence`: it will be answered at `due` unless somebody else does. False when that
-    /// needs nothing new: it is pending already, was answered within `holdOff`, or the place is taken. With
-    /// `onlyRequester` the repair goes to that peer alone unless another asks too before it leaves.
+    /// Somebody requests `sequence`: it will be retransmitted at `due` unless somebody else does. False when that needs
+    /// nothing new: it is pending already, was retransmitted within `holdOff`, or the slot is taken. With `onlyRequester`
+    /// the repair goes to that peer alone unless another requests it too before it leaves.
     ///
     /// Every requester listens on the media port, and only some on the control port. So one request for the media port
-    /// moves a pending answer there, and a retransmission on the control port does not answer such a request.
+    /// moves a pending retransmission there, and a retransmission on the control port does not serve such a request.
     public mutating func request(
         _ sequence: Int64, scope: RepairScope, port: RetransmissionPort = .media, onlyRequester: Peer? = nil,
         due: Instant, holdOff: Nanoseconds,
@@ -72,9 +71,9 @@ public struct PendingRetransmissions: ~Copyable {
         return true
     }
 
-    /// A request for `sequence` was heard that somebody better placed should answer: true when it is the
-    /// second one and the first was `retryTimeout` ago without a repair, so that nobody seems to. Only a request
-    /// shows that: a repair that is not heard may have been lost on the way to this holder alone.
+    /// A request for `sequence` was heard that somebody better placed should serve: true when it is the second one and the
+    /// first was `retryTimeout` ago without a repair, so that nobody seems to. Only a request shows that: a repair that is
+    /// not heard may have been lost on the way to this holder alone.
     public mutating func isUnanswered(_ sequence: Int64, retryTimeout: Nanoseconds, now: Instant) -> Bool {
         let index = slot(sequence)
         if entries[index].isPending { return entries[index].sequence == sequence }
@@ -87,17 +86,17 @@ public struct PendingRetransmissions: ~Copyable {
         return false
     }
 
-    /// True when the place of the packets whose numbers end in `sequence` has an answer pending.
+    /// True when the slot of the packets whose numbers end in `sequence` has a retransmission pending.
     mutating func isPending(endingIn sequence: UInt16) -> Bool { entries[slot(Int64(sequence))].isPending }
 
-    /// A repair of `sequence` was heard: nothing is left to answer. Gives the time since the request when
-    /// that was the only one, which tells how long answers take.
+    /// A repair of `sequence` was heard: nothing is left to retransmit. Gives the time since the request when that was the
+    /// only one, which shows how long retransmissions take.
     public mutating func noteRepair(_ sequence: Int64, port: RetransmissionPort = .media, now: Instant)
         -> Nanoseconds?
     {
         let index = slot(sequence)
         guard entries[index].sequence == sequence else {
-            // A repair that nobody here was asked for: later requests for it are late all the same.
+            // A repair that was not requested here: later requests for it are late all the same.
             if !entries[index].isPending {
                 entries[index] = Entry(sequence: sequence, heard: now, due: now, port: port)
             }
@@ -113,14 +112,14 @@ public struct PendingRetransmissions: ~Copyable {
         return requestCount == 1 ? now - entries[index].heard : nil
     }
 
-    /// Somebody announced to take care of `sequence`: a pending answer waits until `due`.
+    /// Somebody announced to take care of `sequence`: a pending retransmission waits until `due`.
     public mutating func postpone(_ sequence: Int64, until due: Instant) {
         let index = slot(sequence)
         guard entries[index].sequence == sequence, entries[index].isPending else { return }
         if due > entries[index].due { entries[index].due = due }
     }
 
-    /// Moves what is due to the answers that are ready.
+    /// Moves what is due to the retransmissions that are ready.
     public mutating func advance(to now: Instant) {
         guard let next = nextDue, next <= now else { return }
         nextDue = nil
@@ -134,7 +133,7 @@ public struct PendingRetransmissions: ~Copyable {
         }
     }
 
-    /// The next answer to give, and where it is to go.
+    /// The next retransmission to give, and where it is to go.
     public mutating func next() -> (sequence: Int64, destination: Destination, port: RetransmissionPort)? {
         while let sequence = ready.popFirst() {
             let entry = entries[slot(sequence)]
@@ -145,10 +144,10 @@ public struct PendingRetransmissions: ~Copyable {
         return nil
     }
 
-    /// True when an answer is ready.
+    /// True when a retransmission is ready.
     public var hasReady: Bool { !ready.isEmpty }
 
-    /// The answer `sequence` was given, or cannot be.
+    /// Packet `sequence` was retransmitted, or cannot be.
     public mutating func finish(_ sequence: Int64, now: Instant) {
         let index = slot(sequence)
         guard entries[index].sequence == sequence else { return }

@@ -4,8 +4,8 @@ public import FreshetCore
 /// promises came to nothing several times is not listened to for a while, so that nobody silences a group by
 /// announcing what never comes.
 ///
-/// The table is small: a new peer takes the place of the least blamed. What many invented peers can do is
-/// bounded by how often one hole may be kept quiet at all.
+/// The table is small: a new peer takes the slot of the least blamed. What many invented peers can do is bounded by how
+/// often one gap may be kept quiet at all.
 public struct PromiseTable: Sendable {
     private struct Entry: Sendable {
         var peer = Peer(.max)
@@ -25,7 +25,7 @@ public struct PromiseTable: Sendable {
     /// A table that knows nobody.
     public init() {}
 
-    /// The place of `peer`, given to it now if it had none; `nil` while the peer is ignored.
+    /// The slot of `peer`, given to it now if it had none; `nil` while the peer is ignored.
     public mutating func slot(of peer: Peer, now: Instant) -> UInt8? {
         for index in 0..<8 where entries.span[index].isUsed && entries.span[index].peer == peer {
             return now < entries.span[index].ignoredUntil ? nil : UInt8(index)
@@ -42,7 +42,7 @@ public struct PromiseTable: Sendable {
         return UInt8(best)
     }
 
-    /// True while `peer` is ignored. Changes nothing; a table that is not asked where it stands is copied first.
+    /// True while `peer` is ignored. It changes nothing, but a non-mutating call would copy the table.
     public mutating func ignores(_ peer: Peer, now: Instant) -> Bool {
         let entries = entries.span
         for index in 0..<8 where entries[index].isUsed && entries[index].peer == peer {

@@ -1,10 +1,10 @@
 public import FreshetCore
 
-/// How long an answer takes: from the moment that a request went out, or was heard, to the moment that the
-/// repair came.
+/// How long a retransmission takes: from the moment that a request went out, or was heard, to the moment that the repair
+/// came.
 ///
-/// Smoothed mean and mean deviation as TCP keeps them (RFC 6298 §2). It serves two ends: when to ask again,
-/// and how long to leave an answer to somebody better placed before giving it oneself.
+/// Smoothed mean and mean deviation as TCP keeps them (RFC 6298 §2). It serves two ends: when to repeat a NACK, and how
+/// long to leave a retransmission to somebody better placed before sending it oneself.
 public struct RepairDelay: Sendable {
     /// The smoothed time; the first guess until something was measured.
     public private(set) var smoothed: Nanoseconds
@@ -34,7 +34,7 @@ public struct RepairDelay: Sendable {
         deviation = deviation + (size - deviation) / 4
     }
 
-    /// After this time an answer is no longer to be expected.
+    /// After this time a retransmission is no longer to be expected.
     public var timeout: Nanoseconds {
         let spread = deviation * 4
         let least = smoothed / 4 + .microseconds(100)

@@ -1,6 +1,5 @@
-/// What repair may cost: bytes in proportion to the media that passed, with a little to start from. Every
-/// repair is paid from it, so whatever is asked for, by whomever, repair never takes more than its share of
-/// the line.
+/// What repair may cost: bytes in proportion to the media that passed, with a little to start from. Every repair is paid
+/// from it, so whatever is requested, by whomever, repair never takes more than its share of the link.
 public struct RepairTokenBucket: Sendable {
     private let perMille: Int64
     private let limit: Int64
@@ -27,12 +26,12 @@ public struct RepairTokenBucket: Sendable {
     }
 }
 
-/// How much of the repair each asker may take, so that one that claims to miss everything leaves something
-/// for the others.
+/// How much of the repair each requester may take, so that one that claims to miss everything leaves something for the
+/// others.
 ///
-/// Each packet asked for fills the asker's measure by one; each packet of media empties all measures by a
-/// share. A full measure is not listened to. The table is small: a new asker takes the place of the one with
-/// the emptiest measure, so heavy askers stay known.
+/// Each requester has a leaky bucket. A requested packet adds one to it, and each media packet drains all buckets by a
+/// share. A requester whose bucket is full is ignored. The table is small: a new requester replaces the one with the
+/// emptiest bucket, so heavy requesters stay known.
 public struct RequesterTable: Sendable {
     private struct Entry: Sendable {
         var peer = Peer(.max)
@@ -46,7 +45,7 @@ public struct RequesterTable: Sendable {
     private let limit: Int64
     private var entries: InlineArray<16, Entry> = .init(repeating: Entry())
 
-    /// An asker may ask for `perMille` in a thousand packets of media, and `burst` at once.
+    /// A requester may request `perMille` in a thousand packets of media, and `burst` at once.
     public init(perMille: Int, burst: Int) {
         self.perMille = Int64(perMille)
         limit = Int64(burst) &* 1000
@@ -55,7 +54,7 @@ public struct RequesterTable: Sendable {
     /// `count` packets of media passed.
     public mutating func notePackets(_ count: Int) { mediaCount &+= Int64(count) }
 
-    /// `peer` asks for a packet; false when it asked for too many.
+    /// `peer` requests a packet; false when it requested too many.
     public mutating func allow(_ peer: Peer) -> Bool {
         let index = slot(of: peer)
         var entry = at(index)
@@ -92,8 +91,7 @@ public struct RequesterTable: Sendable {
         max(0, entry.level &- (mediaCount &- entry.seenAt) &* perMille)
     }
 
-    // Through the span, and where the table stands: the subscript of an inline array copies all of it, and so does a call
-    // that changes nothing.
+    // This uses the span, in place: the subscript of an inline array copies all of it, and so does a non-mutating call.
     @inline(__always)
     private mutating func at(_ index: Int) -> Entry { entries.span[index] }
 }

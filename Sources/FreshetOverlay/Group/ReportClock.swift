@@ -1,8 +1,8 @@
 public import FreshetCore
 
-/// When a member reports to the source. The source sets the interval so that all members together report at
-/// a bounded rate; each draws its own instants from it, and when the interval changes the wait that runs is
-/// changed with it (RFC 3550 §6.3, reconsideration both ways).
+/// When a member reports to the source. The source sets the interval so that all members together report at a bounded rate;
+/// each draws its own instants from it, and when the interval changes the wait that runs is changed with it (RFC 3550 §6.3,
+/// reconsideration in both directions).
 public struct ReportClock: Sendable {
     /// The interval in force; `nil` while the source has set none, and then there are no reports.
     public private(set) var interval: Nanoseconds?
@@ -17,7 +17,7 @@ public struct ReportClock: Sendable {
         guard interval > .zero else { return }
         if let due, let old = self.interval {
             if due > now, interval != old {
-                // In milliseconds: the product of two spans of an hour in nanoseconds has no room.
+                // In milliseconds: the product of two intervals of an hour in nanoseconds would overflow.
                 let left = (due - now).count / 1_000_000 &* (interval.count / 1_000_000)
                 self.due = now + .milliseconds(left / max(1, old.count / 1_000_000))
             }

@@ -1,9 +1,9 @@
-/// The holes that were closed last, for requests that are heard late.
+/// The gaps that were closed last, for requests that are heard late.
 ///
-/// On a network of short ways the repair is there before the requests of those who asked at the same moment
-/// were read. They say all the same that too many ask.
+/// Where paths are short, the repair arrives before simultaneous NACKs have been read. Those still show that too many
+/// members send one.
 struct SettledGaps {
-    /// A hole, and what was heard about it.
+    /// A gap, and what was heard about it.
     struct Entry {
         var sequence = Int64.min
         var scope = RepairScope.segment
@@ -11,7 +11,7 @@ struct SettledGaps {
         var requestCount: UInt8 = 0
         /// Of those, requests of members that go first.
         var betterHeard: UInt8 = 0
-        /// This member asked for it, in the group once only: those who ask after a repair was lost do not compete.
+        /// This member requested it, in the group once only: NACKs that are sent after a repair was lost do not compete.
         var wasNacked = false
     }
 
@@ -32,7 +32,7 @@ struct SettledGaps {
         return old.sequence == .min ? nil : old
     }
 
-    /// True when `sequence` is among the last. Changes nothing; who is not asked where it stands is copied first.
+    /// True when `sequence` is among the last. It changes nothing, but a non-mutating call would copy the table.
     mutating func contains(_ sequence: Int64) -> Bool {
         if sequence > newest { return false }
         let entries = entries.span

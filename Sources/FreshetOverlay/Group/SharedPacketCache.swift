@@ -8,14 +8,14 @@ public final class SharedPacketCache {
     @usableFromInline var slots: FixedSlots<Packet>
     @usableFromInline let mask: Int64
 
-    /// An empty shelf for `capacity` packets, rounded up to a power of two.
+    /// An empty shared cache for `capacity` packets, rounded up to a power of two.
     public init(capacity: Int) {
         let size = capacity.roundedUpToPowerOfTwo()
         slots = FixedSlots(capacity: size)
         mask = Int64(size &- 1)
     }
 
-    /// Numbers that can be on the shelf at once.
+    /// Numbers that can be in the shared cache at once.
     public var capacity: Int { slots.capacity }
 
     /// Keeps `packet`, in place of the one `capacity` before it. It must have a sequence number.
@@ -24,13 +24,13 @@ public final class SharedPacketCache {
         slots.put(packet, at: slot)
     }
 
-    /// True when packet `sequence` is on the shelf.
+    /// True when packet `sequence` is in the shared cache.
     @inlinable
     public func contains(_ sequence: Int64) -> Bool {
         slots.withElement(Int(sequence & mask)) { $0.info.extendedSequence == sequence } ?? false
     }
 
-    /// Looks at packet `sequence`; `nil` when it is not on the shelf.
+    /// Looks at packet `sequence`; `nil` when it is not in the shared cache.
     @inlinable
     public func withPacket<Result>(_ sequence: Int64, _ body: (borrowing Packet) -> Result) -> Result? {
         slots.withElement(Int(sequence & mask)) { packet -> Result? in

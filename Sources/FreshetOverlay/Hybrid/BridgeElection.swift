@@ -54,7 +54,8 @@ struct BridgeElection {
         }
     }
 
-    /// Does what is due, and returns what to tell the LAN now. `own` is this member's notice if it can be the bridge.
+    /// Does what is due, and returns what to announce on the LAN now. `own` is this member's notice if it can be the
+    /// bridge.
     mutating func advance(own: BridgeNotice?, now: Instant) -> BridgeNotice.State? {
         expire(now: now)
         if state != nil, now >= leaseDeadline { return suspend(now: now) }
@@ -66,7 +67,7 @@ struct BridgeElection {
         return state
     }
 
-    /// Gives the role up; returns what to tell the LAN.
+    /// Gives the role up; returns what to announce on the LAN.
     mutating func resign() -> BridgeNotice.State? { state.take() == nil ? nil : .leaving }
 
     /// This member has been out of touch. It gives the role up, and listens before it claims it again.

@@ -15,7 +15,7 @@ final class GroupFeed {
 
     /// The wait before a bad group is joined again doubles within this range.
     private static let retryRange = Nanoseconds.seconds(10)...Nanoseconds.seconds(160)
-    /// A group that brings nothing is joined anew so often: a switch may have forgotten the membership.
+    /// A group that brings nothing is joined again so often: a switch may have forgotten the membership.
     private static let rejoinInterval = Nanoseconds.seconds(30)
     /// A group that fails sooner than this after passing is flapping. Its probation doubles from the second time on.
     private static let flapInterval = Nanoseconds.seconds(3)

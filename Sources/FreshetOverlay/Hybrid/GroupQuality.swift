@@ -16,7 +16,7 @@ struct GroupQuality {
     static let interval = Nanoseconds.seconds(1)
     /// A gap counts as so many losses at most towards a bad verdict: one short outage is no reason to leave.
     static let burstLimit: Int64 = 4
-    /// Fewer losses than this are chance, however few packets an interval has.
+    /// Fewer losses than this may be random, however few packets an interval has.
     private static let leastBadLoss: Int64 = 6
 
     /// The highest number that the group has brought.

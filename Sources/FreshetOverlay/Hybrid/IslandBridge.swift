@@ -3,9 +3,9 @@ internal import FreshetWire
 
 /// A volunteer's sending side: while it is elected, it multicasts each new packet to the island's group.
 ///
-/// Packets are not reordered first, since members of the island would wait for the gap twice. A new bridge starts behind
-/// the last packet that it heard from the one before, so plain players miss nothing. One that was interrupted goes on
-/// where it stopped, unless another has sent meanwhile.
+/// Packets are not reordered first, since members of the island would wait for the gap twice. A new bridge starts after the
+/// last packet that it heard from the one before, so plain players miss nothing. One that was interrupted goes on where it
+/// stopped, unless another has sent meanwhile.
 final class IslandBridge {
     /// A bridge continues an interrupted group only within this time. Later it starts with the live stream.
     private static let resumeTimeout = Nanoseconds.milliseconds(2_500)

@@ -250,7 +250,7 @@ final class MulticastPaths {
         return now - latest
     }
 
-    /// Tells the LAN of `state`, if there is one, and starts or stops sending to match.
+    /// Announces `state` on the LAN, if there is one, and starts or stops sending to match.
     private func announce(_ state: BridgeNotice.State?, _ node: borrowing TreeNode, now: Instant) {
         guard let state, let bridge else { return }
         bridge.announce(notice(state, node))

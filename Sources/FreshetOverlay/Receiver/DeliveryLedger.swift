@@ -27,7 +27,7 @@ struct DeliveryLedger {
 
     /// Runs that are remembered before and after their turn.
     private static let runLimit = 16
-    /// Packets under way are not missing: a run that is stopped must have been silent so long beyond the latency.
+    /// Packets in flight are not missing: a run that is stopped must have been silent so long beyond the latency.
     private static let stopSilence = Nanoseconds.seconds(1)
 
     /// The ``PacketInfo/epoch`` of the next run.

@@ -2,7 +2,7 @@ internal import FreshetCore
 internal import FreshetWire
 
 /// A receiver's use of the peer cache: its connection to the directory, its own cache, and the feed from holders. The
-/// directory also tells how the stream stands while the tree does not: in a pause, and in an outage.
+/// directory also reports how the stream stands while the tree does not: in a pause, and in an outage.
 struct PeerCacheAccess {
     private static let locateInterval = Nanoseconds.seconds(1)
 

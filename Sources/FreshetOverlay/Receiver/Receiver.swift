@@ -286,7 +286,7 @@ package struct Receiver: ~Copyable {
             of: tree.run.epoch, after: outage.position, cause: cause, context: &context)
     }
 
-    /// Asks the directory how the stream stands while the tree does not tell that.
+    /// Asks the directory how the stream stands while the tree does not report that.
     private mutating func inquire(_ facts: ReceiverState.Facts, context: inout StageContext)
         throws(StageError)
     {

@@ -102,7 +102,7 @@ package struct ReceiverState {
         case probe(kilobits: Int)
         /// Stop requesting padding.
         case cancelProbe
-        /// Give no packets behind the beginning of the next keyframe.
+        /// Give no packets after the beginning of the next keyframe.
         case cutAtKeyframe
         case cancelCut
         /// Replace the node by one for the stream with this index.

@@ -1,6 +1,6 @@
 internal import FreshetCore
 
-/// Notices within a second that a path has become much slower than its stream, before repair has had its chance.
+/// Notices within a second that a path has become much slower than its stream, before repair has had time to work.
 ///
 /// In every interval a queue must stand, and either grow or overflow. Random loss builds no queue, and a longer route
 /// neither grows nor loses. A source that stalls raises the delay too, but in pauses, which a busy link does not have.

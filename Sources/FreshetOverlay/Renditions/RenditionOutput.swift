@@ -21,7 +21,7 @@ struct RenditionOutput {
     /// A new node begins. Its run `epoch` continues the last one's, if there is one.
     mutating func begin(continuing epoch: UInt32?) { (continuation, search, cut) = (epoch, nil, nil) }
 
-    /// Marks the packets from `start` on, and removes those behind the cut.
+    /// Marks the packets from `start` on, and removes those after the cut.
     @inline(never)
     mutating func take(_ packets: inout PacketBatch, from start: Int, now: Instant) {
         for index in start..<packets.count {

@@ -1,7 +1,7 @@
 internal import FreshetCore
 
-/// Tells loss in a full queue from random loss at a receiver, limits repair, and trips a circuit breaker when the stream
-/// stays unusable (RFC 8083 §4.4). docs/internals/congestion.md has the rules.
+/// Distinguishes loss in a full queue from random loss at a receiver, limits repair, and trips a circuit breaker when the
+/// stream stays unusable (RFC 8083 §4.4). docs/internals/congestion.md has the rules.
 ///
 /// Retransmission removes random loss and cannot remove congestion loss. So repair is capped when packets stay lost in
 /// spite of it, and the cap is lifted if more packets stay lost with it.

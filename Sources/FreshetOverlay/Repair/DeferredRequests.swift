@@ -1,18 +1,18 @@
 internal import FreshetCore
 
-/// Requests of parked children for packets that have not come here either. Each is answered when its packet comes.
-/// Otherwise a loss that a whole branch shares would cost one more NACK round for each level of the tree.
+/// Requests of parked children for packets that have not come here either. Each is served when its packet comes. Otherwise
+/// a loss that a whole branch shares would cost one more NACK round for each level of the tree.
 struct DeferredRequests {
     /// One packet for one peer.
     struct Request {
         var sequence: Int64
         /// The peer's index in the sender's table.
         var peerIndex: Int
-        /// When an answer is of no more use.
+        /// When a retransmission is of no more use.
         var deadline: Instant
     }
 
-    /// The most requests of one peer, and of all. Others are answered when they are repeated.
+    /// The most requests of one peer, and of all. Others are served when they are repeated.
     static let (peerLimit, totalLimit) = (256, 2048)
 
     private var requests: [Request] = []

@@ -7,7 +7,7 @@ struct DeliveryMeter {
     /// The packets that were sent in about one second.
     struct Sample {
         var expectedCount = 0
-        /// Those that came in any way, and their bytes.
+        /// Those that came by any path, and their bytes.
         var receivedCount = 0
         var byteCount = 0
         /// Those that came as first transmissions.
@@ -98,7 +98,7 @@ struct DeliveryMeter {
         low = highest
     }
 
-    /// The packets `run` came in order, right behind the highest.
+    /// The packets `run` came in order, right after the highest.
     mutating func pass(_ run: ClosedRange<Int64>, byteCount: Int, lastArrival: Instant) {
         guard highest != nil else { return }
         open.receivedCount += run.count

@@ -8,7 +8,7 @@ public struct Gap: Sendable {
     public var noticed: Instant
     /// When it is given up.
     public var deadline: Instant
-    /// When the next round of asking begins.
+    /// When the next NACK round begins.
     public var nextRound: Instant
     /// When the current round's request is sent next.
     public var nextNackTime: Instant
@@ -20,21 +20,21 @@ public struct Gap: Sendable {
     public var nacksLeft: Int16
     /// Rounds begun so far.
     public var rounds: UInt8
-    /// Copies asked for in earlier rounds and this one, in quarters.
+    /// Copies requested in earlier rounds and this one, in quarters.
     public var spentQuarters: UInt8
-    /// Copies asked for in this round, in quarters.
+    /// Copies requested in this round, in quarters.
     public var quarterCopies: UInt8
-    /// True once it was filled: it stays in the table until those before it go, so that copies are told as such.
+    /// True once it was filled: it stays in the table until those before it go, so that copies are recognised as such.
     public var isFilled: Bool
-    /// Parity may stand in for copies.
+    /// FEC may stand in for copies.
     public var allowsFEC: Bool
     /// Rounds begun since the source alone seemed not to help.
     var lateRounds: UInt8 = 0
 
-    /// Who is asked in this round: 0 for the source, from 1 on others that have the stream, by turns with the source.
+    /// Who gets the NACK in this round: 0 for the source, from 1 on others that have the stream, by turns with the source.
     var detour: UInt8 { lateRounds & 1 == 1 ? lateRounds / 2 + 1 : 0 }
 
-    /// A hole that was not asked for yet.
+    /// A gap that was not requested yet.
     public init(sequence: Int64, noticed: Instant, deadline: Instant, nextRound: Instant) {
         self.sequence = sequence
         self.noticed = noticed
@@ -54,18 +54,18 @@ public struct Gap: Sendable {
 
 /// The missing packets in order of their sequence numbers: a bounded queue in storage taken once.
 ///
-/// Holes are noticed in order, so new ones go to the back; finding one is a binary search, done only when
-/// something comes that is not the next packet.
+/// Gaps are noticed in order, so new ones go to the back; finding one is a binary search, done only when something comes
+/// that is not the next packet.
 public struct GapTable: Sendable {
     private var storage: [Gap]
     private let mask: Int
     private var head = 0
-    /// Holes in the table, filled ones among them.
+    /// Gaps in the table, filled ones among them.
     public private(set) var count = 0
-    /// Holes that are still open.
+    /// Gaps that are still open.
     public private(set) var openCount = 0
 
-    /// An empty table for `capacity` holes, rounded up to a power of two.
+    /// An empty table for `capacity` gaps, rounded up to a power of two.
     public init(capacity: Int) {
         let size = capacity.roundedUpToPowerOfTwo(atLeast: 16)
         mask = size - 1
@@ -73,13 +73,13 @@ public struct GapTable: Sendable {
         storage = Array(repeating: empty, count: size)
     }
 
-    /// How many holes fit.
+    /// How many gaps fit.
     public var capacity: Int { mask + 1 }
 
     /// True when no more fit.
     public var isFull: Bool { count > mask }
 
-    /// Hole `index` from the oldest; traps outside the table.
+    /// Gap `index` from the oldest; traps outside the table.
     public subscript(index: Int) -> Gap {
         @inline(__always) get {
             precondition(index >= 0 && index < count)
@@ -91,7 +91,7 @@ public struct GapTable: Sendable {
         }
     }
 
-    /// Adds a hole behind all others; its number must be higher. Traps when full.
+    /// Adds a gap after all others; its number must be higher. Traps when full.
     public mutating func append(_ gap: Gap) {
         precondition(!isFull)
         precondition(count == 0 || storage[(head &+ count &- 1) & mask].sequence < gap.sequence)
@@ -100,7 +100,7 @@ public struct GapTable: Sendable {
         openCount += 1
     }
 
-    /// Adds a hole in front of all others; its number must be lower. Traps when full.
+    /// Adds a gap in front of all others; its number must be lower. Traps when full.
     public mutating func prepend(_ gap: Gap) {
         precondition(!isFull)
         precondition(count == 0 || storage[head].sequence > gap.sequence)
@@ -110,7 +110,7 @@ public struct GapTable: Sendable {
         openCount += 1
     }
 
-    /// The place of the first hole with a number of `sequence` or more; `count` when there is none.
+    /// The index of the first gap with a number of `sequence` or more; `count` when there is none.
     public func index(from sequence: Int64) -> Int {
         var low = 0
         var high = count
@@ -125,13 +125,13 @@ public struct GapTable: Sendable {
         return low
     }
 
-    /// The place of the hole with the number `sequence`; `nil` when it is no hole.
+    /// The index of the gap with the number `sequence`; `nil` when it is no gap.
     public func find(_ sequence: Int64) -> Int? {
         let slot = index(from: sequence)
         return slot < count && self[slot].sequence == sequence ? slot : nil
     }
 
-    /// Hole `index` is filled.
+    /// Gap `index` is filled.
     public mutating func fill(_ index: Int) {
         if self[index].isFilled { return }
         self[index].isFilled = true
@@ -139,7 +139,7 @@ public struct GapTable: Sendable {
         openCount -= 1
     }
 
-    /// Takes the oldest hole out when it is filled or its deadline has passed; gives it.
+    /// Takes the oldest gap out when it is filled or its deadline has passed; gives it.
     public mutating func popSettled(now: Instant) -> Gap? {
         guard count > 0 else { return nil }
         let first = storage[head]
@@ -147,7 +147,7 @@ public struct GapTable: Sendable {
         if !first.isFilled { openCount -= 1 }
         head = (head + 1) & mask
         count -= 1
-        // Holes are few: they keep to the first places, which stay in the caches.
+        // Gaps are few: they keep to the first slots, which stay in the caches.
         if count == 0 { head = 0 }
         return first
     }

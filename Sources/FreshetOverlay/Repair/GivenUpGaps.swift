@@ -1,7 +1,7 @@
 import FreshetCore
 
-/// The last holes that were given up though they had been asked for: a repair that comes all the same tells how long
-/// waiting would have had to last.
+/// The last gaps that were given up though they had been requested: a repair that comes all the same shows how long waiting
+/// would have had to last.
 struct GivenUpGaps: Sendable {
     private var sequences = InlineArray<64, Int64>(repeating: .min)
     private var noticed = InlineArray<64, Instant>(repeating: .zero)
@@ -14,7 +14,7 @@ struct GivenUpGaps: Sendable {
         next &+= 1
     }
 
-    /// A repair of `sequence` came at `arrival`: how long after its hole was noticed, where that is remembered.
+    /// A repair of `sequence` came at `arrival`: how long after its gap was noticed, where that is remembered.
     mutating func take(_ sequence: Int64, at arrival: Instant) -> Nanoseconds? {
         for slot in 0..<64 where sequences[slot] == sequence {
             sequences[slot] = .min

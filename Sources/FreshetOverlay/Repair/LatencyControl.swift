@@ -2,8 +2,8 @@ public import FreshetCore
 
 /// A latency that fits itself to the link: long enough for nearly all repairs, no longer for long.
 ///
-/// Keeps how long holes took to be filled in a histogram that forgets (NetEQ's way), and wants its 99.9th
-/// percentile and some room. A larger wish counts at once; a smaller one takes a hundredth off a second.
+/// Keeps how long gaps took to be filled in a histogram that forgets (as NetEQ does), and wants its 99.9th percentile and a
+/// margin. A larger wish counts at once; a smaller one takes a hundredth off a second.
 public struct LatencyControl: Sendable {
     /// The latency to use.
     public private(set) var target: Nanoseconds
@@ -33,7 +33,7 @@ public struct LatencyControl: Sendable {
         return Nanoseconds(base * Int64(8 + bucket % 8 + 1))
     }
 
-    /// A hole was filled `completion` after it was noticed.
+    /// A gap was filled `completion` after it was noticed.
     public mutating func note(completion: Nanoseconds) {
         buckets[LatencyControl.bucket(completion)] += 1
         total += 1
@@ -45,7 +45,7 @@ public struct LatencyControl: Sendable {
         }
     }
 
-    /// By when all but `perMille` thousandths of the holes were filled; `nil` when none was.
+    /// By when all but `perMille` thousandths of the gaps were filled; `nil` when none was.
     public func completion(leaving perMille: UInt32) -> Nanoseconds? {
         if total == 0 { return nil }
         let allowed = total * perMille / 1000
@@ -57,7 +57,7 @@ public struct LatencyControl: Sendable {
         return nil
     }
 
-    /// Brings the target up to date: `rounds` times `roundTrip` is what the link's loss asks for, whatever was seen;
+    /// Brings the target up to date: `rounds` times `roundTrip` is what the link's loss requires, whatever was seen;
     /// `jitter` is added.
     public mutating func update(
         now: Instant, roundTrip: Nanoseconds?, roundsInHalves: Int, jitter: Nanoseconds

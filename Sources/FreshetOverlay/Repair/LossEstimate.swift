@@ -1,4 +1,4 @@
-/// How much a link loses, and how many packets in a row: what the first transmissions of a stream tell.
+/// How much a link loses, and how many packets in a row: what the first transmissions of a stream show.
 ///
 /// Two averages of the loss, one over about 500 packets and one over about 4,000: the larger counts, so that
 /// repair grows at once and shrinks slowly. Ratios are in parts per million.

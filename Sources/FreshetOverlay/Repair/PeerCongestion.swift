@@ -7,7 +7,7 @@ struct PeerCongestion: Sendable {
     /// A second is bad when more than so many packets of 100 were requested while the round trip showed a queue.
     private static let missedLimit: UInt64 = 60
     private static let badLimit = 3
-    /// After so long the receiver is judged anew.
+    /// After so long the receiver is judged afresh.
     private static let penalty = Nanoseconds.seconds(20)
 
     private var lowestRoundTrip = RoundTrip.limit
@@ -19,7 +19,7 @@ struct PeerCongestion: Sendable {
     /// True while the budget is cut.
     func isLimited(_ now: Instant) -> Bool { now < limitedUntil }
 
-    /// A request is answered, `packetCount` packets having been sent. `roundTrip` is zero while it is unknown.
+    /// A request is served, `packetCount` packets having been sent. `roundTrip` is zero while it is unknown.
     mutating func noteRequest(roundTrip: Nanoseconds, packetCount: UInt64, now: Instant) {
         if roundTrip > .zero { lowestRoundTrip = min(lowestRoundTrip, roundTrip) }
         missedCount &+= 1

@@ -1,15 +1,15 @@
 public import FreshetCore
 
-/// The packets of a stream that may still be asked for: bounded by number and by age.
+/// The packets of a stream that may still be requested: bounded by number and by age.
 ///
-/// A table indexed by sequence number of second tickets to packets on their way out; nothing is copied. The
-/// pool that they come from needs as many slots more.
+/// A table of second handles to outgoing packets, indexed by sequence number; nothing is copied. The pool that they come
+/// from needs as many slots more.
 public struct RepairHistory: ~Copyable {
     // Not private: Swift 6.3 cannot link a debug build then.
     struct Entry: ~Copyable {
         var packet: Packet
         var sentAt: Instant
-        /// It came behind later ones.
+        /// It came after later ones.
         var isLate: Bool
     }
 
@@ -36,8 +36,8 @@ public struct RepairHistory: ~Copyable {
     /// How many packets fit.
     public var capacity: Int { slots.capacity }
 
-    /// Keeps `packet`, which is sent at `now`. One that a relay got late, and so sends behind later ones, takes its place
-    /// among them; a number that jumps starts the history anew.
+    /// Keeps `packet`, which is sent at `now`. One that a relay got late, and so sends after later ones, takes its place
+    /// among them; a number that jumps starts the history again.
     @inline(__always)
     public mutating func note(_ packet: borrowing Packet, sequence: Int64, now: Instant) {
         if let highest, sequence == highest &+ 1 {
@@ -63,7 +63,7 @@ public struct RepairHistory: ~Copyable {
     @inline(never)
     private mutating func noteLate(_ packet: borrowing Packet, _ sequence: Int64, _ now: Instant) {
         guard sequence >= floor, slots.isEmpty(Int(sequence & mask)) else { return }
-        // A stream whose parts come by different ways may begin with a packet that is not its first.
+        // A stream whose parts come by different paths may begin with a packet that is not its first.
         oldest = min(oldest, sequence)
         keep(packet, sequence, now, isLate: true)
     }
@@ -106,7 +106,7 @@ public struct RepairHistory: ~Copyable {
     /// too old go with each one that comes: nobody need be woken for them.
     public var nextExpiry: Instant? { count > 0 ? lastSent + duration : nil }
 
-    /// When the packet with this number was sent, if it was sent behind later ones; `nil` for all others.
+    /// When the packet with this number was sent, if it was sent after later ones; `nil` for all others.
     public func lateSince(_ sequence: Int64) -> Instant? {
         guard contains(sequence) else { return nil }
         return slots.withElement(Int(sequence & mask)) { $0.isLate ? $0.sentAt : nil } ?? nil
@@ -139,7 +139,7 @@ public struct RepairHistory: ~Copyable {
         return slots.withElement(Int(sequence & mask)) { body($0.packet) }
     }
 
-    /// `sequence` will be kept, or asked for, in a moment.
+    /// `sequence` will be kept, or requested, in a moment.
     func prefetch(_ sequence: Int64) {
         slots.prefetch(Int(sequence & mask))
         slots.prefetch(Int((sequence &+ 1) & mask))

@@ -1,14 +1,14 @@
 public import FreshetCore
 
-/// Decides, hole by hole and round by round, what to ask for: the part of repair that is arithmetic.
+/// Decides, gap by gap and round by round, what to request: the part of repair that is arithmetic.
 ///
-/// A copy is lost like any packet, with chance *p*. A packet for which *n* copies are sent stays lost with
-/// chance *p*ⁿ⁺¹, so *n* follows from the residual loss wanted. When there is time for several rounds, the
-/// copies of a later round are sent only for the few packets that still miss, so they cost next to nothing:
-/// each round but the last asks for as few copies as the later ones can make up for, and the last for what is
-/// left. What a round may cost, in expected bytes per media byte, is capped.
+/// A copy is lost like any packet, with probability *p*. A packet for which *n* copies are sent stays lost with probability
+/// *p*ⁿ⁺¹, so *n* follows from the residual loss wanted. When there is time for several rounds, the copies of a later round
+/// are sent only for the few packets that still miss, so they cost next to nothing: each round but the last requests as few
+/// copies as the later ones can make up for, and the last for what is left. What a round may cost, in expected bytes per
+/// media byte, is capped.
 public struct RepairPolicy: Sendable {
-    /// What is to be done for a hole.
+    /// What is to be done for a gap.
     public enum Choice: Int, CaseIterable, Sendable {
         /// Nothing can come in time.
         case hopeless
@@ -16,15 +16,15 @@ public struct RepairPolicy: Sendable {
         case oneCopy
         /// Several copies now: there is little time.
         case severalCopies
-        /// Parity over all that is missing: only one round fits, and copies would cost more than allowed.
+        /// FEC over all that is missing: only one round fits, and copies would cost more than allowed.
         case fec
         /// It may only be late: wait a little.
         case wait
     }
 
-    /// How to ask for a hole in the round that begins.
+    /// How to request a gap in the round that begins.
     public struct Plan: Equatable, Sendable {
-        /// What kind of asking it is, for statistics.
+        /// What kind of request it is, for statistics.
         public var choice: Choice
         /// Copies of each packet, in quarters.
         public var quarterCopies: Int
@@ -38,11 +38,11 @@ public struct RepairPolicy: Sendable {
 
     /// What is known of the link.
     public struct Link: Sendable {
-        /// The soonest an answer comes.
+        /// The soonest a retransmission comes.
         public var soonest: Nanoseconds
-        /// By when an answer has come.
+        /// By when a retransmission has come.
         public var latest: Nanoseconds
-        /// How long missing packets are waited for: the slack of a hole that is noticed at once.
+        /// How long missing packets are waited for: the slack of a gap that is noticed at once.
         public var latency: Nanoseconds
         /// Between two requests.
         public var tick: Nanoseconds
@@ -52,9 +52,9 @@ public struct RepairPolicy: Sendable {
         public var burst: Int
         /// Mean time between two media packets.
         public var interval: Nanoseconds
-        /// True when the source answers each round once, however often it is asked.
+        /// True when the source retransmits once in each round, however many NACKs it gets.
         public var retransmitsOnce: Bool
-        /// True when the source can answer with parity.
+        /// True when the source can answer with repair symbols.
         public var hasFEC: Bool
         /// True when the source may miss the same packets, and passes them on once it has them.
         public var isRelayed: Bool
@@ -83,30 +83,30 @@ public struct RepairPolicy: Sendable {
     public var targetOfOneRound = 10_000
     /// The most repair bytes per media byte that a round may be expected to cost, in parts per million.
     public var shareLimit = 580_000
-    /// From which loss on parity is better than copies, in parts per million.
+    /// From which loss on FEC is better than copies, in parts per million.
     public var fecLossThreshold = 80_000
     /// The most copies in the last round.
     public var copyLimit = 8
-    /// The most in a later round where losses come in bursts: what strikes one copy strikes those near it, so that few
-    /// far apart serve better than many.
+    /// The most in a later round where losses come in bursts: what hits one copy hits those near it, so that few far apart
+    /// serve better than many.
     public var copyLimitInBursts = 3
 
     /// The policy with the default goals.
     public init() {}
 
-    /// How many rounds fit into `slack`, 8 at most: an answer to the last must still be able to come.
+    /// How many rounds fit into `slack`, 8 at most: a retransmission in the last must still be able to come.
     public func rounds(in slack: Nanoseconds, _ link: Link) -> Int {
         if slack < link.soonest { return 0 }
         return min(8, 1 + Int((slack - link.soonest).count / max(link.latest.count, 1)))
     }
 
-    /// True when a hole with `slack` left is asked for at others beside the source, a relay: once half of its time is over.
-    /// The relay sends on what it missed itself as soon as it has that, so whatever others give comes twice.
+    /// True when a gap with `slack` left is requested from others beside the source, a relay: once half of its time is
+    /// over. The relay sends on what it missed itself as soon as it has that, so whatever others give comes twice.
     static func nacksOthers(slack: Nanoseconds, _ link: Link) -> Bool {
         link.isRelayed && slack <= link.latency / 2
     }
 
-    /// How many transmissions in a row are all lost with a chance of at most `target` in 10⁹.
+    /// How many transmissions in a row are all lost with a probability of at most `target` in 10⁹.
     static func transmissions(loss: Int, target: Int) -> Int {
         var probability = 1_000_000_000
         var count = 0
@@ -117,7 +117,7 @@ public struct RepairPolicy: Sendable {
         return count
     }
 
-    /// What to do for a hole with `slack` left, for which `spent` quarters of copies were asked for before.
+    /// What to do for a gap with `slack` left, for which `spent` quarters of copies were requested before.
     public func plan(slack: Nanoseconds, spent: Int, isFirst: Bool, _ link: Link) -> Plan {
         let rounds = rounds(in: slack, link)
         guard rounds > 0 else {
@@ -125,8 +125,8 @@ public struct RepairPolicy: Sendable {
                 choice: .hopeless, quarterCopies: 0, nackCount: 0, nextRound: nil, nackWindow: .zero)
         }
         let loss = max(link.loss, 2_000)
-        // A hole that comes to its first round late, because a machine stood still, is one of few: it gets what others get
-        // in their last round.
+        // A gap that comes to its first round late, because a machine stalled, is one of few: it gets what others get in
+        // their last round.
         let isOnly = isFirst && rounds == 1 && self.rounds(in: link.latency, link) <= 1
         let wanted =
             4 * (RepairPolicy.transmissions(loss: loss, target: isOnly ? targetOfOneRound : target) - 1)
@@ -151,15 +151,17 @@ public struct RepairPolicy: Sendable {
     private func planEarly(
         _ quarters: Int, rounds: Int, isFirst: Bool, slack: Nanoseconds, loss: Int, _ link: Link
     ) -> Plan {
-        // The rounds share the slack evenly; waiting longer than needed for an answer saves asking in vain.
+        // The rounds share the slack evenly; waiting longer than needed for a retransmission saves needless NACKs.
         let even = (slack - link.soonest) / Int64(rounds)
         var next = max(link.latest, min(even, link.latest + link.latest / 4))
         var repeats = max(2, RepairPolicy.transmissions(loss: loss, target: 1_000_000))
-        // Where losses come in bursts, requests are lost in bursts too: they are sent until an answer should be here.
+        // Where losses come in bursts, requests are lost in bursts too: they are sent until a retransmission should be
+        // here.
         if link.burst > 1 { repeats = 64 }
         if link.isRelayed {
-            // Most holes below a relay are its own too, and are filled unasked: requests are not repeated where another
-            // round can make up for a lost one, and rounds grow with the wait, as far as that leaves time for some more.
+            // Most gaps below a relay are its own too, and are filled without a NACK: requests are not repeated where
+            // another round can make up for a lost one, and rounds grow with the wait, as far as that leaves time for some
+            // more.
             if !isFirst || rounds >= 4 { repeats = 1 }
             next = max(next, min((link.latency - slack) / 2, slack / 4))
         }
@@ -169,12 +171,12 @@ public struct RepairPolicy: Sendable {
             nackWindow: next)
     }
 
-    /// Copies and parity together, in quarters, for each packet of a round that has no second. Parity serves whichever
-    /// packets still miss, so a little more than the mean need suffices; the more, the fewer holes share it.
+    /// Copies and FEC together, in quarters, for each packet of a round that has no second. FEC serves whichever packets
+    /// still miss, so a little more than the mean need suffices; the more, the fewer gaps share it.
     private func fecQuarters(loss: Int) -> Int { 8 + loss / 33_000 }
 
-    /// True when parity leaves fewer holes than copies for the same bytes: enough holes share it, and they do
-    /// not come all at once; or as many copies as wanted would cost too much.
+    /// True when FEC leaves fewer gaps than copies for the same bytes: enough gaps share it, and they do not come all at
+    /// once; or as many copies as wanted would cost too much.
     private func isFECBetter(loss: Int, window: Nanoseconds, _ wanted: Int, _ link: Link) -> Bool {
         guard link.hasFEC, loss >= fecLossThreshold, link.burst == 1 else { return false }
         let sharing = Int(window.count / max(link.interval.count, 1)) * loss / 1_000_000
@@ -182,7 +184,7 @@ public struct RepairPolicy: Sendable {
     }
 
     /// The most quarters of copies whose expected cost stays inside `shareLimit`: a packet comes to this round with a
-    /// chance of lossⁿ⁺¹ after n copies.
+    /// probability of lossⁿ⁺¹ after n copies.
     private func quarterLimit(loss: Int, spent: Int) -> Int {
         var probability = loss
         for _ in 0..<(spent / 4) { probability = probability * loss / 1_000_000 }

@@ -10,7 +10,7 @@ struct QueuedRepair: Sendable {
     var sequence: Int64
     /// Between two copies.
     var spacing: Nanoseconds
-    /// The place of the peer in the sender's table.
+    /// The index of the peer in the sender's table.
     var peer: Int32
     /// Copies still to be sent.
     var copies: Int32

@@ -6,7 +6,8 @@ extension RepairReceiver {
 
     /// An RTCP datagram came from the source: sender reports, heartbeats, round trip requests and answers.
     ///
-    /// The round trip ends at `arrival`, where it is known; what the datagram waited for after that is not the way's.
+    /// The round trip ends at `arrival`, where it is known; what the datagram waited for after that is not the path's
+    /// delay.
     public mutating func read(_ control: RawSpan, arrival: Instant? = nil, now: Instant) {
         guard var packets = CompoundPacket(parsing: control, allowsReducedSize: true) else { return }
         while let packet = packets.next() {
@@ -49,7 +50,7 @@ extension RepairReceiver {
         return next == .distantFuture ? nil : next
     }
 
-    /// What the policy is told about the link.
+    /// What the policy knows about the link.
     var link: RepairPolicy.Link {
         let assumed = configuration.assumedRoundTrip
         let known = echo.roundTrip.smoothed ?? assumed
@@ -57,9 +58,9 @@ extension RepairReceiver {
         let margin = max(known / 32, .microseconds(500))
         let inFlight = echo.roundTrip.soonest(assumed).count / max(meanInterval, 1000)
         return RepairPolicy.Link(
-            // Of an unknown way no second round is hoped for that only a short one has room for.
+            // While the round trip is unknown, no second round is planned that would fit only a short one.
             soonest: echo.roundTrip.soonest(min(assumed, latency / 2)),
-            // Requests follow each other by a quarter of a tick where there is more to ask for.
+            // Requests follow each other by a quarter of a tick where there is more to request.
             latest: echo.roundTrip.latest(margin: margin + tick / 4, assumed), latency: latency, tick: tick,
             loss: loss.partsPerMillion, burst: loss.burst, interval: Nanoseconds(meanInterval),
             retransmitsOnce: isFreshetPeer,
@@ -67,7 +68,7 @@ extension RepairReceiver {
             isRelayed: configuration.isRelayed)
     }
 
-    /// Time has come: holes are given up, rounds begin.
+    /// Time has come: gaps are given up, rounds begin.
     public mutating func advance(to now: Instant) {
         if now < nextVisit { return }
         stalls.noteCall(at: now, due: nextVisit)
@@ -95,8 +96,8 @@ extension RepairReceiver {
         }
     }
 
-    /// By when a repair has to come. Playout keeps a record of standstills too, and may have seen a short one otherwise: an
-    /// answer that came only just in time by this one could be too late there.
+    /// By when a repair has to come. Playout keeps a record of stalls too, and may have seen a short one otherwise: a
+    /// retransmission that came only just in time by this one could be too late there.
     private func wanted(_ gap: Gap) -> Instant {
         gap.deadline - min(max(gap.deadline - gap.noticed - latency, .zero), .milliseconds(2))
     }
@@ -146,7 +147,7 @@ extension RepairReceiver {
         } else if !link.retransmitsOnce, link.loss >= RepairReceiver.repeatFrom, plan.choice != .hopeless,
             !throttle.setting.isActive
         {
-            // Requests are lost too. What was answered less than a round trip ago is not answered again.
+            // Requests are lost too. What was retransmitted less than a round trip ago is not sent again.
             gap.nacksLeft = 2
         }
         gap.quarterCopies = UInt8(clamping: plan.quarterCopies)
@@ -232,10 +233,10 @@ extension RepairReceiver {
         return writer.byteCount
     }
 
-    /// Brings the latency to what the link asks for by its round trip and its loss, and by how long repairs took.
+    /// Brings the latency to what the link needs, judged by its round trip and its loss, and by how long repairs took.
     private mutating func fitLatency(_ now: Instant) {
         let share = loss.partsPerMillion
-        // One round where next to nothing is lost, and the more the more of the answers are lost too.
+        // One round where next to nothing is lost, and the more the more of the retransmissions are lost too.
         let halves = share < 500 ? 3 : share < 70_000 ? 5 : share < 150_000 ? 6 : 8
         // Right after a change of route the variation is the change itself.
         let spread = min(echo.roundTrip.variation * 2, echo.roundTrip.smoothed ?? .zero)
@@ -245,8 +246,8 @@ extension RepairReceiver {
         if latencyControl.target != latency { setLatency(latencyControl.target) }
     }
 
-    /// Reordering that is not seen any more is not waited for: after 5 s without, the patience shrinks by a sixteenth
-    /// every 100 ms.
+    /// Reordering that is not seen any more is not waited for: after 5 s without, the timeout shrinks by a sixteenth every
+    /// 100 ms.
     private mutating func ageTolerance(_ now: Instant) {
         guard now - reorderedAt > .seconds(5) else { return }
         let steps = max(1, configuration.reportInterval.count / 100_000_000)
@@ -265,7 +266,7 @@ extension RepairReceiver {
         return length
     }
 
-    /// True when hole `index` belongs into the request of `now`; counts it as asked.
+    /// True when gap `index` belongs into the request of `now`; counts it as requested.
     private mutating func takeNack(_ index: Int, _ now: Instant, _ link: RepairPolicy.Link) -> Bool {
         let gap = gaps[index]
         guard !gap.isFilled, gap.nacksLeft > 0 else { return false }
@@ -273,7 +274,7 @@ extension RepairReceiver {
             gaps[index].nacksLeft = 0
             return false
         }
-        // One that is not due yet goes along for free; one that nearly is counts as asked.
+        // One that is not due yet goes along for free; one that nearly is counts as requested.
         let isDue = gap.nextNackTime <= now + link.tick / 2
         if !isDue { return isFreshetPeer }
         gaps[index].nacksLeft -= 1
@@ -289,7 +290,7 @@ extension RepairReceiver {
         var used = 0
         var index = gaps.index(from: nackCursor)
         while index < gaps.count {
-            // What another is asked for goes into the next datagram.
+            // What is requested from another peer goes into the next datagram.
             if used > 0, gaps[index].nacksLeft > 0, gaps[index].detour != requestDetour { break }
             guard takeNack(index, now, link) else {
                 index += 1

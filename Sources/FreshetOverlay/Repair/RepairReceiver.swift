@@ -2,15 +2,15 @@ internal import FreshetCoding
 public import FreshetCore
 public import FreshetWire
 
-/// The receiving end of repair on a unicast link: notices what is missing, asks for it while it can still come in time,
-/// and says nothing otherwise.
+/// The receiving end of repair on a unicast link: notices what is missing, requests it while it can still come in time, and
+/// says nothing otherwise.
 ///
-/// Each hole has a deadline, after which it is of no use. It is asked for in *rounds*: a request sent a few times, the
-/// answer, and the next round when the answer should have come. How many rounds fit, how many copies each wants and how
-/// often its request is sent is ``RepairPolicy``'s business. To a source that showed Freshet's heartbeat go Freshet's
-/// requests, which it answers once a round; to others RIST's (VSF TR-06-1 §5.3).
+/// Each gap has a deadline, after which it is of no use. It is requested in *rounds*: a request sent a few times, the
+/// retransmission, and the next round when the retransmission should have come. How many rounds fit, how many copies each
+/// wants and how often its request is sent is ``RepairPolicy``'s business. To a source that showed Freshet's heartbeat go
+/// Freshet's requests, which it serves once a round; to others RIST's (VSF TR-06-1 §5.3).
 public struct RepairReceiver: ~Copyable {
-    /// How a receiver asks.
+    /// How a receiver requests retransmissions.
     public struct Configuration: Sendable {
         /// How long a missing packet is waited for after it was noticed.
         public var latency: Nanoseconds
@@ -20,7 +20,7 @@ public struct RepairReceiver: ~Copyable {
         public var name: CanonicalName
         /// RIST's range form instead of the bitmask form, to sources that are not Freshet's.
         public var usesRanges = false
-        /// Missing packets kept in mind at once; what is missing beyond that is not asked for.
+        /// Missing packets kept in mind at once; what is missing beyond that is not requested.
         public var maximumGaps = 4096
         /// Between two receiver reports (VSF TR-06-1 §5.2.1: 100 ms at most).
         public var reportInterval = Nanoseconds.milliseconds(100)
@@ -28,12 +28,12 @@ public struct RepairReceiver: ~Copyable {
         public var assumedRoundTrip = Nanoseconds.milliseconds(40)
         /// The latency fits itself to the link: see ``RepairReceiver/latency``.
         public var fitsLatency = false
-        /// Parity is understood by whoever uses this receiver.
+        /// FEC is understood by whoever uses this receiver.
         public var acceptsFEC = false
         /// Packets sent before the first one that came are wanted too, when the source says that there were any.
         public var wantsHead = true
-        /// The source is a relay: what is missing may be missing there too, and comes behind later packets once it has
-        /// come there.
+        /// The source is a relay: what is missing may be missing there too, and comes after later packets once it has come
+        /// there.
         public var isRelayed = false
         /// From one packet of the receiver's to the next: 1, or how many stripes there are when it has one of them.
         public var stride: Int64 = 1
@@ -52,11 +52,11 @@ public struct RepairReceiver: ~Copyable {
     public enum Verdict: Sendable {
         /// Sent for the first time, in order or not.
         case original
-        /// A repair of a hole that was open.
+        /// A repair of a gap that was open.
         case repair
         /// A repair of what was not missing, or no longer is.
         case unneeded
-        /// A repair of what was never asked for and cannot be missing: it should be dropped.
+        /// A repair of what was never requested and cannot be missing: it should be dropped.
         case unrequested
     }
 
@@ -65,19 +65,19 @@ public struct RepairReceiver: ~Copyable {
         /// Nothing happened.
         public init() {}
 
-        /// Holes noticed.
+        /// Gaps noticed.
         public var gaps = 0
-        /// Holes filled by repairs.
+        /// Gaps filled by repairs.
         public var recovered = 0
-        /// Holes filled by the packet itself, which was only late.
+        /// Gaps filled by the packet itself, which was only late.
         public var reordered = 0
-        /// Holes given up.
+        /// Gaps given up.
         public var lost = 0
-        /// Missing packets that were never asked for, since there were too many.
+        /// Missing packets that were never requested, since there were too many.
         public var untracked = 0
         /// Repairs of what was not missing any more, and of what never was.
         public var unneeded = 0
-        /// Repairs of what nobody asked for.
+        /// Repairs of what nobody requested.
         public var unrequested = 0
         /// Request datagrams sent, and their bytes.
         public var requests = 0
@@ -90,14 +90,14 @@ public struct RepairReceiver: ~Copyable {
         public subscript(choice: RepairPolicy.Choice) -> Int { choices[choice.rawValue] }
     }
 
-    // What every packet needs comes first, in few lines of the caches.
+    // What every packet needs comes first, in few cache lines.
     /// The source whose packets come, retransmission bit clear; `nil` before the first.
     public internal(set) var mediaSSRC: UInt32?
-    /// Requests are due: holes above the cursor are still to be put into datagrams.
+    /// Requests are due: gaps above the cursor are still to be put into datagrams.
     var isNackDue = false
     /// True once the source has shown a Freshet heartbeat.
     public internal(set) var isFreshetPeer = false
-    /// When the holes must be looked at again.
+    /// When the gaps must be looked at again.
     var nextVisit = Instant.distantFuture
     var nextReport = Instant.distantFuture
     var owedEcho: (stamp: UInt64, arrival: Instant)?
@@ -113,7 +113,7 @@ public struct RepairReceiver: ~Copyable {
     var stalls: StallTracker
 
     let configuration: Configuration
-    /// How long a missing packet is waited for; may change on the way.
+    /// How long a missing packet is waited for; may change at any time.
     public internal(set) var latency: Nanoseconds
     var random: PRNG
     /// What happened so far.
@@ -124,11 +124,11 @@ public struct RepairReceiver: ~Copyable {
     var isHeadKnown = false
     /// Packets up to a heartbeat's number that have not come are lost.
     var followsHeartbeats = true
-    /// How long to wait before asking, since packets overtake each other that much.
+    /// How long to wait before a NACK, since packets overtake each other that much.
     var tolerance = Nanoseconds.zero
     var nackCursor: Int64 = .min
     var lastNackTime = Instant.zero
-    /// Whom the datagram written last asks (see `Gap.detour`); `nil` when it is no request.
+    /// Where the datagram written last goes (see `Gap.detour`); `nil` when it is no request.
     var requestDetour: UInt8?
     var nackEntries: [NACKEntry]
     var nackRanges: [NACKRange]
@@ -141,7 +141,7 @@ public struct RepairReceiver: ~Copyable {
 
     private let inPlace = InPlace()
 
-    /// A receiver that has seen nothing; its chance comes from `random`.
+    /// A receiver that has seen nothing; its randomness comes from `random`.
     public init(_ configuration: Configuration, random: PRNG) {
         self.configuration = configuration
         self.random = random
@@ -157,15 +157,15 @@ public struct RepairReceiver: ~Copyable {
             repeating: NACKRange(first: 0, additionalCount: 0), count: RepairReceiver.nackLimit)
     }
 
-    /// From which loss on, in parts per million, a plain RIST source is asked twice for one copy.
+    /// From which loss on, in parts per million, a plain RIST source gets two NACKs for one copy.
     static let repeatFrom = 20_000
-    /// With so many packets in a round trip, parity in answer finds the packets of its window gone from the decoder:
-    /// copies are asked for.
+    /// With so many packets in a round trip, a requested repair symbol finds the packets of its window gone from the
+    /// decoder: copies are requested.
     static let fecReach = Int64(RLCDecoder.usualWindow) * 7 / 8
     /// The most entries in one RIST request.
     static let nackLimit = 240
 
-    // MARK: What the line carries
+    // MARK: The stream's packets
 
     /// A media packet came: its extended sequence number, whether it is marked as a retransmission, its source, and its
     /// size. In the order of arrival.
@@ -199,7 +199,7 @@ public struct RepairReceiver: ~Copyable {
             return .original
         }
         if sequence > highest {
-            // A repair ahead of all that came tells no more than that its number was sent.
+            // A repair ahead of all that came shows no more than that its number was sent.
             if isRetransmission { return .unrequested }
             noteAhead(sequence, arrival)
             return .original
@@ -247,7 +247,7 @@ public struct RepairReceiver: ~Copyable {
         let ahead = (sequence &- highest) / stride
         guard ahead > 0, ahead <= Int64(gaps.capacity) else { return }
         let last = highest &+ ahead &* stride
-        // Media may be on the way still, behind the control packet that told of it.
+        // Media may still be in flight, behind the control packet that announced it.
         let reorderTimeout = max(tolerance, Nanoseconds(min(meanInterval * 2, 5_000_000)))
         open(through: last, at: now, reorderTimeout: reorderTimeout)
         highest = last
@@ -332,11 +332,11 @@ public struct RepairReceiver: ~Copyable {
     private mutating func noteReordering(_ wait: Nanoseconds, _ arrival: Instant) {
         statistics.reordered += 1
         loss.takeBack()
-        // Two sources at once, or one that sends what it kept before what comes: that says nothing of either's way.
+        // Two sources at once, or one that sends what it kept before what comes: that says nothing of either's path.
         if arrival < orderCounts { return }
         let wanted = wait + wait / 4
         let limit = latency / 4
-        // What a relay had to ask for itself takes as long as that, and says nothing of this hop.
+        // What a relay had to request itself takes as long as that, and says nothing of this hop.
         if configuration.isRelayed, wanted > echo.roundTrip.soonest(limit) / 16 { return }
         if wanted > tolerance { tolerance = min(wanted, limit) }
         reorderedAt = arrival
@@ -348,10 +348,10 @@ public struct RepairReceiver: ~Copyable {
     static let changeInterval = Nanoseconds.milliseconds(500)
     /// When packets last overtook each other.
     var reorderedAt = Instant.zero
-    /// Holes whose repairs may still come, too late.
+    /// Gaps whose repairs may still come, too late.
     var givenUp = GivenUpGaps()
 
-    /// A missing packet came some other way (parity, a second path): it is not asked for any more.
+    /// A missing packet came by other means (FEC, a second path): it is not requested any more.
     public mutating func noteFilled(_ sequence: Int64, arrival: Instant) {
         guard let place = gaps.find(sequence), !gaps[place].isFilled else { return }
         if configuration.fitsLatency { latencyControl.note(completion: arrival - gaps[place].noticed) }
@@ -373,8 +373,8 @@ public struct RepairReceiver: ~Copyable {
         report = ReceptionReport()
     }
 
-    /// Another neighbour is asked from now on: what is known of the way to the old one says nothing of it, and what is
-    /// missing is asked for anew. `roundTrip`: the new one's, where it was measured by other means.
+    /// Another neighbour gets the NACKs from now on: what is known of the path to the old one says nothing of it, and what
+    /// is missing is requested again. `roundTrip`: the new one's, where it was measured by other means.
     public mutating func changeSource(now: Instant, roundTrip: Nanoseconds? = nil) {
         echo = EchoExchange(assuming: roundTrip)
         loss = LossEstimate()

@@ -140,7 +140,7 @@ extension RepairSender {
             enqueue(sequence, copies, min(spacing, widest), due: now, end: now + window, peerIndex)
             return
         }
-        // One copy at once; the rest as parity, late enough to serve what will be missed until then.
+        // One copy at once; the rest as FEC, late enough to serve what will be missed until then.
         enqueue(sequence, 1, .zero, due: now, end: now + window, peerIndex)
         fec?.want(sequence, peer: roll[peerIndex].number, until: now + window, now: now)
         for step in 1..<copies {
@@ -157,8 +157,8 @@ extension RepairSender {
         }
     }
 
-    /// True when this relay got the packet late itself and sent it on so short a while ago that the peer cannot have
-    /// missed it: it asked before.
+    /// True when this relay got the packet late itself and sent it on so short a while ago that the peer cannot have missed
+    /// it: its NACK was sent earlier.
     private func isInFlight(_ sequence: Int64, _ peerIndex: Int, _ now: Instant) -> Bool {
         guard !peers[peerIndex].isParked, let sent = history.lateSince(sequence) else { return false }
         let reported = peers[peerIndex].reportedRoundTrip
@@ -170,7 +170,7 @@ extension RepairSender {
     /// The round trip of a peer that does not know it.
     private static let unknownRoundTrip = Nanoseconds.milliseconds(50)
 
-    /// Quarters of copies as whole ones: the rest by chance.
+    /// Quarters of copies as whole ones: the rest at random.
     private mutating func wholeCopies(_ quarters: UInt8) -> Int {
         let whole = max(Int(quarters), 4)
         return min(whole / 4 + (random.below(4) < UInt64(whole % 4) ? 1 : 0), 16)
@@ -201,7 +201,7 @@ extension RepairSender {
         }
     }
 
-    /// Numbers that one datagram may ask for: a few bytes can name very many.
+    /// Numbers that one datagram may request: a few bytes can name very many.
     private static let namedLimit = 4_096
 
     private mutating func take(_ range: NACKRange, _ peerIndex: Int, _ now: Instant, _ left: inout Int) {
@@ -240,7 +240,7 @@ extension RepairSender {
         enqueue(sequence, copies, spacing, due: now, end: now + .milliseconds(500), peerIndex)
     }
 
-    /// True when the packet is there to be asked for and the peer within its allowance.
+    /// True when the packet is there to be requested and the peer has a token left.
     private mutating func mayRequest(_ sequence: Int64, _ peerIndex: Int, _ now: Instant) -> Bool {
         statistics.requested += 1
         guard peers[peerIndex].takeToken(now) else {
@@ -260,7 +260,7 @@ extension RepairSender {
     private mutating func enqueue(
         _ sequence: Int64, _ copies: Int, _ spacing: Nanoseconds, due: Instant, end: Instant, _ peerIndex: Int
     ) {
-        // No peer may take all the places while another has need of one.
+        // No peer may take all the slots while another has need of one.
         let share = peers.count > 1 ? queue.capacity / 2 : queue.capacity
         guard !queue.isFull, peers[peerIndex].queuedCount < share else {
             statistics.refused += 1
@@ -286,7 +286,7 @@ extension RepairSender {
         lastMedia + Nanoseconds(min(max(4 * meanInterval, 5_000_000), 100_000_000))
     }
 
-    /// Works out when peers are to be told or asked something: to be called whenever one of them has changed in that.
+    /// Works out when a heartbeat or an echo request is due: to be called whenever one of them has changed in that.
     mutating func settlePeers() {
         nextEcho = nil
         hasFreshetPeer = false
@@ -302,9 +302,8 @@ extension RepairSender {
         plannedPause = lastMedia
     }
 
-    /// When peer `index` is to be told the highest number: a little after the last packet, then ever more
-    /// seldom, until the regular reports suffice (Holbrook, Singhal and Cheriton, "Log-based
-    /// receiver-reliable multicast", 1995).
+    /// When peer `index` is to be sent the highest number: a little after the last packet, then ever more seldom, until the
+    /// regular reports suffice (Holbrook, Singhal and Cheriton, "Log-based receiver-reliable multicast", 1995).
     private func heartbeat(_ index: Int) -> Instant {
         // One that was planned before the stream flowed on says nothing.
         guard peers[index].heartbeatPause == lastMedia else { return firstHeartbeat }

@@ -1,11 +1,11 @@
 public import FreshetCore
 public import FreshetWire
 
-/// The sending end of repair on unicast links: keeps what was sent for a while, and sends it again to whoever asks.
+/// The sending end of repair on unicast links: keeps what was sent for a while, and retransmits it on request.
 ///
-/// Understands RIST's requests (VSF TR-06-1 §5.3) and Freshet's. A repair is the packet with the lowest bit of its
-/// SSRC set. What a peer can cause is bounded: work by the length of its datagrams and an allowance, bytes by a share
-/// of the media, places in the queue by their number; and one peer's excess is nobody else's loss.
+/// Understands RIST's requests (VSF TR-06-1 §5.3) and Freshet's. A repair is the packet with the lowest bit of its SSRC
+/// set. What a peer can cause is bounded: work by the length of its datagrams and a token bucket, bytes by a share of the
+/// media, slots in the queue by their number; and one peer's excess is nobody else's loss.
 public struct RepairSender: ~Copyable {
     /// A gap that is skipped has left the history after this time.
     private static let skipInterval = Nanoseconds.seconds(4)
@@ -22,11 +22,11 @@ public struct RepairSender: ~Copyable {
         public var budgetFloor = 64 * 1316
         /// Copies waiting to leave.
         public var queueCapacity = 4096
-        /// The most peers known at once; a new one takes the place of the one not heard for longest.
+        /// The most peers known at once; a new one replaces the one not heard for longest.
         public var maximumPeers = 64
-        /// Answers with parity where the peer wants it and it serves better than copies.
+        /// Answers with repair symbols where the peer wants them and they serve better than copies.
         public var sendsRepairSymbols = false
-        /// The longest packet that parity covers, in bytes.
+        /// The longest packet that FEC covers, in bytes.
         public var fecPacketByteCount = 1472
         /// The sender's canonical name.
         public var name: CanonicalName
@@ -35,14 +35,14 @@ public struct RepairSender: ~Copyable {
         public init(name: CanonicalName) { self.name = name }
     }
 
-    /// One packet sent again, and to whom.
+    /// One packet retransmitted, and to whom.
     public struct Repair: ~Copyable {
-        /// A packet of its own: marked as a retransmission, or an RTP packet of parity.
+        /// A packet of its own: marked as a retransmission, or an RTP packet with a repair symbol.
         public var packet: Packet
-        /// Who asked.
+        /// The requester.
         public var peer: Peer
-        /// True for parity (the sliding-window code in docs/internals/wire-protocol.md), which goes to the peer's port
-        /// of parity.
+        /// True for a repair symbol (the sliding-window code in docs/internals/wire-protocol.md), which goes to the peer's
+        /// FEC port.
         public var isFEC: Bool
 
         @inline(__always)
@@ -73,11 +73,11 @@ public struct RepairSender: ~Copyable {
         public var requests = 0
         /// Packets named in requests, repeats among them.
         public var requested = 0
-        /// Named packets whose request had been answered before.
+        /// Named packets whose request had been served before.
         public var repeated = 0
-        /// Repairs sent, parity among them.
+        /// Repairs sent, repair symbols among them.
         public var repairs = 0
-        /// Of these, parity.
+        /// Of these, repair symbols.
         public var fec = 0
         /// Bytes of repairs sent.
         public var repairBytes = 0
@@ -93,14 +93,14 @@ public struct RepairSender: ~Copyable {
         public var mediaBytes = 0
     }
 
-    // What every packet needs comes first, in few lines of the caches.
+    // What every packet needs comes first, in few cache lines.
     var history: RepairHistory
     var queue: RepairQueue
     private var stream = StreamIdentity()
     var packetCount: UInt64 = 0
     var lastMedia = Instant.zero
     var meanInterval: Int64 = 1_000_000
-    /// What ``settlePeers()`` found: asked for after every packet, and changed by what peers say alone.
+    /// What ``settlePeers()`` found: read after every packet, and changed by what peers say alone.
     var nextEcho: Instant?
     var isControlDue = false
     var hasFreshetPeer = false
@@ -108,7 +108,7 @@ public struct RepairSender: ~Copyable {
     /// The pause that ``plannedHeartbeat`` is of: it began with the packet of this instant.
     var plannedPause = Instant.distantFuture
     var peers: [RepairPeer] = []
-    /// Who stands at each place of `peers`, close together: it is searched for every datagram.
+    /// The peer in each slot of `peers`, close together: it is searched for every datagram.
     var roll: [Peer] = []
     /// What happened so far.
     public internal(set) var statistics = Statistics()
@@ -120,7 +120,7 @@ public struct RepairSender: ~Copyable {
     var fec: RepairSymbolEncoder?
     private let inPlace = InPlace()
 
-    /// A sender that keeps nothing yet; its chance comes from `random`.
+    /// A sender that keeps nothing yet; its randomness comes from `random`.
     public init(_ configuration: Configuration, random: PRNG) {
         self.configuration = configuration
         self.random = random
@@ -138,9 +138,9 @@ public struct RepairSender: ~Copyable {
         }
     }
 
-    // MARK: What the line carries
+    // MARK: The stream's packets
 
-    /// A packet of the stream is sent at `now`. Those without sequence number cannot be asked for.
+    /// A packet of the stream is sent at `now`. Those without sequence number cannot be requested.
     @inline(__always)
     public mutating func note(_ packet: borrowing Packet, now: Instant) {
         let info = packet.info
@@ -185,7 +185,7 @@ public struct RepairSender: ~Copyable {
     var ssrc: UInt32 { stream.ssrc }
 
     /// How often a packet was promised to `peer` again since the last call: what was lost on the way there. Requests that
-    /// come twice, and those for what is missing here too, say nothing of that way.
+    /// come twice, and those for what is missing here too, say nothing of that path.
     public mutating func takeMissedCount(of peer: Peer) -> Int {
         guard let peerIndex = roll.firstIndex(of: peer) else { return 0 }
         peers[peerIndex].takenMissedCount = exchange(&peers[peerIndex].missedCount, with: 0)
@@ -208,7 +208,7 @@ public struct RepairSender: ~Copyable {
         peers[peerIndex(of: peer, now)].skip = (sequence, now + Self.skipInterval)
     }
 
-    /// `peer` is gone: it is told nothing any more, and whoever has its number next begins anew.
+    /// `peer` is gone: it is sent nothing any more, and whoever has its number next starts afresh.
     public mutating func forget(_ peer: Peer) {
         if let peerIndex = roll.firstIndex(of: peer) { seat(peer, at: peerIndex, heard: .zero) }
     }

@@ -2,11 +2,11 @@ internal import FreshetCoding
 internal import FreshetCore
 internal import FreshetWire
 
-/// Parity in answer to requests: sums over all that a peer misses at the moment (RFC 8681), so that each that
-/// arrives gives back any one of them.
+/// Answers NACKs with RLC repair symbols (RFC 8681). Each covers all that a peer misses at the moment, so each that arrives
+/// recovers any one of those packets.
 ///
-/// The window of a sum runs from the oldest to the newest missing packet; what the peer has of it falls out
-/// at its side. Packets are taken into the coder only when a window needs them.
+/// The window of a repair symbol runs from the oldest to the newest missing packet; what the peer has of it falls out at
+/// its side. Packets are taken into the coder only when a window needs them.
 struct RepairSymbolEncoder: ~Copyable {
     private struct Wanted {
         var sequence: Int64
@@ -14,7 +14,7 @@ struct RepairSymbolEncoder: ~Copyable {
         var peer: UInt32
     }
 
-    /// The most packets in a window: bounds the work of a sum.
+    /// The most packets in a window: bounds the work of a repair symbol.
     static let windowLimit = 256
     private static let wantedLimit = 512
 
@@ -36,7 +36,7 @@ struct RepairSymbolEncoder: ~Copyable {
     /// Forgets what is wanted: another stream.
     mutating func reset() { wanted.removeAll(keepingCapacity: true) }
 
-    /// `peer` misses `sequence` and can use parity until `end`.
+    /// `peer` misses `sequence` and can use repair symbols until `end`.
     mutating func want(_ sequence: Int64, peer: UInt32, until end: Instant, now: Instant) {
         if wanted.count >= RepairSymbolEncoder.wantedLimit { wanted.removeAll { $0.end <= now } }
         if wanted.count >= RepairSymbolEncoder.wantedLimit { return }
@@ -56,8 +56,8 @@ struct RepairSymbolEncoder: ~Copyable {
         return first...min(last, first &+ Int64(RepairSymbolEncoder.windowLimit) &- 1)
     }
 
-    /// Writes an RTP packet with a sum over `window` into `packet`, which is empty; false when a packet of it
-    /// is not kept.
+    /// Writes an RTP packet with a repair symbol over `window` into `packet`, which is empty; false when a packet of it is
+    /// not kept.
     mutating func write(
         _ window: ClosedRange<Int64>, from history: borrowing RepairHistory, into packet: inout Packet
     ) -> Bool {

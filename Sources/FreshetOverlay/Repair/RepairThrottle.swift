@@ -1,6 +1,6 @@
 internal import FreshetCore
 
-/// How much retransmission a receiver may ask for, so that it does not add to congestion.
+/// How much retransmission a receiver may request, so that it does not add to congestion.
 struct RepairThrottle: Sendable {
     /// What ``CongestionMonitor`` has decided.
     struct Setting: Equatable, Sendable {
@@ -35,7 +35,8 @@ struct RepairThrottle: Sendable {
         return true
     }
 
-    /// What is left of `plan` for a gap with `slack` to its deadline. An answer that would be late only fills the queue.
+    /// What is left of `plan` for a gap with `slack` to its deadline. A retransmission that would be late only fills the
+    /// queue.
     mutating func limit(
         _ plan: RepairPolicy.Plan, isFirst: Bool, slack: Nanoseconds, roundTrip: Nanoseconds, position: Int64
     ) -> RepairPolicy.Plan {

@@ -1,23 +1,24 @@
 internal import FreshetCore
 
-/// How long a round that was asked for too soon waits: who asks again within a round trip of the last answer cannot have
-/// missed that one yet.
+/// How long a round that was requested too soon waits: a peer that repeats its NACK within a round trip of the last
+/// retransmission cannot have missed that one yet.
 struct RoundHoldOff {
     /// The peer's round trip; zero: it does not know it.
     var roundTrip: Nanoseconds
-    /// How long from now an answer is of use.
+    /// How long from now a retransmission is of use.
     var window: Nanoseconds
 
-    /// True when a round begun `elapsed` after the last answer is to be asked for once more; never where most of the
-    /// time left would go by.
+    /// True when a round begun `elapsed` after the last retransmission is to be requested once more; never where most of
+    /// the time left would go by.
     func holds(since elapsed: Nanoseconds) -> Bool {
         elapsed < roundTrip && roundTrip - elapsed < window / 2
     }
 }
 
-/// What was answered to whom: so that a request heard twice is answered once.
+/// What was retransmitted to whom: so that a request heard twice is served once.
 ///
-/// A fixed table, two places to a key; an older answer gives way, and the worst that follows is one repair too many.
+/// A fixed table, two slots to a key; an older retransmission is replaced, and the worst that follows is one repair too
+/// many.
 struct RetransmissionTable: Sendable {
     private struct Entry {
         var sequence: Int64
@@ -29,7 +30,7 @@ struct RetransmissionTable: Sendable {
     private var entries: [Entry]
     private let mask: Int
 
-    /// A table for `capacity` answers, rounded up to a power of two.
+    /// A table for `capacity` retransmissions, rounded up to a power of two.
     init(capacity: Int) {
         let size = capacity.roundedUpToPowerOfTwo(atLeast: 64)
         mask = size - 1
@@ -37,7 +38,7 @@ struct RetransmissionTable: Sendable {
         entries = Array(repeating: none, count: size)
     }
 
-    /// Where the answer for this key stands, or may be put.
+    /// Where the retransmission for this key stands, or may be put.
     private func slot(_ sequence: Int64, _ peer: UInt32) -> (index: Int, isFound: Bool) {
         let first = Int(truncatingIfNeeded: sequence &+ Int64(peer) &* 0x9E37_79B1) & mask
         let second = first ^ 1
@@ -46,8 +47,8 @@ struct RetransmissionTable: Sendable {
         return (entries[first].at <= entries[second].at ? first : second, false)
     }
 
-    /// Notes an answer in `round`; false when that round, or a later one, was answered before, and while the peer can
-    /// wait until the `holdOff` since its last answer is over.
+    /// Notes a retransmission in `round`; false when that round, or a later one, was served before, and while the peer can
+    /// wait until the `holdOff` since its last retransmission is over.
     mutating func take(
         _ sequence: Int64, peer: UInt32, round: Int32, holdOff: RoundHoldOff, now: Instant
     ) -> Bool {
@@ -62,7 +63,7 @@ struct RetransmissionTable: Sendable {
         return true
     }
 
-    /// Notes an answer outside of rounds; false when one was given less than `holdOff` ago.
+    /// Notes a retransmission outside of rounds; false when one was given less than `holdOff` ago.
     mutating func take(_ sequence: Int64, peer: UInt32, holdOff: Nanoseconds, now: Instant) -> Bool {
         let slot = slot(sequence, peer)
         if slot.isFound, now - entries[slot.index].at < holdOff { return false }
@@ -70,7 +71,7 @@ struct RetransmissionTable: Sendable {
         return true
     }
 
-    /// The answer has not left, and will not before `time`. Until then, no request for the same packet is taken.
+    /// The retransmission has not left, and will not before `time`. Until then, no request for the same packet is taken.
     mutating func postpone(_ sequence: Int64, peer: UInt32, until time: Instant) {
         let slot = slot(sequence, peer)
         if slot.isFound { entries[slot.index].at = time }

@@ -1,10 +1,10 @@
 public import FreshetCore
 
-/// What is known of the way to a peer and back: a smoothed round trip and its spread (RFC 6298 §2, in
-/// integers), and the shortest seen lately.
+/// What is known of the path to a peer and back: a smoothed round trip and its spread (RFC 6298 §2, in integers), and the
+/// shortest seen lately.
 ///
-/// What is smoothed is the middle one of the last three answers. One that was held up says how busy a machine was for
-/// a moment, and would make the way seem longer for a second and more.
+/// What is smoothed is the middle one of the last three answers. One that was delayed says how busy a machine was for a
+/// moment, and would make the path seem longer for a second and more.
 public struct RoundTrip: Sendable {
     /// The smoothed round trip; `nil` before the first measurement.
     public private(set) var smoothed: Nanoseconds?
@@ -37,7 +37,7 @@ public struct RoundTrip: Sendable {
         }
         let difference = Nanoseconds(abs((usual - old).count))
         variation = variation + (difference - variation) / 4
-        // Without outliers there is less to smooth than RFC 6298 has: a longer way is learnt in half the time.
+        // Without outliers there is less to smooth than RFC 6298 has: a longer path is learnt in half the time.
         smoothed = old + (usual - old) / 4
     }
 

@@ -1,9 +1,9 @@
 public import FreshetCore
 
-/// The worst loss that receivers report, for parity that is to serve them all.
+/// The worst loss that receivers report, for FEC that is to serve them all.
 ///
-/// A fixed table of reporters. Each one's loss is an average that grows fast and shrinks slowly, and one who is silent
-/// for ``timeout`` has gone. When the table is full the reporter who loses least gives way.
+/// A fixed table of reporters. Each one's loss is an average that grows fast and shrinks slowly, and one who is silent for
+/// ``timeout`` has gone. When the table is full the reporter who loses least is replaced.
 public struct WorstLoss: Sendable {
     /// After so long without a report a reporter has gone.
     public static let timeout = Nanoseconds.seconds(5)

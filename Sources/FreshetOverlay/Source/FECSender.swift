@@ -2,8 +2,8 @@ import FreshetCoding
 package import FreshetCore
 import FreshetWire
 
-/// The sending side of FEC: told of each packet that departs, it gives the datagrams to send beside it, on
-/// ports counted from the stream's own.
+/// The sending side of FEC: for each packet that departs, it returns the datagrams to send beside it, on ports counted from
+/// the stream's own.
 ///
 /// Knows no socket and no clock. A class, because it holds move-only coders and is used once a packet.
 package final class FECSender {
@@ -18,7 +18,7 @@ package final class FECSender {
     private var sequence: UInt16
     private var timestamp: UInt32 = 0
 
-    /// The sender that `plan` asks for; `nil` for none.
+    /// The sender that `plan` describes; `nil` for none.
     package init?(_ plan: FECPlan, random: inout PRNG) {
         sequence = UInt16(truncatingIfNeeded: random.next())
         ssrc = UInt32(truncatingIfNeeded: random.next()) & ~1

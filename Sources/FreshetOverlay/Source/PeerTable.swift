@@ -2,8 +2,8 @@ package import FreshetWire
 
 /// Which destination of a source a control datagram speaks for. Each destination is one ``Peer``, numbered by its index.
 ///
-/// All who ask for the same destination share one budget and one memory of what was answered. Another port costs nothing,
-/// and what it asks for goes to that destination all the same.
+/// All who send NACKs for the same destination share one budget and one memory of what was served. Another port costs
+/// nothing, and what it requests goes to that destination all the same.
 package struct PeerTable {
     /// A destination of RTP packets.
     package struct Destination {
@@ -34,7 +34,7 @@ package struct PeerTable {
     /// The peer that `sender` speaks for at control port `channel`: the destination whose RTCP port it is, else one on the
     /// same host (a NAT may have changed the port), else a group.
     ///
-    /// `nil` for a stranger. Who is sent nothing may ask for nothing, or anyone could aim a stream at a third party.
+    /// `nil` for a stranger. Who is sent nothing may request nothing, or anyone could aim a stream at a third party.
     package mutating func peer(of sender: PeerAddress, channel: Int) -> Peer? {
         let media = PeerAddress(high: sender.high, low: sender.low, port: sender.port &- 1)
         let index =

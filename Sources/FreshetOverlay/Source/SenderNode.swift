@@ -4,9 +4,9 @@ package import FreshetWire
 /// The sender of one stream to unicast addresses and groups: the RIST opening, media, FEC, sender reports, retransmission
 /// and BYE.
 ///
-/// In each turn its caller offers packets with ``send(_:by:context:)``, passes in RTCP, and calls
-/// ``advance(by:context:)``. The next turn is due at ``nextDeadline``. After the last packet, the caller repeats
-/// ``finish(by:context:)`` until that returns true.
+/// In each turn its driver offers packets with ``send(_:by:context:)``, passes in RTCP, and calls ``advance(by:context:)``.
+/// The next turn is due at ``nextDeadline``. After the last packet, the driver repeats ``finish(by:context:)`` until that
+/// returns true.
 package struct SenderNode: ~Copyable {
     private let destinations: [SenderDestination]
     private let hasControl: Bool
@@ -49,7 +49,7 @@ package struct SenderNode: ~Copyable {
     /// True while the media waits for RTCP, which is then best passed in before packets are offered.
     package var awaitsReceivers: Bool { opening.isHolding }
 
-    /// Sets this host's address towards the group on `channel`. It tells which members are on the same segment.
+    /// Sets this host's address towards the group on `channel`. It shows which members are on the same segment.
     package mutating func setHost(_ address: PeerAddress?, channel: Int) {
         repair?.setHost(address, channel: channel)
     }
@@ -164,7 +164,7 @@ package struct SenderNode: ~Copyable {
 
     // MARK: RTCP
 
-    /// The caller polls its RTCP sockets. Retransmission then runs in this turn, even if no datagram has come.
+    /// The driver polls its RTCP sockets. Retransmission then runs in this turn, even if no datagram has come.
     package mutating func notePoll(now: Instant) { repair?.wake(now: now) }
 
     /// A datagram came to the RTCP socket of `channel`, or to the RTCP port of its group.

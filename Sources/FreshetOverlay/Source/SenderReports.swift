@@ -1,22 +1,22 @@
 package import FreshetCore
 package import FreshetWire
 
-/// What a sender tells beside a stream: RTCP sender reports with a name and a heartbeat, and a goodbye at the
-/// end (RFC 3550 §6.4.1, §6.5, §6.6; the heartbeat is in docs/internals/wire-protocol.md).
+/// What a sender sends beside a stream: RTCP sender reports with a name and a heartbeat, and a BYE at the end (RFC 3550
+/// §6.4.1, §6.5, §6.6; the heartbeat is in docs/internals/wire-protocol.md).
 ///
-/// Knows no socket: it is told of packets and asked for datagrams when they are due.
+/// It knows no socket: it is shown the packets, and writes datagrams when they are due.
 package struct SenderReports {
     /// Between two reports; receivers learn of a lost tail within it.
     package static let interval = Nanoseconds.milliseconds(500)
-    /// Between the first reports of a sender that answers requests: nobody can ask before one of them came.
+    /// Between the first reports of a sender that retransmits: nobody can send a NACK before one of them came.
     package static let openingInterval = Nanoseconds.milliseconds(20)
     /// How many of those: with one datagram in three lost, all are once in ten thousand starts.
     package static let openingCount = 8
-    /// Between two goodbyes.
+    /// Between two BYEs.
     static let byeInterval = Nanoseconds.milliseconds(15)
-    /// Between two goodbyes while the sender stays to answer for the end of the stream.
+    /// Between two BYEs while the sender stays to retransmit the end of the stream.
     static let lingeringInterval = Nanoseconds.milliseconds(100)
-    /// How many goodbyes, since each may be lost.
+    /// How many BYEs, since each may be lost.
     static let byeCount = 3
 
     private let name: CanonicalName
@@ -37,10 +37,9 @@ package struct SenderReports {
     private var greetingInterval: Nanoseconds?
     private var byesLeft = SenderReports.byeCount
 
-    /// Reports of the sender called `name`; `ssrc` stands for a stream that has none of its own (bare
-    /// transport stream).
+    /// Reports of the sender called `name`; `ssrc` stands for a stream that has none of its own (raw transport stream).
     ///
-    /// `retransmits`: what is lost may be asked for.
+    /// `retransmits`: what is lost may be requested.
     package init(
         name: CanonicalName, ssrc: UInt32, retransmits: Bool = false,
         interval: Nanoseconds = SenderReports.interval
@@ -92,7 +91,7 @@ package struct SenderReports {
         deadline = nil
     }
 
-    /// Another source's packets come, or the same one's from a new beginning: a new epoch, counted anew.
+    /// Another source's packets come, or the same one's from a new beginning: a new epoch, counted from zero.
     private mutating func restart() {
         packetCount = 0
         octetCount = 0
@@ -108,13 +107,13 @@ package struct SenderReports {
         return byesLeft > 0 ? SenderReports.byeInterval : SenderReports.lingeringInterval
     }
 
-    /// Sends nothing; asks again at `deadline`.
+    /// Sends nothing; is due again at `deadline`.
     package mutating func silence(until deadline: Instant) { self.deadline = deadline }
 
-    /// True when there is somebody to say goodbye for.
+    /// True when there is somebody to send BYE for.
     package var hasSaidAnything: Bool { hasSource }
 
-    /// True while goodbyes are still to be sent. A sender that sent nothing says none.
+    /// True while BYEs are still to be sent. A sender that sent nothing says none.
     package var hasByesLeft: Bool { hasSource && byesLeft > 0 }
 
     /// Writes the report that is due into `bytes` and sets the next deadline; gives its length. `wallTime` is

@@ -17,7 +17,7 @@ package struct DirectPath: ~Copyable {
         /// RTP at `address`, with RTCP.
         package init(address: PeerAddress) { self.address = address }
 
-        /// NACKs go to the source alone; the members of a plain RTP group ask each other.
+        /// NACKs go to the source alone; the members of a plain RTP group send them to each other.
         var nacksSource: Bool { hasControl && (isRIST || !address.isMulticast) }
     }
 

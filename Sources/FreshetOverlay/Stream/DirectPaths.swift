@@ -4,7 +4,7 @@ internal import FreshetWire
 /// The paths of a node that come straight from the source: chooses one source among the senders, reads its RTCP, runs
 /// repair, and notices silence and the end.
 package struct DirectPaths: ~Copyable {
-    /// Silence after which a person is told.
+    /// Silence after which the user is notified.
     private static let silenceNotice = Nanoseconds.seconds(1)
     /// Between two attempts to join again while nothing comes: a switch may have forgotten the membership.
     private static let rejoinInterval = Nanoseconds.seconds(3)
@@ -352,7 +352,7 @@ package struct DirectPaths: ~Copyable {
         {
             paths[path].sourceControl = sender
         }
-        // What was said before the epoch began tells only where to ask.
+        // What was said before the epoch began shows only where NACKs go.
         guard arrival >= intake.epochStart - DirectPaths.stampTolerance else { return }
         let isRepaired = unicast?.isActive == true || paths[path].isRepairing
         if paths.count > 1, paths[path].byeAt == nil { ending.reopen() }
@@ -404,7 +404,8 @@ package struct DirectPaths: ~Copyable {
             postponed = now + DirectPaths.byeDelay
             return false
         }
-        // A designated receiver that has everything stays for those who miss the last packets: they ask nobody else.
+        // A designated receiver that has everything stays for those who miss the last packets: they send NACKs to nobody
+        // else.
         let isNeeded = configuration.repair == .designated && indices.contains { paths[$0].group != nil }
         let isOver = ending.isOver(
             received: intake.receivedCount, highest: intake.highest,
@@ -442,7 +443,7 @@ package struct DirectPaths: ~Copyable {
         output.rejoin(path: path)
     }
 
-    /// When the stream ends after a BYE. A tree tells the end itself.
+    /// When the stream ends after a BYE. A tree reports the end itself.
     private var byeDeadline: Instant? { configuration.tree == nil ? ending.deadline : nil }
 
     /// When ``judge(_:isDrained:context:)`` is due.
@@ -457,7 +458,7 @@ package struct DirectPaths: ~Copyable {
         return deadline.map { max($0, postponed) }
     }
 
-    /// Counts the packets that the source announced and that never came, behind the last one that did.
+    /// Counts the packets that the source announced and that never came, after the last one that did.
     func countLostTail(_ intake: borrowing Intake, counters: inout Counters) {
         guard let highest = intake.highest, ending.announcedSequence != nil else { return }
         counters.add(

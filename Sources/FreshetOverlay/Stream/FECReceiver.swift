@@ -14,10 +14,10 @@ struct FECReceiver: ~Copyable {
     private var isLearning = true
     private var hasHeardWindow = false
     private var hasHeardMatrix = false
-    /// Packets still learned in the hope of parity.
+    /// Packets still learned in the hope of FEC.
     private var hope = FECReceiver.probation
-    /// The first packet learned. Those before it came when nobody listened for parity, or before this receiver
-    /// did: what is found of them is not wanted.
+    /// The first packet learned. Those before it came when nobody listened for FEC, or before this receiver did: what is
+    /// found of them is not wanted.
     private var firstSequence: Int64?
     private var epoch: UInt32 = 0
 
@@ -31,7 +31,7 @@ struct FECReceiver: ~Copyable {
         if !hasProbation { (isLearning, hope) = (false, 0) }
     }
 
-    /// Learns a packet of the stream, whichever way it came.
+    /// Learns a packet of the stream, by whichever path it came.
     @inline(__always)
     mutating func note(_ packet: borrowing Packet) {
         if isLearning, !packet.info.flags.contains(.isFromParity) { learn(packet) }
@@ -62,14 +62,14 @@ struct FECReceiver: ~Copyable {
         matrix = ParityRecoverer(packetByteCount: FECReceiver.packetByteCount)
     }
 
-    /// No parity has come of one kind, or of none: no more is learned for it.
+    /// No FEC has come of one kind, or of none: no more is learned for it.
     private mutating func giveUp() {
         if !hasHeardWindow { window = nil }
         if !hasHeardMatrix { matrix = nil }
         isLearning = hasHeardWindow || hasHeardMatrix
     }
 
-    /// Takes a datagram of parity, wherever it came.
+    /// Takes an FEC datagram, wherever it came.
     mutating func take(_ bytes: RawSpan, context: inout StageContext) {
         context.counters.add(.parityIn)
         guard bytes.byteCount >= RTPHeader.fixedByteCount else { return context.counters.add(.malformed) }
@@ -107,7 +107,7 @@ struct FECReceiver: ~Copyable {
     }
 
     /// The source says that it has sent packet `sequence`. Until then, or until a later one has come, a packet is not
-    /// given back: parity may come from another program of the source's host.
+    /// recovered: FEC may come from another program of the source's host.
     mutating func noteSent(_ sequence: Int64) {
         window?.noteSent(sequence)
         matrix?.noteSent(sequence)

@@ -55,7 +55,7 @@ package struct FormatMismatchNotice {
         TSStride(ofWhole: bytes.extracting(droppingFirst: start)) != nil
     }
 
-    /// True behind a GRE header as the main profile has it: version 0, no checksum, one of its protocols.
+    /// True for a GRE header as the main profile has it: version 0, no checksum, one of its protocols.
     private static func isMainProfile(_ bytes: RawSpan) -> Bool {
         guard bytes.byteCount > 4 else { return false }
         let header = bytes.uint32(at: 0)

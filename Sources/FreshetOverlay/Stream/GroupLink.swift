@@ -18,7 +18,7 @@ package struct GroupLink: ~Copyable {
     /// The most peers known at once; beyond, each new one takes the number of an old one.
     static let peerLimit = 4096
 
-    /// What a source takes the latency of its members to be: they do not tell.
+    /// What a source takes the latency of its members to be: they do not report it.
     package static let assumedLatency = Nanoseconds.milliseconds(200)
 
     /// The rules of repair.

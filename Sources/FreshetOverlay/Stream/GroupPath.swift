@@ -1,7 +1,8 @@
 internal import FreshetCore
 package import FreshetWire
 
-/// A receiver's part in the repair of its multicast group: sends NACKs for what it misses, and answers its neighbours.
+/// A receiver's part in the repair of its multicast group: sends NACKs for what it misses, and retransmits for its
+/// neighbours.
 ///
 /// It sends from two sockets of its own, one with a hop limit of 1. The group's RTCP port may be shared by several
 /// programs of this host, so a datagram for this member alone cannot be sent there.
@@ -50,7 +51,7 @@ package struct GroupPath: ~Copyable {
     /// The source retransmits, as far as is known.
     var isActive: Bool { consent.isGiven }
 
-    /// How often members of its LAN have asked it for packets.
+    /// How often members of its LAN have requested packets from it.
     package var neighbourRequestCount: Int { link.node.neighbourRequestCount }
 
     /// When ``transmit(path:by:context:)`` is due.
@@ -68,7 +69,7 @@ package struct GroupPath: ~Copyable {
         localSource.reset()
     }
 
-    /// A packet of the stream came; `port` tells where, if it is a retransmission.
+    /// A packet of the stream came; `port` shows where, if it is a retransmission.
     @inline(__always)
     mutating func note(_ packet: borrowing Packet, port: RetransmissionPort = .media, now: Instant) {
         guard consent.follows() else { return }

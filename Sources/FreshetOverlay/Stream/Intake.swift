@@ -4,9 +4,9 @@ internal import FreshetWire
 /// Gives the packets of all paths one identity: knows the current source, extends sequence numbers to 64 bits, and
 /// recognises duplicates.
 ///
-/// `extendedSequence` never jumps within an epoch, because the stages downstream order by it. A tree tells the source's
+/// `extendedSequence` never jumps within an epoch, because the stages downstream order by it. A tree reports the source's
 /// number before the first packet, so there the two are equal. Elsewhere the count starts at the first packet, the source's
-/// next heartbeat tells by how many wraps it differs, and from then on each packet has its `sourceSequence`.
+/// next heartbeat reports by how many wraps it differs, and from then on each packet has its `sourceSequence`.
 struct Intake: ~Copyable {
     /// The next source is another rendition of the same stream, which is no news.
     var isSwitch = false
@@ -27,7 +27,7 @@ struct Intake: ~Copyable {
     private(set) var needsAlignment = false
     /// Packets of this epoch, duplicates included.
     private(set) var receivedCount = 0
-    /// In this epoch no packet came twice or behind a later one.
+    /// In this epoch no packet came twice or after a later one.
     private(set) var isInOrder = true
     private var sequence = SequenceExtender()
     /// How often the source's numbers had wrapped where this count began; `nil` while unknown.
@@ -89,7 +89,7 @@ struct Intake: ~Copyable {
         (sourceWraps, needsAlignment) = (0, false)
     }
 
-    /// The stream goes on with packet `number` after an outage. A heartbeat will tell whether that is right.
+    /// The stream goes on with packet `number` after an outage. A heartbeat will show whether that is right.
     mutating func resume(at number: Int64, arrival: Instant) {
         sequence.reset(near: number - 1)
         resumedAt = arrival
@@ -193,7 +193,7 @@ struct Intake: ~Copyable {
         return true
     }
 
-    /// The packets `run` came in order, right behind the highest.
+    /// The packets `run` came in order, right after the highest.
     mutating func pass(_ run: ClosedRange<Int64>, lastArrival: Instant) {
         _ = sequence.extend(UInt16(truncatingIfNeeded: run.upperBound))
         window.insertRun(run)

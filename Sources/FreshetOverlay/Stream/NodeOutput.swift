@@ -22,15 +22,15 @@ package enum NodePort: Hashable, Sendable {
 /// Everything that a ``StreamNode`` does to the world. The driver implements it with sockets, the simulator with virtual
 /// links. No call waits, and none calls back into the node.
 package protocol NodeOutput: AnyObject {
-    /// Sends one datagram; false when there is no room for it now.
+    /// Sends one datagram; false when there is no space for it now.
     @discardableResult func send(_ bytes: RawSpan, from port: NodePort, to address: PeerAddress) -> Bool
     /// Packets of `stripe` go to `children` from now on. They may be the same as before.
     func setChildren(_ children: [PeerAddress], stripe: Int, now: Instant)
     /// Sends `packet` to the children of `stripe`, at the next ``flush(now:)`` at the latest.
     func forward(_ packet: borrowing Packet, stripe: Int, now: Instant)
-    /// Sends what waits for the children, as far as there is room.
+    /// Sends what waits for the children, as far as there is space.
     func flush(now: Instant)
-    /// Tells how many packets each child was not sent since the last call.
+    /// Reports how many packets each child was not sent since the last call.
     func takeDropped(_ body: (PeerAddress, Int) -> Void)
     /// Sends `message` to the coordinator.
     func sendControl(_ message: ControlMessage)

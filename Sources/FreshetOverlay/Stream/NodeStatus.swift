@@ -23,7 +23,7 @@ package struct NodeStatus {
 package struct TreeStatus {
     /// `nil` until the coordinator has welcomed the member.
     package var credential: MemberCredential?
-    /// The stream, as the coordinator and the source's BYE tell it.
+    /// The stream, as the coordinator and the source's BYE report it.
     package var run = RunState()
     /// The newest packet that has come.
     package var highest: Int64?

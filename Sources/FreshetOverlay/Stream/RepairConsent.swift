@@ -15,14 +15,14 @@ package enum RepairMode: String, CaseIterable, Sendable {
     case designated
 }
 
-/// Whether a source may be asked for what is missing: because the user says so, or because it has said that it answers.
+/// Whether a source may be sent NACKs: because the user says so, or because it has said that it retransmits.
 struct RepairConsent {
-    /// So many packets of a source are followed before it has said that it answers, so that what is missing among them
-    /// can be asked for then.
+    /// So many packets of a source are followed before it has said that it retransmits, so that what is missing among them
+    /// can be requested then.
     private static let unansweredLimit = 1000
 
     private let mode: RepairMode
-    /// The source may be asked.
+    /// The source may be sent NACKs.
     private(set) var isGiven: Bool
     private var unansweredCount = 0
 
@@ -44,7 +44,7 @@ struct RepairConsent {
         return true
     }
 
-    /// A control datagram of the source `ssrc` came: a heartbeat may say that it answers. True when it does and the
+    /// A control datagram of the source `ssrc` came: a heartbeat may say that it retransmits. True when it does and the
     /// last packets were not followed: those before them are to be forgotten, or all since would seem to be missing.
     mutating func read(_ datagram: RawSpan, ssrc: UInt32) -> Bool {
         guard !isGiven, var compound = CompoundPacket(parsing: datagram) else { return false }

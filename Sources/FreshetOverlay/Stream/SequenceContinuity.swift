@@ -1,8 +1,8 @@
 internal import FreshetCore
 
-/// Tells what a jump in a source's 16-bit sequence numbers means: an outage, or a new numbering (RFC 3550 A.1).
+/// Decides what a jump in a source's 16-bit sequence numbers means: an outage, or a new numbering (RFC 3550 A.1).
 ///
-/// Timestamps decide. Through an outage they run on with the arrival times, and at the stream's mean rate they tell how
+/// Timestamps decide. Through an outage they run on with the arrival times, and at the stream's mean rate they show how
 /// often the numbers have wrapped. After a restart they do not fit the numbers.
 struct SequenceContinuity {
     /// What a packet's number means.

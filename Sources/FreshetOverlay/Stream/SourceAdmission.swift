@@ -22,7 +22,7 @@ struct SourceAdmission: ~Copyable {
     /// Set by the calls below, for the caller to take.
     var start: Start?
     private var failover: SourceFailover
-    /// `nil` where a tree names the source and tells its numbers, and in a simulation. No packet is held there either.
+    /// `nil` where a tree names the source and reports its numbers, and in a simulation. No packet is held there either.
     private var continuity: SequenceContinuity?
     /// A packet that may begin a new numbering, and its number.
     private var suspect: Packet?
@@ -213,7 +213,7 @@ struct SourceAdmission: ~Copyable {
         if configuration.tree != nil || isSameStream && !SourceAdmission.isOnly(id.path, of: paths) { return }
         failover.note(candidate, replaces: former, for: reason, now: candidate.lastArrival)
         if isSameStream, continuity != nil, !candidate.isConcurrent {
-            // A restart, or only a new address: the first packet tells.
+            // A restart, or only a new address: the first packet shows.
             continuity?.hasNewSender = true
         } else {
             start = Start(id: id, arrival: first)
@@ -240,7 +240,7 @@ struct SourceAdmission: ~Copyable {
         return true
     }
 
-    /// Judges any other packet of the source; false when it waits for the next, or is released behind the last.
+    /// Judges any other packet of the source; false when it waits for the next, or is released after the last.
     @inline(never)
     mutating func admitJump(
         _ packet: borrowing Packet, _ sample: SequenceContinuity.Sample, from id: SourceID,

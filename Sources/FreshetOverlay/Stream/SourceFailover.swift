@@ -21,7 +21,7 @@ struct SourceFailover {
     private static let slowProbation = (count: 6, span: Nanoseconds.seconds(1))
     /// For so long such a sender gives way to one that sends a whole probation between two of its packets.
     private static let tentativeInterval = Nanoseconds.seconds(5)
-    /// A report tells nothing of raw transport stream but that its host sends: it counts so soon after a packet.
+    /// A report says nothing of raw transport stream but that its host sends: it counts so soon after a packet.
     private static let reportWindow = Nanoseconds.milliseconds(100)
     /// A source that has sent one packet is replaced at once by a sender of so many.
     private static let overtakingCount = 16

@@ -1,15 +1,15 @@
 internal import FreshetCore
 internal import FreshetWire
 
-/// Keeps one source of those that send to the same place: the first, until it falls silent.
+/// Keeps one source of those that send to the same address: the first, until it falls silent.
 ///
-/// A source is who sends (address and port) and, with RTP, its SSRC. Another one's packets are dropped and it
-/// is told of once a minute. When the chosen source has been silent for eight times its longest pause of late, at
-/// least 100 ms and at most 2 s, the next one with a valid packet takes its place: a new epoch. Until then a packet
-/// of the old one may still come, and two sources that took turns would tear the stream apart.
+/// A source is who sends (address and port) and, with RTP, its SSRC. Another one's packets are dropped and it is reported
+/// once a minute. When the chosen source has been silent for eight times its longest pause of late, at least 100 ms and at
+/// most 2 s, the next one with a valid packet takes its place: a new epoch. Until then a packet of the old one may still
+/// come, and two sources that took turns would tear the stream apart.
 ///
-/// A source that sends again within 2 s of being replaced had not gone: it has its place back, and from then on
-/// may be silent for 2 s. Whoever fills the pauses of another gains no more than the first.
+/// A source that sends again within 2 s of being replaced had not gone: it is chosen again, and from then on may be silent
+/// for 2 s. Whoever fills the pauses of another gains no more than the first.
 struct SourceSelector {
     /// The shortest silence after which another source may take over.
     static let silenceFloor = Nanoseconds.milliseconds(100)
@@ -18,7 +18,7 @@ struct SourceSelector {
     /// Longer pauses are not told apart: eight times this is ``silenceCeiling``.
     private static var pauseCeiling: Nanoseconds { .milliseconds(250) }
 
-    /// Another source is told of once a minute, and others at most once a second.
+    /// Another source is reported once a minute, and others at most once a second.
     private static let newsInterval = Nanoseconds.seconds(60)
 
     private(set) var sender: PeerAddress?
@@ -82,7 +82,7 @@ struct SourceSelector {
         replaced.map { $0.sender == sender && $0.ssrc == ssrc } ?? false && awaitsReturn(arrival)
     }
 
-    /// True for a sender that was not told of within the last while: forged packets must not fill a log.
+    /// True for a sender that was not reported within the last while: forged packets must not fill a log.
     mutating func isNews(_ sender: PeerAddress, _ arrival: Instant) -> Bool {
         if let last = lastNews, arrival - last.at < SourceSelector.newsInterval {
             if last.sender == sender || arrival - last.at < .seconds(1) { return false }
@@ -91,8 +91,8 @@ struct SourceSelector {
         return true
     }
 
-    /// True while a goodbye ends nothing at `now`: the source that was replaced may still come back or, where no SSRC tells
-    /// whose goodbye it was, the chosen one only pauses.
+    /// True while a BYE ends nothing at `now`: the source that was replaced may still come back or, where no SSRC tells
+    /// whose BYE it was, the chosen one only pauses.
     func mayGoOn(_ now: Instant, hasSSRC: Bool) -> Bool {
         awaitsReturn(now) || !hasSSRC && !isSilent(now)
     }

@@ -1,6 +1,6 @@
 internal import FreshetWire
 
-/// Tells a stream from noise by whether a sender's datagrams continue each other.
+/// Distinguishes a stream from noise by whether a sender's datagrams continue each other.
 ///
 /// An RTP packet continues the one before it if their sequence numbers are close (RFC 3550 A.1). A raw datagram does if it
 /// has TS packets of a PID that came recently.

@@ -5,9 +5,9 @@ package import FreshetWire
 ///
 /// Every media packet passes one intake: it is parsed, its source is admitted, it is numbered, and a duplicate is dropped.
 /// Each new packet is then shown to every path, whichever brought it, and delivered. A node has direct paths (unicast and
-/// multicast group), a tree path, or both. With a tree, the coordinator names the source and the tree tells the end.
+/// multicast group), a tree path, or both. With a tree, the coordinator names the source and the tree reports the end.
 ///
-/// The caller passes in datagrams and coordinator events, calls ``advance(isDrained:context:)`` after each batch of them
+/// The driver passes in datagrams and coordinator events, calls ``advance(isDrained:context:)`` after each batch of them
 /// and at ``nextDeadline``, and takes the stream from ``nextPacket()``. The context brings the time, random numbers and
 /// packet buffers, and collects counters and reports. What the node sends goes to its ``NodeOutput``.
 package struct StreamNode: ~Copyable {
@@ -458,8 +458,8 @@ package struct StreamNode: ~Copyable {
     /// and no tree, no FEC and no unicast repair.
     package var takesRuns: Bool { tree == nil && intake.hasSource && direct.takesRuns }
 
-    /// The packets `run`, which are on `sharedCache` under these extended numbers, came in order behind the highest. They are
-    /// not delivered. A simulator skips the packets of idle receivers this way.
+    /// The packets `run`, which are in `sharedCache` under these extended numbers, came in order after the highest. They
+    /// are not delivered. A simulator skips the packets of idle receivers this way.
     package mutating func passRun(
         _ run: ClosedRange<Int64>, byteCount: Int, from sharedCache: SharedPacketCache, lastArrival: Instant
     ) {

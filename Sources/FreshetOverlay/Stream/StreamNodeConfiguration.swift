@@ -21,7 +21,7 @@ extension StreamNode {
         package var repair = RepairMode.auto
         /// How long a packet that a direct path lost is of use.
         package var latency = Nanoseconds.milliseconds(200)
-        /// The latency adapts to how long retransmissions take, and each packet tells it to the stages downstream.
+        /// The latency adapts to how long retransmissions take, and each packet carries it to the stages downstream.
         package var hasAutomaticLatency = false
         /// FEC that comes by the direct paths is decoded.
         package var decodesFEC = true

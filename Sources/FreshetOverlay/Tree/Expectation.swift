@@ -3,8 +3,8 @@ internal import FreshetCore
 /// What a member will be called for in a moment. Who runs thousands of members on one thread says so, and what that call
 /// needs is in the caches by then; it changes nothing else.
 ///
-/// It is said twice, a few calls apart: `prefetchTables` asks for what the value points to, `prefetchEntries` for what
-/// that points to. The value itself is its holder's to ask for, before both.
+/// It is said twice, a few calls apart: `prefetchTables` fetches what the value points to, `prefetchEntries` what that
+/// points to. The value itself is its holder's to fetch, before both.
 public enum Expectation: Sendable {
     /// The packet of this extended sequence number, on this stripe.
     case packet(Int64, stripe: Int)
@@ -48,7 +48,7 @@ extension HopRepair {
         entries.prefetch()
     }
 
-    /// A child will ask by `link`.
+    /// A child will send a NACK by `link`.
     public func prefetch(link: Int) {
         guard let place = sender.roll.firstIndex(of: Peer(UInt32(link))) else { return }
         ArrayPlace(sender.peers).prefetch(from: place, byteCount: 128)

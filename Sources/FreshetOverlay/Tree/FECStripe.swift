@@ -2,9 +2,9 @@ internal import FreshetCoding
 internal import FreshetCore
 internal import FreshetWire
 
-/// The stripe behind the others: after every k packets, one of each stripe, the source sends their sum (RFC 8681 over a
-/// window of k). Whoever lacks one of them has it back as soon as the others and the sum are there, without asking: a
-/// stripe whose parent has failed is bridged until another parent sends.
+/// The last stripe, which carries FEC. After every k packets, one of each other stripe, the source sends a repair symbol
+/// (RFC 8681 over a window of k). A member that lacks one of them recovers it from the others and the symbol, without a
+/// NACK. So a stripe whose parent has failed is bridged until another parent sends.
 ///
 /// A class, because it holds a move-only coder and is used once a packet.
 final class FECStripe {
@@ -17,12 +17,12 @@ final class FECStripe {
     private var decoder: RLCDecoder?
     /// The first packet that came: what is found before it is not wanted.
     private var lowest: Int64?
-    /// Packets that parity gave back.
+    /// Packets that FEC recovered.
     var recoveredCount: Int { decoder?.totals.recovered ?? 0 }
-    /// Parity that cannot be what it says.
+    /// FEC that cannot be what it says.
     var malformedCount: Int { decoder?.totals.malformed ?? 0 }
 
-    /// The parity of `stripeCount` stripes, made here by the source and used by everybody else.
+    /// The FEC of `stripeCount` stripes, made here by the source and used by everybody else.
     init(stripeCount: Int, isSource: Bool) {
         self.stripeCount = Int64(stripeCount)
         let byteCount = FECStripe.packetByteCount + 2
@@ -41,7 +41,7 @@ final class FECStripe {
         decoder?.addSource(packet)
     }
 
-    /// The sum that is due behind packet `last`; `nil` when none is. Its number is that of the first packet in it.
+    /// The repair symbol that is due after packet `last`; `nil` when none is. Its number is that of the first packet in it.
     func repairSymbol(after last: borrowing Packet, pool: PacketPool) -> Packet? {
         let info = last.info
         let first = info.extendedSequence &- stripeCount &+ 1
@@ -67,8 +67,8 @@ final class FECStripe {
         return packet
     }
 
-    /// The number of the first packet in a sum for the stream `ssrc`, which has come to `highest`; `nil` when `packet`
-    /// is none of this one's, or its packets are long gone or far ahead.
+    /// The number of the first packet in a repair symbol for the stream `ssrc`, which has come to `highest`; `nil` when
+    /// `packet` is none of this one's, or its packets are long gone or far ahead.
     func first(in packet: borrowing Packet, ssrc: UInt32, near highest: Int64) -> Int64? {
         let bytes = packet.bytes
         guard bytes.byteCount > RTPHeader.fixedByteCount,
@@ -80,7 +80,7 @@ final class FECStripe {
         return header.first
     }
 
-    /// Learns a sum that has come.
+    /// Learns a repair symbol that has come.
     func take(_ packet: borrowing Packet) {
         decoder?.addRepair(packet.bytes.extracting(droppingFirst: RTPHeader.fixedByteCount))
     }

@@ -115,7 +115,7 @@ struct HistoryReplay {
         deadline = min(deadline ?? now, now)
     }
 
-    /// Who has been sent what is behind packet `sequence` of `stripe`, which comes only now: nobody else would send it.
+    /// Who has been sent what is after packet `sequence` of `stripe`, which comes only now: nobody else would send it.
     func missing(_ sequence: Int64, _ stripe: Int, _ body: (UInt16) -> Void) {
         for job in jobs where job.first <= sequence && sequence < job.next && job.stripes.has(stripe) {
             body(job.link)

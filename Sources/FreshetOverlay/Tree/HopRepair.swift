@@ -1,12 +1,12 @@
 public import FreshetCore
 internal import FreshetWire
 
-/// Repair, hop by hop, of a tree's member: the history that it keeps answers its children, and what it misses itself is
-/// asked for at the stripe's parent first, then at its warm backups. The rules are those of ``RepairReceiver`` and
+/// Repair, hop by hop, of a tree's member: the history that it keeps serves its children, and what it misses itself is
+/// requested from the stripe's parent first, then from its warm backups. The rules are those of ``RepairReceiver`` and
 /// ``RepairSender``; peers are the links of the member's ``TreeNode``, which says who is whom.
 ///
-/// The edge gives it every new packet, the RTCP that the node leaves, and the node's events. At ``nextDeadline`` it calls
-/// ``advance(to:)`` and sends what ``nextRepair(pool:now:)`` and ``nextTransmit(into:node:now:)`` give.
+/// The I/O layer gives it every new packet, the RTCP that the node leaves, and the node's events. At ``nextDeadline`` it
+/// calls ``advance(to:)`` and sends what ``nextRepair(pool:now:)`` and ``nextTransmit(into:node:now:)`` give.
 public struct HopRepair: ~Copyable {
     /// What a member keeps and how long it waits.
     public struct Configuration: Sendable {
@@ -17,7 +17,7 @@ public struct HopRepair: ~Copyable {
         /// Packets kept at most, each in a slot of the pool that it came from; as many may be missing at once, and as many
         /// repairs may wait to leave.
         public var packetLimit = 4096
-        /// Children whose requests are told apart; one more takes the place of who was silent for longest.
+        /// Children whose requests are told apart; one more replaces the one that was silent for longest.
         public var childLimit = 1024
         /// Repair bytes per hundred bytes of media for one child, at most.
         public var budgetPercent = 100
@@ -32,7 +32,7 @@ public struct HopRepair: ~Copyable {
         public var byteCount: Int
         /// The link that it goes by.
         public var link: Int
-        /// True when it asks for packets.
+        /// True when it requests packets.
         public var isRequest: Bool
     }
 
@@ -44,12 +44,12 @@ public struct HopRepair: ~Copyable {
     /// So many bytes are enough for whatever ``nextTransmit(into:node:now:)`` writes.
     public static let transmitByteLimit = 1400
 
-    /// One for each stripe, which comes by a way of its own, in an order of its own; none at the source.
+    /// One for each stripe, which comes by a path of its own, in an order of its own; none at the source.
     var receivers = FixedRing<RepairReceiver>(capacity: 1)
     private var isYoung = true
     /// When a child last said something.
     public private(set) var lastRequestTime = Instant.zero
-    /// The history, and the answers out of it.
+    /// The history, and the retransmissions out of it.
     public var sender: RepairSender
     /// The lowest number that came, and by when packets still come in an order of no meaning.
     private var head: (lowest: Int64, until: Instant)?
@@ -112,7 +112,7 @@ public struct HopRepair: ~Copyable {
             let info = packet.info
             var isRetransmission = info.flags.contains(.isRetransmission)
             if info.flags.contains(.isFromParity) {
-                // It is as good as come: what is behind it on its stripe has no hole here.
+                // It is as good as come: what is after it on its stripe has no gap here.
                 receivers[stripe].noteFilled(info.extendedSequence, arrival: now)
                 isRetransmission = false
             }
@@ -253,7 +253,7 @@ public struct HopRepair: ~Copyable {
         stripes.reduce(.zero) { max($0, receivers[$1].roundTrip.smoothed ?? .zero) }
     }
 
-    /// Holes filled so far, and given up.
+    /// Gaps filled so far, and given up.
     public var counts: (recovered: Int, lost: Int) {
         stripes.reduce((0, 0)) {
             ($0.0 + receivers[$1].statistics.recovered, $0.1 + receivers[$1].statistics.lost)

@@ -28,7 +28,7 @@ struct ReceivedWindow: ~Copyable {
         return true
     }
 
-    /// Notes the numbers `run`, which follow right behind the highest; whole words at once.
+    /// Notes the numbers `run`, which follow right after the highest; whole words at once.
     mutating func insertRun(_ run: ClosedRange<Int64>) {
         var next = max(run.lowerBound, run.upperBound &- mask)
         while next <= run.upperBound {

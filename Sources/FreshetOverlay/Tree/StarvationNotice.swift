@@ -1,10 +1,10 @@
 internal import FreshetCore
 internal import FreshetWire
 
-/// Tells a person that a member of a tree receives no packets, and why. Each cause is told once in a silence. At the
-/// source, it tells which members receive none.
+/// Notifies the user that a member of a tree receives no packets, and why. Each cause is reported once in a silence. At the
+/// source, it reports which members receive none.
 struct StarvationNotice {
-    /// Silence after which a person is told.
+    /// Silence after which the user is notified.
     private static let silenceLimit = Nanoseconds.seconds(1)
     /// The first packet may take this much longer, for the handshakes.
     private static let joinGrace = Nanoseconds.seconds(1)
@@ -26,7 +26,7 @@ struct StarvationNotice {
     private(set) var coordinatorCause: StarvationCause?
     /// When it has offered a parent on trial with that cause. The cause ends if that parent delivers.
     private var trialAt: Instant?
-    /// The last such cause that was told in this silence.
+    /// The last such cause that was reported in this silence.
     private var reportedCoordinatorCause: StarvationCause?
 
     /// Takes a message of the coordinator.

@@ -10,7 +10,7 @@ struct StreamStart {
     private var hasVideo = false
     /// The packet in which the first keyframe of the video begins.
     private(set) var firstKeyframe: Int64?
-    /// True once a picture has come behind the first keyframe: that is whole, and can be decoded.
+    /// True once a video frame has come after the first keyframe: that is whole, and can be decoded.
     private(set) var hasWholeFrame = false
 
     /// A table further back than this does not belong to the keyframe: the next one comes soon.
@@ -25,7 +25,7 @@ struct StreamStart {
         var place = offset
         while place &+ TSPacket.byteCount <= bytes.byteCount {
             let head = bytes.uint32(at: place)
-            // Only a packet that starts a unit can begin a table or a picture.
+            // Only a packet that starts a unit can begin a table or a video frame.
             if head & 0xFF40_0000 == 0x4740_0000 { look(bytes, place, head, sequence) }
             place &+= TSPacket.byteCount
         }
@@ -43,7 +43,7 @@ struct StreamStart {
         note(sequence, isVideo: isVideo, isRandomAccess: packet.flags.contains(.isRandomAccess))
     }
 
-    /// A signed packet tells the same by its flags, since its payload may be encrypted.
+    /// A signed packet says the same by its flags, since its payload may be encrypted.
     private mutating func note(_ flags: SignatureExtension.Flags, _ sequence: Int64) {
         if flags.contains(.hasTable) { lastTable = max(lastTable ?? sequence, sequence) }
         note(

@@ -1,7 +1,7 @@
 public import FreshetCore
 public import FreshetWire
 
-/// What a ``TreeNode`` asks of its caller.
+/// What a ``TreeNode`` asks of its driver.
 public enum TreeEvent: Equatable, Sendable {
     /// A neighbour has this number from now on.
     case linkOpened(Int, PeerAddress, MemberID)
@@ -13,7 +13,7 @@ public enum TreeEvent: Equatable, Sendable {
     case serve(link: Int, stripes: StripeSet, from: Int64?)
     /// The links to forward to are others than before.
     case childrenChanged
-    /// A stripe comes from another link now: repair asks there first.
+    /// A stripe comes from another link now: NACKs go there first.
     case parentChanged(stripe: Int, link: Int)
     /// A parent that fell silent has been replaced: how long nothing was heard when that was noticed, and when the new one
     /// was there.

@@ -3,7 +3,7 @@ internal import FreshetWire
 
 /// Measures how the stream reaches a member and its children, for the coordinator and the statistics.
 struct TreeMeter {
-    /// A child that asks again for more than one in so many packets does not keep up.
+    /// A child that sends NACKs for more than one in so many packets does not keep up.
     private static let missedShare = 8
 
     /// Bytes of media in this interval.

@@ -2,11 +2,11 @@ public import FreshetCore
 public import FreshetWire
 
 /// A member of a relay tree: source, relay or viewer. Per stripe it has one parent and warm backups, and forwards to the
-/// children that show a ticket. This type hands each event to its parts.
+/// children that show an admission token. This type hands each event to its parts.
 ///
-/// The caller passes in RTP packets by ``note(_:isFEC:from:now:)``, other datagrams by ``read(_:from:now:)`` and the
+/// The driver passes in RTP packets by ``note(_:isFEC:from:now:)``, other datagrams by ``read(_:from:now:)`` and the
 /// coordinator's messages by ``receive(_:now:)``, and calls ``advance(to:)`` at ``nextDeadline``. It then drains
-/// ``nextTransmit(into:)``, ``nextMessage()`` and ``nextEvent()``. Packets, history and repair stay with the caller.
+/// ``nextTransmit(into:)``, ``nextMessage()`` and ``nextEvent()``. Packets, history and repair stay with the driver.
 public struct TreeNode: ~Copyable {
     /// What a node counts.
     public typealias Tally = TreeTally
@@ -68,12 +68,12 @@ public struct TreeNode: ~Copyable {
         return rest < 0 ? rest + stripeCount : rest
     }
 
-    /// The caller could not send `count` packets to `link` in time.
+    /// The driver could not send `count` packets to `link` in time.
     public mutating func noteDropped(_ count: Int, to link: Int) {
         state.links.entries[link]?.down?.budget.noteDropped(count)
     }
 
-    /// The caller tried to send `count` packets to `link`. Call it about once a second, after ``noteDropped(_:to:)``.
+    /// The driver tried to send `count` packets to `link`. Call it about once a second, after ``noteDropped(_:to:)``.
     public mutating func noteSent(_ count: Int, to link: Int) {
         if let child = downstream.noteSent(count, to: link, in: &state) { reports.noteSlow(child) }
     }
@@ -358,7 +358,7 @@ public struct TreeNode: ~Copyable {
     /// The next message for the coordinator.
     public mutating func nextMessage() -> ControlMessage? { state.outbox.nextMessage() }
 
-    /// The next event for the caller.
+    /// The next event for the driver.
     public mutating func nextEvent() -> TreeEvent? { state.outbox.nextEvent() }
 
     /// Sends `bytes` on `link`, if that is still open; false if the socket is full.
@@ -375,7 +375,7 @@ public struct TreeNode: ~Copyable {
         _read { yield state.configuration }
         _modify { yield &state.configuration }
     }
-    /// How the stream reaches the member. The caller fills it in, for the next report.
+    /// How the stream reaches the member. The driver fills it in, for the next report.
     public var delivery: DeliveryReport {
         get { reports.delivery }
         @inline(__always) _modify { yield &reports.delivery }
@@ -457,7 +457,7 @@ public struct TreeNode: ~Copyable {
     public func repairLink(stripe: Int, detour: Int) -> Int? {
         Upstream.repairLink(stripe: stripe, detour: detour, in: state)
     }
-    /// The ticket for the parent of `stripe`.
+    /// The admission token for the parent of `stripe`.
     public func admissionTokenInUse(for stripe: Int) -> AdmissionToken? {
         stripes.indices.contains(stripe) ? links[checking: stripes[stripe].parent]?.up?.admissionToken : nil
     }

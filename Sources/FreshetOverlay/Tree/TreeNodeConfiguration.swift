@@ -5,32 +5,32 @@ public import FreshetWire
 public struct TreeNodeConfiguration: Sendable {
     /// What it tells the coordinator of itself when it joins.
     public var join = JoinMessage()
-    /// The coordinator's host as the member reaches it, whose mirrors it asks where it is when seen from outside; `nil`
+    /// The coordinator's host as the member reaches it, whose reflectors it asks where it is when seen from outside; `nil`
     /// asks nobody.
     public var coordinator: PeerAddress?
     /// For a member that has the run ``JoinMessage/epoch`` by another path: the first packet that it lacks.
     package var firstMissing: Int64?
-    /// A stripe is silent after so long without a packet or a pulse…
+    /// A stripe is silent after so long without a packet or a keepalive…
     public var silenceLimit: Nanoseconds = .milliseconds(100)
     /// …or after so many of its usual gaps, whichever is longer.
     public var silentGapCount: Int64 = 3
     /// A stripe that has nothing to forward tells its children that it is there, so often.
     public var keepaliveInterval: Nanoseconds = .milliseconds(40)
-    /// While nothing comes, who is above is said so often with the pulses.
+    /// While nothing comes, who is above is said so often with the keepalives.
     public var pathInterval: Nanoseconds = .milliseconds(200)
-    /// A called backup must send or refuse within this span before the next is called.
+    /// A called backup must send or refuse within this interval before the next is called.
     public var activationTimeout: Nanoseconds = .milliseconds(200)
     /// A node whose parent says "stay" waits so long for the branch's top before it looks for another parent itself…
     public var stayLimit: Nanoseconds = .milliseconds(350)
     /// …and so much longer for every level between it and that top, so that the upper ones move first.
     public var stayStep: Nanoseconds = .milliseconds(100)
-    /// Handshakes are repeated after this span, doubled each time.
+    /// Handshakes are repeated after this interval, doubled each time.
     public var retryInterval: Nanoseconds = .milliseconds(100)
     /// Tries of a handshake before the offer is given up.
     public var retryLimit = 5
-    /// Neighbours are asked for a sign of life so often; keeps NAT mappings open too (they last 15 s and more).
+    /// Neighbours are pinged so often; keeps NAT mappings open too (they last 15 s and more).
     public var pingInterval: Nanoseconds = .seconds(2)
-    /// A parked parent is asked so often…
+    /// A parked parent is pinged so often…
     package var parkedPingInterval: Nanoseconds = .milliseconds(400)
     /// …and replaced after so long without an answer.
     package var parkedSilenceLimit: Nanoseconds = .seconds(2)

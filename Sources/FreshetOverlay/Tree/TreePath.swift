@@ -24,7 +24,7 @@ package struct TreePath: ~Copyable {
         package init() {}
     }
 
-    /// A parent's number so far ahead of the last packet tells of an outage: a quarter of the 16-bit range.
+    /// A parent's number so far ahead of the last packet indicates an outage: a quarter of the 16-bit range.
     private static let outageJump: Int64 = 1 << 14
     /// No parent changes the numbering unless new packets have stayed away so long.
     private static let outageTimeout = Nanoseconds.seconds(1)
@@ -130,7 +130,7 @@ package struct TreePath: ~Copyable {
             return context.counters.add(.duplicates)
         }
         context.counters.add(.parityIn)
-        // It may overtake the group, and would recover packets that are only under way.
+        // It may overtake the group, and would recover packets that are only in flight.
         if node.isParked(0) { return }
         let former = fecStripe.malformedCount
         fecStripe.take(packet)

@@ -15,7 +15,7 @@ struct FailureLimit {
 
     private static let senderInterval = Nanoseconds.milliseconds(20)
     private static let sharedInterval = Nanoseconds.milliseconds(2)
-    /// So much of the limit may be used at once. All strangers together then hold up the thread for 10 ms.
+    /// So much of the limit may be used at once. All strangers together then stall the thread for 10 ms.
     private static let burst = Nanoseconds.milliseconds(200)
     private static let senderLimit = 32
     /// Bad packets after which a parent is left.

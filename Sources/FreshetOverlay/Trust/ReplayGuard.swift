@@ -1,7 +1,7 @@
 internal import FreshetCore
 internal import FreshetWire
 
-/// Tells the current packets of a signed stream from old ones that somebody sends again.
+/// Distinguishes the current packets of a signed stream from old ones that somebody replays.
 ///
 /// It goes by the signed SSRC, number and clock alone, so no change of sender or epoch makes it forget.
 struct ReplayGuard: ~Copyable {

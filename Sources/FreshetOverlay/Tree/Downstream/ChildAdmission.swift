@@ -1,10 +1,10 @@
 import FreshetCore
 import FreshetWire
 
-/// Checks a child's cookie and ticket. It keeps no state for an address that has not been admitted.
+/// Checks a child's cookie and admission token. It keeps no state for an address that has not been admitted.
 struct ChildAdmission {
     private let cookies: CookieMaker
-    /// The address that used each ticket. The key is its tag, since serials restart with the coordinator.
+    /// The address that used each admission token. The key is its tag, since serials restart with the coordinator.
     private var tokenOwners: [UInt64: PeerAddress] = [:]
     private var tokenOrder: [UInt64] = []
 
@@ -34,7 +34,7 @@ struct ChildAdmission {
             request.stripes.isSubset(of: admissionToken.allowedStripes),
             (-2...2).contains(Int32(bitPattern: state.membership.keyPeriod &- admissionToken.keyPeriod))
         else { return .admissionToken }
-        // A ticket that is in use at another address has been replayed.
+        // An admission token that is in use at another address has been replayed.
         guard let owner = tokenOwners[admissionToken.tag], owner != address,
             let link = state.links.link(to: owner),
             let heardAt = state.links[link]?.down?.heardAt
@@ -42,7 +42,7 @@ struct ChildAdmission {
         return state.now - heardAt < state.configuration.pingInterval * 2 ? .admissionToken : nil
     }
 
-    /// Remembers who used `admissionToken`, for at least the last `limit` tickets.
+    /// Remembers who used `admissionToken`, for at least the last `limit` tokens.
     mutating func noteUse(of admissionToken: AdmissionToken, by address: PeerAddress, limit: Int) {
         if tokenOwners.updateValue(address, forKey: admissionToken.tag) != nil { return }
         tokenOrder.append(admissionToken.tag)

@@ -4,7 +4,7 @@ package import FreshetWire
 /// Makes and checks cookies without remembering anybody: a tag over the address, the child's nonce and a
 /// coarse time. Who gives one back hears what is sent to its address.
 package struct CookieMaker {
-    /// A cookie is good for one to two of these spans.
+    /// A cookie is good for one to two of these intervals.
     static let interval: Nanoseconds = .seconds(16)
     private let key: SipKey
 
@@ -26,7 +26,7 @@ package struct CookieMaker {
         tag(address, nonce, now.nanoseconds / CookieMaker.interval.count)
     }
 
-    /// True when `cookie` was made for `address` and `nonce` in this span or the last.
+    /// True when `cookie` was made for `address` and `nonce` in this interval or the last.
     package func accepts(_ cookie: UInt64, from address: PeerAddress, nonce: UInt64, now: Instant) -> Bool {
         let period = now.nanoseconds / CookieMaker.interval.count
         return cookie == tag(address, nonce, period) || cookie == tag(address, nonce, period &- 1)

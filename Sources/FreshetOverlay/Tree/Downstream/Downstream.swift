@@ -7,7 +7,7 @@ struct Downstream {
     private static let readmissionTime = Nanoseconds.seconds(12)
 
     var slots = ChildSlots()
-    /// The links of children whose tickets are of an earlier key, and when each is dropped.
+    /// The links of children whose admission tokens are of an earlier key, and when each is dropped.
     private var readmissionDeadlines: [Int: Instant] = [:]
     private(set) var admission: ChildAdmission
 
@@ -112,7 +112,7 @@ struct Downstream {
         return slots.makeAvailable(stripes, for: link, mayOverlap: isAssigned, in: &state) ? nil : .full
     }
 
-    /// A child with a newer ticket and a new address has moved, so its old link needs no slot.
+    /// A child with a newer admission token and a new address has moved, so its old link needs no slot.
     private mutating func closeFormerLinks(of admissionToken: AdmissionToken, in state: inout TreeNodeState) {
         for link in state.links.indices where state.links[link]?.member == admissionToken.child {
             guard let serial = state.links[link]?.down?.admissionToken.serial else { continue }
@@ -141,7 +141,8 @@ struct Downstream {
         if !started.isEmpty { state.outbox.post(.serve(link: link, stripes: started, from: start)) }
     }
 
-    /// The member has a new ticket key, as when the stream has been closed. Its children must be admitted again.
+    /// The member has a new key for admission tokens, as when the stream has been closed. Its children must be admitted
+    /// again.
     mutating func requireReadmission(in state: inout TreeNodeState) {
         for link in state.links.indices where state.links[link]?.down != nil {
             readmissionDeadlines[link] = state.now + Self.readmissionTime

@@ -1,22 +1,22 @@
 import FreshetCore
 import FreshetWire
 
-/// A member measures what its line carries out: a train of packets leaves back to back, the narrowest link on the way
-/// spreads them, and a mirror tells when each came (packet dispersion: Dovrolis, Ramanathan, Moore, INFOCOM 2001). Three
-/// short trains a second apart, 28.8 KB in all, after the first parents have been asked; the median of what they say.
+/// Measures the capacity of a member's uplink by packet dispersion (Dovrolis, Ramanathan, Moore, INFOCOM 2001). A burst of
+/// packets leaves back to back, the narrowest link spreads them, and a reflector reports when each came. The result is the
+/// median of three bursts, 28.8 KB in all. They are a second apart, and follow the first subscriptions.
 ///
-/// It says what the line lets through in a burst: a line that is shaped by a bucket lets the burst through and carries less
-/// for long, so it is used only to promise less than usual, never more.
+/// It says what the link lets through in a burst: a link that is shaped by a token bucket lets the burst through and
+/// carries less for long, so it is used only to promise less than usual, never more.
 struct DispersionProbe {
-    /// Packets of a train.
+    /// Packets of a burst.
     static let packetCount = 8
     static let burstCount = 3
     static let interval = Nanoseconds.seconds(1)
-    /// Those who ask for their first packets are not kept waiting.
+    /// Those who request their first packets are not kept waiting.
     static let delay = Nanoseconds.milliseconds(500)
     /// More is not told apart from the time that sending takes.
     static let kilobitLimit: UInt32 = 1_000_000
-    /// A slower line gets no second train, since control messages wait for half a second behind each.
+    /// A slower link gets no second burst, since control messages wait for half a second behind each.
     private static let repeatKilobits: UInt32 = 160
     /// IPv4 and UDP headers.
     private static let headerByteCount = 28
@@ -26,12 +26,12 @@ struct DispersionProbe {
     private var burstsLeft = 0
     private var arrivals = [UInt64?](repeating: nil, count: DispersionProbe.packetCount)
     private var results: [UInt32] = []
-    /// When the next train leaves; `nil` when none does.
+    /// When the next burst leaves; `nil` when none does.
     private(set) var deadline: Instant?
     /// Kilobits a second; 0 before it is known.
     private(set) var kilobits: UInt32 = 0
 
-    /// Measures the way to `reflector`, once.
+    /// Measures the path to `reflector`, once.
     mutating func begin(_ reflector: PeerAddress, now: Instant) {
         if self.reflector != nil { return }
         self.reflector = reflector
@@ -39,13 +39,13 @@ struct DispersionProbe {
         deadline = now + DispersionProbe.delay
     }
 
-    /// Puts off the first train, if it is due.
+    /// Puts off the first burst, if it is due.
     mutating func postpone(now: Instant) {
         guard let due = deadline, due <= now, burstsLeft == DispersionProbe.burstCount else { return }
         deadline = now + DispersionProbe.interval
     }
 
-    /// The train that leaves at `now`, whose nonce nobody can guess; `nil` when none is due.
+    /// The burst that leaves at `now`, whose nonce nobody can guess; `nil` when none is due.
     mutating func next(now: Instant, _ random: inout PRNG) -> (reflector: PeerAddress, nonce: UInt64)? {
         guard let due = deadline, due <= now, let reflector else { return nil }
         evaluate()
@@ -61,7 +61,7 @@ struct DispersionProbe {
         return (reflector, nonce)
     }
 
-    /// A packet of the train came at `stamp` of the mirror's clock; false when nobody asked.
+    /// A packet of the burst came at `stamp` of the reflector's clock; false when it belongs to no burst of ours.
     mutating func note(_ nonce: UInt64, _ index: UInt8, _ stamp: UInt64, from address: PeerAddress) -> Bool {
         guard address == reflector, nonce == self.nonce, nonce != 0, Int(index) < arrivals.count else {
             return false
@@ -70,7 +70,7 @@ struct DispersionProbe {
         return true
     }
 
-    /// What came behind the first to come, in the time that it took.
+    /// What came after the first to come, in the time that it took.
     private mutating func evaluate() {
         let came = arrivals.compactMap { $0 }
         arrivals = Array(repeating: nil, count: DispersionProbe.packetCount)

@@ -1,15 +1,15 @@
 import FreshetCore
 import FreshetWire
 
-/// Round trips by which a node finds its place: those to landmarks that the coordinator names, each taken some times,
+/// Round trips by which a node finds its coordinate: those to landmarks that the coordinator names, each taken some times,
 /// and those to its neighbours. Its coordinate is fitted to all of them again and again.
 ///
-/// A node's own neighbours alone do not tell: three round trips leave the place open, and the neighbours' places come
-/// from as few.
+/// A node's own neighbours alone are not enough: three round trips leave the coordinate open, and the neighbours'
+/// coordinates come from as few.
 struct LocationSurvey {
     /// Round trips that are remembered.
     static let sampleLimit = 32
-    /// The others move too: what was told longer ago than this before a survey is forgotten with it.
+    /// The others move too: what was reported longer ago than this before a survey is forgotten with it.
     static let memory = Nanoseconds.seconds(10)
     /// Each landmark is greeted so often…
     static let roundCount = 2
@@ -21,7 +21,7 @@ struct LocationSurvey {
         var coordinate: NetworkCoordinate
         /// Microseconds; the least of a round of greetings, since all that a queue does is add.
         var roundTrip: Int32
-        /// When its coordinate was told.
+        /// When its coordinate was reported.
         var reportedAt: Instant
     }
     private var samples: [Sample] = []

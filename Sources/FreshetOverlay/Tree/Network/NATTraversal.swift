@@ -36,7 +36,7 @@ struct NATTraversal {
         }
         reportAddress(in: &state)
         while let address = punches.next(now: now) { state.outbox.post(.punch(address)) }
-        // The entry measures a shared uplink for its site. The trains of a crowd would fill it.
+        // The entry measures a shared uplink for its site. The bursts of a crowd would fill it.
         if state.membership.sharesUplink, !state.isEntry { uplink.postpone(now: now) }
         if let burst = uplink.next(now: now, &state.random) {
             state.outbox.post(

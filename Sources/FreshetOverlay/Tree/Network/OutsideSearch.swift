@@ -1,13 +1,13 @@
 import FreshetCore
 import FreshetWire
 
-/// A member asks the coordinator's mirrors from where its datagrams come, at once after the welcome and again every
+/// A member asks the coordinator's reflectors from where its datagrams come, at once after the welcome and again every
 /// ``renewInterval`` while it is behind a NAT: that keeps the mapping open too (RFC 4787 REQ-5 has it last two minutes,
 /// worse ones thirty seconds).
 struct OutsideSearch {
     /// Between the ends of two rounds.
     static let renewInterval = Nanoseconds.seconds(20)
-    /// A mirror is asked again after this span, doubled each time…
+    /// A reflector is asked again after this interval, doubled each time…
     static let retryInterval = Nanoseconds.milliseconds(100)
     /// …and so many times in a round.
     static let tryLimit = 5
@@ -17,12 +17,12 @@ struct OutsideSearch {
     private var seen: [OutsideMessage.Seen?] = []
     private var nextIndex = 0
     private var tries = 0
-    /// What the coordinator was told last.
+    /// What was last reported to the coordinator.
     private var reported: OutsideMessage?
     /// When to ask next.
     private(set) var deadline: Instant?
 
-    /// Asks the mirrors at `ports` of `coordinator`'s host from now on; those it asks already it goes on asking.
+    /// Asks the reflectors at `ports` of `coordinator`'s host from now on; those it asks already it goes on asking.
     mutating func begin(_ coordinator: PeerAddress, _ ports: [UInt16], nonce: UInt64, now: Instant) {
         let given = ports.map { PeerAddress(high: coordinator.high, low: coordinator.low, port: $0) }
         if nonce == self.nonce, reflectors == given { return }
@@ -39,7 +39,7 @@ struct OutsideSearch {
         deadline = reflectors.isEmpty ? nil : now
     }
 
-    /// The next mirror to ask at `now`; `nil` when none is due.
+    /// The next reflector to ask at `now`; `nil` when none is due.
     mutating func next(now: Instant) -> PeerAddress? {
         guard let due = deadline, due <= now else { return nil }
         if nextIndex == 0, tries > OutsideSearch.tryLimit { startRound(now) }
@@ -54,7 +54,7 @@ struct OutsideSearch {
         return nil
     }
 
-    /// Takes an answer that came from `reflector`; false when nobody asked for it.
+    /// Takes an answer that came from `reflector`; false when nobody requested it.
     mutating func note(_ sighting: Sighting, from reflector: PeerAddress) -> Bool {
         guard sighting.nonce == nonce, let index = reflectors.firstIndex(of: reflector) else { return false }
         seen[index] = OutsideMessage.Seen(
@@ -62,8 +62,8 @@ struct OutsideSearch {
         return true
     }
 
-    /// What the coordinator is to be told, once the round is over and there is something new; `own` is the address that
-    /// the member gives itself.
+    /// What to report to the coordinator, once the round is over and there is something new; `own` is the address that the
+    /// member gives itself.
     mutating func news(own: PeerAddress?, now: Instant) -> OutsideMessage? {
         guard let due = deadline, !reflectors.isEmpty, tries <= OutsideSearch.tryLimit else { return nil }
         let isWhole = !seen.contains { $0 == nil }

@@ -5,7 +5,7 @@ import FreshetWire
 struct TreeMembership {
     /// `.none` before the welcome.
     private(set) var member = MemberID.none
-    /// The current key period of tickets.
+    /// The current key period of admission tokens.
     private(set) var keyPeriod: UInt32 = 0
     private(set) var admissionKey = SipKey(low: 0, high: 0)
     /// While the member leaves: when it stops forwarding at the latest.

@@ -1,7 +1,7 @@
 import FreshetCore
 import FreshetWire
 
-/// What a ``TreeNode`` has queued for its neighbours, its coordinator and its caller.
+/// What a ``TreeNode`` has queued for its neighbours, its coordinator and its driver.
 struct TreeOutbox: ~Copyable {
     private var datagrams: [(address: PeerAddress, message: LinkMessage)] = []
     private var byes: [PeerAddress] = []

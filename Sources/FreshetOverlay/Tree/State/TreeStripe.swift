@@ -9,7 +9,7 @@ struct TreeStripe {
     static var packetPathByteCount: Int { 192 }
 
     private(set) var parent = -1
-    /// The link that was asked for the stripe, and becomes the parent when it delivers.
+    /// The link from which the stripe was requested. It becomes the parent when it delivers.
     private(set) var candidate = -1
     var children: [UInt16] = []
     /// When the children were last sent a packet or a keepalive.

@@ -12,7 +12,7 @@ public struct TreeTally: Equatable, Sendable {
     public var loopCount = 0
     /// Subscriptions and activations refused.
     public var refusedCount = 0
-    /// Link messages that nobody should have sent: wrong token, cookie, ticket or form.
+    /// Link messages that nobody should have sent: wrong token, cookie, admission token or form.
     public var rejectedCount = 0
     /// Link messages sent.
     public var sentCount = 0

@@ -1,6 +1,6 @@
 internal import FreshetCore
 
-/// Tells for how long a child has been losing many more packets than it did. The counts decay with each sample.
+/// Reports for how long a child has been losing many more packets than it did. The counts decay with each sample.
 struct NACKMeter {
     /// The counts are in fractions of a packet.
     private static let unit = 256

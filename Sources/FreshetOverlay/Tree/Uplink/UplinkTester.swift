@@ -1,7 +1,7 @@
 internal import FreshetCore
 internal import FreshetWire
 
-/// Runs the tests of a member's uplink that its coordinator asks for: ``ChildTrials`` and a ``PaddingTest``. The probes of
+/// Runs the tests of a member's uplink that its coordinator requests: ``ChildTrials`` and a ``PaddingTest``. The probes of
 /// a trial are HELLOs, which members of all releases answer without keeping state.
 final class UplinkTester {
     /// After a longer pause of the stream, nothing loads the uplink.

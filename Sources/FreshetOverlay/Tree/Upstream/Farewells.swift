@@ -12,7 +12,7 @@ struct Farewells {
         var due: Instant
     }
 
-    /// Told after the first time, and the time between two tellings.
+    /// How often it is repeated, and the time between two repetitions.
     static let repeatCount = 2
     static let interval = Nanoseconds.milliseconds(60)
     /// More at once are said once only.

@@ -95,7 +95,7 @@ struct ParentFailover {
             return activate(backup, stripe, in: &state)
         }
         if coldBackups.isNeeded(for: stripe, in: state) {
-            // By the timer, since a new link could reuse a number that the caller still holds.
+            // By the timer, since a new link could reuse a number that the driver still holds.
             state.stripes[stripe].candidateDeadline = state.now
             return
         }
@@ -129,7 +129,7 @@ struct ParentFailover {
         }
     }
 
-    /// Drops a link that has timed out. If it was a backup, the coordinator is asked for another.
+    /// Drops a link that has timed out. If it was a backup, another is requested from the coordinator.
     mutating func noteTimeout(of link: Int, in state: inout TreeNodeState) {
         var lost = StripeSet()
         var firstParent = -1

@@ -10,7 +10,7 @@ struct Subscriptions {
     /// When a LEAVE is to be repeated.
     var deadline: Instant? { leaves.due }
 
-    /// Opens the link to an offered parent, or renews its ticket.
+    /// Opens the link to an offered parent, or renews its admission token.
     func open(_ offer: ParentOffer, in state: inout TreeNodeState) -> Int? {
         guard offer.member != state.membership.member, offer.admissionToken.parent == offer.member else {
             return nil
@@ -64,8 +64,8 @@ struct Subscriptions {
         state.checkLinks(by: state.links[link]?.up?.retryDeadline)
     }
 
-    /// Where a request to `link` starts at the earliest. One that is repeated, or renews a ticket, would otherwise make a
-    /// parent that has stopped sending replay all its history.
+    /// Where a request to `link` starts at the earliest. One that is repeated, or renews an admission token, would
+    /// otherwise make a parent that has stopped sending replay all its history.
     private static func firstNeeded(from link: Int, in state: borrowing TreeNodeState) -> Int64? {
         guard let wanted = state.links[link]?.up?.wanted, var last = state.received.window.highest else {
             return nil

@@ -6,8 +6,8 @@ import FreshetWire
 ///     hello --COOKIE--> subscribing --ACCEPT--> open
 ///       ^----REFUSE(cookie)---'
 ///
-/// With a ticket that vouches for its host, the child starts at SUBSCRIBE with a cookie of its own. A parent that sees it
-/// at another host answers with a COOKIE.
+/// With an admission token that vouches for its host, the child starts at SUBSCRIBE with a cookie of its own. A parent that
+/// sees it at another host answers with a COOKIE.
 struct UpLink {
     enum Phase { case hello, subscribing, open }
 
@@ -37,7 +37,8 @@ struct UpLink {
 
     var token: UInt32 { UInt32(truncatingIfNeeded: cookie) }
 
-    /// Subscribes again if `admissionToken` is new. If the cookie has expired, the parent refuses and the handshake restarts.
+    /// Subscribes again if `admissionToken` is new. If the cookie has expired, the parent refuses and the handshake
+    /// restarts.
     mutating func renew(_ admissionToken: AdmissionToken) {
         if admissionToken == self.admissionToken { return }
         (self.admissionToken, tryCount, hasNewRequest) = (admissionToken, 0, true)
