@@ -5,16 +5,16 @@ public import FreshetWire
 /// without its attributes). A coordinator has two, at two ports: a NAT that maps a port by where its datagrams go shows
 /// itself by two addresses (RFC 5780 §4.3).
 ///
-/// It also tells when each packet of a train came (``LinkMessage/probePacket(nonce:index:)``), by which a member measures its
-/// uplink.
+/// It also reports when each packet of a probe burst came (``LinkMessage/probePacket(nonce:index:)``), by which a member
+/// measures its uplink.
 ///
-/// The answer is never longer than the question, so nobody can make a mirror send more than was sent to it, and its
+/// The answer is never longer than the question, so nobody can make a reflector send more than was sent to it, and its
 /// cookie lets whoever shows it to the coordinator prove that it hears what is sent to that address.
 public struct AddressReflector: Sendable {
     private let index: UInt8
     private let key: SipKey
 
-    /// The `index`-th mirror, whose cookies are made under the coordinator's `key`.
+    /// The `index`-th reflector, whose cookies are made under the coordinator's `key`.
     public init(_ index: Int, key: SipKey) {
         self.index = UInt8(truncatingIfNeeded: index)
         self.key = key

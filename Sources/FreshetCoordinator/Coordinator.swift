@@ -4,7 +4,7 @@ public import FreshetWire
 /// Directs the relay tree of one stream: assigns parents, and repairs the tree by what members report. It carries no
 /// media. Members go on without it, and tell a restarted one what it must know.
 ///
-/// The caller numbers the control connections. It passes in their messages and their ends, calls ``advance(to:)`` at
+/// The driver numbers the control connections. It passes in their messages and their ends, calls ``advance(to:)`` at
 /// ``nextDeadline``, and sends what ``nextMessage()`` gives. This type only hands each event to its parts.
 public struct Coordinator: ~Copyable {
     /// What a coordinator counts, for statistics and tests.
@@ -43,7 +43,7 @@ public struct Coordinator: ~Copyable {
     private var starvation = StarvationReview()
     private var optimiser = Optimiser()
 
-    /// A coordinator without members. With the same `key` after a restart, old tickets stay valid.
+    /// A coordinator without members. With the same `key` after a restart, old admission tokens stay valid.
     public init(configuration: CoordinatorConfiguration, key: SipKey, random: PRNG) {
         tree = TreeModel(configuration: configuration, key: key, random: random)
     }

@@ -1,10 +1,11 @@
 internal import FreshetCore
 package import FreshetWire
 
-/// The coordinator's list of who holds which packets of one stream. It answers `locate` and makes the tickets for feeds.
+/// The coordinator's list of who holds which packets of one stream. It answers `locate` and makes the admission tokens for
+/// feeds.
 ///
-/// Its clients are connections whose `join` was `idle`. They have no place in the tree, and are admitted after the
-/// stream's end too. All of its state comes from them and from the source, so a new coordinator rebuilds it.
+/// Its clients are connections whose `join` was `idle`. They have no slot in the tree, and are admitted after the stream's
+/// end too. All of its state comes from them and from the source, so a new coordinator rebuilds it.
 package struct HolderDirectory {
     /// A connection and what it has reported.
     package struct Client {

@@ -4,8 +4,8 @@ internal import FreshetWire
 
 /// Forwards datagrams from local ports to a target through a link, and what comes back through another.
 ///
-/// Every sender gets a socket of its own towards the target, as behind an address translator, so that
-/// answers find their way. The ports of one proxy share its two links.
+/// Every sender gets a socket of its own towards the target, as behind a NAT, so that answers come back to it. The ports of
+/// one proxy share its two links.
 final class DatagramProxy {
     private struct Proxy {
         var listen: SocketAddress

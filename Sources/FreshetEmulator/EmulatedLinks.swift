@@ -13,13 +13,13 @@ struct LinkTally {
     var lostQueue = 0
     var lostTooLong = 0
     var lostCut = 0
-    /// More were under way than the plan allows.
+    /// More were in flight than the plan allows.
     var lostToOverflow = 0
     /// Runs of losses in a row.
     var lossRuns = 0
     var copies = 0
     var corrupted = 0
-    /// Frames that the network itself needs, passed without dice.
+    /// Frames that the network itself needs, passed unimpaired.
     var spared = 0
     /// What the kernel did not take.
     var errors = 0
@@ -47,9 +47,9 @@ struct LinkTally {
     }
 }
 
-/// All links of an emulator: packets enter, and come out when it is time, each with the place where it goes.
+/// All links of an emulator: packets enter, and come out when it is time, each with its destination.
 ///
-/// At most `limit` packets are under way; one more is lost, and counted as such.
+/// At most `limit` packets are in flight; one more is lost, and counted as such.
 final class EmulatedLinks {
     private struct Link {
         var model: LinkModel
@@ -82,7 +82,7 @@ final class EmulatedLinks {
         while queue.popFirst() != nil {}
     }
 
-    /// A new link; its chance follows from the seed and its number.
+    /// A new link; its randomness follows from the seed and its number.
     func add(_ configuration: LinkModel.Configuration) -> Int {
         var own = seeds.split(by: UInt64(links.count))
         var configuration = configuration
@@ -138,7 +138,7 @@ final class EmulatedLinks {
     /// Counts a packet that a link lets pass at once.
     func spare(_ link: Int) { links[link].tally.spared += 1 }
 
-    /// When the next packet comes out; `nil` when none is under way.
+    /// When the next packet comes out; `nil` when none is in flight.
     var nextDeparture: Instant? { queue.nextDeparture }
 
     /// Where the packet goes that comes out next, if one does by `now`; take it with ``takePacket()``.
@@ -166,7 +166,7 @@ final class EmulatedLinks {
         links[exit.link].tally.noteLateness(now - exit.departure)
     }
 
-    /// A copy of `packet` with one bit flipped; `nil` when there is no room for one.
+    /// A copy of `packet` with one bit flipped; `nil` when there is no space for one.
     private func damaged(_ packet: borrowing Packet, at bit: UInt64) -> Packet? {
         guard packet.byteCount > 0, var copy = pool.allocate() else { return nil }
         copy.append(packet.bytes)

@@ -35,9 +35,9 @@ public struct EmulationPlan: Sendable {
         public var back: LinkModel.Configuration
     }
 
-    /// All chance comes from it.
+    /// All randomness comes from it.
     public var seed: UInt64 = 1
-    /// Most packets under way at once, in all links together; it bounds the memory, 2 KiB a packet.
+    /// Most packets in flight at once, in all links together; it bounds the memory, 2 KiB a packet.
     public var packetLimit = 16_384
     /// The switches' ports.
     public var ports: [Port] = []

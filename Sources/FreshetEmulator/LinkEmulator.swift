@@ -5,9 +5,8 @@ internal import FreshetWire
 /// Imitates bad networks between real programs: switches between TAP devices and datagram proxies, every
 /// link by its own seeded ``LinkModel``.
 ///
-/// One thread, one queue of packets ordered by when they come out, one wait for the next of them or for
-/// something to read. Nothing is allocated per packet; when more packets are under way than the plan allows,
-/// one more is lost and counted.
+/// One thread, one queue of packets ordered by when they come out, one wait for the next of them or for something to read.
+/// Nothing is allocated per packet; when more packets are in flight than the plan allows, one more is lost and counted.
 public final class LinkEmulator {
     private let links: EmulatedLinks
     private let taps: TapSwitch
@@ -44,8 +43,8 @@ public final class LinkEmulator {
         }
     }
 
-    /// Runs until a signal asks to end or `end` has come; calls `onReport` when a signal asks for a report.
-    /// Nothing more is taken then, and what is under way leaves in its time, unless a second signal comes.
+    /// Runs until a signal asks to end or `end` has come; calls `onReport` when a signal asks for a report. Nothing more is
+    /// taken then, and what is in flight leaves in its time, unless a second signal comes.
     public func run(
         signals: borrowing SignalSource, until end: Instant?, onReport: () -> Void
     ) throws(PipelineError) {

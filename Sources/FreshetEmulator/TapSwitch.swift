@@ -4,10 +4,10 @@ internal import FreshetWire
 
 /// Ethernet switches whose ports are TAP devices with a link in each direction.
 ///
-/// A frame passes its port's link up, then the link down of the port behind which its destination was last
-/// seen; frames to groups, to everybody and to unknown ones go to all ports of the segment. What a network
-/// needs to find its hosts and groups (ARP, IGMP, ICMPv6) passes without dice and at once, so that the fate
-/// of packet *k* depends on the packets that are sent, and on nothing else.
+/// A frame passes its port's link up, then the link down of the port behind which its destination was last seen; frames to
+/// groups, to everybody and to unknown ones go to all ports of the segment. What a network needs to find its hosts and
+/// groups (ARP, IGMP, ICMPv6) passes unimpaired and at once, so that the fate of packet *k* depends on the packets that are
+/// sent, and on nothing else.
 final class TapSwitch {
     private struct Port {
         var name: String
@@ -52,7 +52,7 @@ final class TapSwitch {
         for _ in 0..<64 {
             guard var packet = links.pool.allocate() else { return }
             if !read(port, &packet) { return }
-            // Nobody stamps frames. One that came while this thread was held up would come out too early by an older
+            // Nobody stamps frames. One that came while this thread was stalled would come out too early by an older
             // reading of the clock, and make receivers believe in a path that short.
             let now = MonotonicClock.now
             if packet.byteCount < TapSwitch.headerByteCount { continue }

@@ -10,7 +10,7 @@ package enum HTTPPiece: Equatable, Sendable {
 
 /// A body that is read while it is sent.
 package protocol HTTPBodySource: AnyObject {
-    /// Puts the next bytes in `buffer`, which has room for at least 188.
+    /// Puts the next bytes in `buffer`, which has space for at least 188.
     func read(into buffer: UnsafeMutableRawBufferPointer) -> HTTPPiece
 }
 

@@ -24,12 +24,12 @@ package struct OutputBuffer {
         return taken
     }
 
-    /// Adds `text`, for which the caller has made sure of room.
+    /// Adds `text`, for which the caller has made sure of space.
     mutating func append(_ text: StaticString) {
         append(UnsafeRawBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
     }
 
-    /// Adds `number` in network byte order. The caller has made sure of room.
+    /// Adds `number` in network byte order. The caller has made sure of space.
     mutating func append(integer number: some FixedWidthInteger) {
         withUnsafeBytes(of: number.bigEndian) { _ = append($0) }
     }

@@ -16,7 +16,7 @@ package final class WebSocketMessage: Sendable {
 package struct WebSocketClose: Equatable, Sendable {
     /// The status code.
     package let code: UInt16
-    /// Why, for a person. A frame has room for 123 bytes of it.
+    /// Why, for a person. A frame has space for 123 bytes of it.
     package let reason: String
 
     /// A close frame with `code`.

@@ -1,7 +1,7 @@
 import FreshetCore
 import FreshetEngine
 
-/// Chooses the lines that a run prints for its events. What goes as it should is told to a person, and not to a log.
+/// Chooses the lines that a run prints for its events. What goes as it should is shown to a person, and not logged.
 struct EventLines {
     private let showsStatus: Bool
     private var hasSource = false

@@ -6,7 +6,7 @@ import Glibc
 
 /// Where statistics go: a file, a named pipe, or a descriptor that is already open; one JSON object a line.
 ///
-/// Writing never waits for a reader. Objects that a pipe has no reader or no room for are left out whole.
+/// Writing never waits for a reader. Objects that a pipe has no reader or no space for are left out whole.
 struct StatisticsOutput {
     private var reservation: OutputReservation?
     /// A regular file; `nil` for anything else, and after a write has failed.

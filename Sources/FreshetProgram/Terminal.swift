@@ -26,13 +26,13 @@ enum Terminal {
     static func printUnmasked(_ text: String) { send(SafeText.escaped(text) + "\n", to: STDOUT_FILENO) }
     /// Writes the line editor's escape sequences, and what the user has typed.
     static func control(_ text: String) { send(text, to: STDOUT_FILENO) }
-    /// Writes a message to standard error as one line, unless that has no room for 100 ms.
+    /// Writes a message to standard error as one line, unless that has no space for 100 ms.
     static func error(_ text: String) {
         if hasSpace(STDERR_FILENO, withinMilliseconds: 100) {
             send(SafeText.line(text) + "\n", to: STDERR_FILENO)
         }
     }
-    /// Replaces the progress line on standard error, if that has room.
+    /// Replaces the progress line on standard error, if that has space.
     static func progress(_ text: String) { offer(text, to: STDERR_FILENO, erasing: .line) }
     /// How many columns the terminal of standard error has.
     static var progressWidth: Int {
@@ -45,8 +45,8 @@ enum Terminal {
     /// Writes all of `text`; gives up when the other end is closed.
     static func write(_ text: String, to descriptor: Int32) { send(SafeText.lines(text), to: descriptor) }
 
-    /// Writes all of `text`, or nothing when `descriptor` has no room: a reader that has stopped must not block a run.
-    /// A pipe that has room takes 4096 bytes without waiting.
+    /// Writes all of `text`, or nothing when `descriptor` has no space: a reader that has stopped must not block a run. A
+    /// pipe that has space takes 4096 bytes without waiting.
     static func offer(_ text: String, to descriptor: Int32, erasing: Erase = .nothing) {
         if hasSpace(descriptor, withinMilliseconds: 0) {
             send(erasing.rawValue + SafeText.lines(text), to: descriptor)

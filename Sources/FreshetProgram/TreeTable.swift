@@ -62,7 +62,7 @@ struct TreeTable {
 
     /// The stream's state and counts, in two lines.
     let summary: [String]
-    /// The columns that are shown where there is room, each with its title as the first cell.
+    /// The columns that are shown where there is space, each with its title as the first cell.
     private var shown: [(priority: Int, width: Int, cells: [String])] = []
     /// How many members there are.
     let rowCount: Int
@@ -249,7 +249,7 @@ struct TreeTable {
 
     private static func isSource(_ member: JSONValue) -> Bool { member["role"] == .string("source") }
 
-    /// Its place in the first stripe.
+    /// Its report on the first stripe.
     private static func stripeReport(_ member: JSONValue) -> JSONValue? {
         if case .array(let places)? = member["places"] { return places.first }
         return nil

@@ -6,7 +6,7 @@ struct TreeView {
     var trouble: String?
     /// The first row that is shown.
     private var top = 0
-    /// How many rows the screen had room for last.
+    /// How many rows the screen had space for last.
     private var pageRowCount = 1
 
     /// Scrolls as `key` says.

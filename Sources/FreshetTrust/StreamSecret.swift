@@ -15,7 +15,7 @@ package struct StreamSecret: Sendable {
         self.key = key
     }
 
-    /// Encrypts in place the payload of `packet`, which has its header and ends with room for the tag.
+    /// Encrypts in place the payload of `packet`, which has its header and ends with space for the tag.
     func encrypt(_ packet: UnsafeMutableRawBufferPointer) {
         withParts(of: packet) { payload, nonce in
             csodium_encrypt(

@@ -58,8 +58,7 @@ public struct ParityGenerator: ~Copyable {
 
     private func columnSlot(_ column: Int, half: Int) -> Int { 1 &+ half &* columnCount &+ column }
 
-    /// Takes the next packet, a whole RTP packet. One that does not follow the one before starts a matrix
-    /// anew.
+    /// Takes the next packet, a whole RTP packet. One that does not follow the one before starts a new matrix.
     public mutating func add(_ packet: borrowing Packet) {
         let info = packet.info
         guard info.flags.contains(.hasSequence), packet.byteCount >= RTPHeader.fixedByteCount,

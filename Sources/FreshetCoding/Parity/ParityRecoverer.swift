@@ -1,13 +1,13 @@
 public import FreshetCore
 internal import FreshetWire
 
-/// Gives back packets that were lost, from row and column parity (SMPTE ST 2022-1), each as soon as it can be
-/// known: a packet found by its row may be the one that its column waited for, and so on.
+/// Recovers packets that were lost, from row and column parity (SMPTE ST 2022-1), each as soon as it can be known: a packet
+/// found by its row may be the one that its column waited for, and so on.
 ///
-/// All storage is taken at start. Parity comes from the network and may lie: each datagram costs at most the
-/// packets it names, the table of those that wait is bounded, and a result counts only when it is a packet of
-/// the stream with that number. Nor is a packet given back before it is known to have been sent: it would take
-/// the place of the one that is still to come.
+/// All storage is taken at start. Parity comes from the network and may lie: each datagram costs at most the packets it
+/// names, the table of those that wait is bounded, and a result counts only when it is a packet of the stream with that
+/// number. Nor is a packet recovered before it is known to have been sent: it would take the place of the one that is still
+/// to come.
 public struct ParityRecoverer: ~Copyable {
     /// What was made of the parity that came.
     public struct Totals: Sendable, Equatable {
@@ -67,8 +67,8 @@ public struct ParityRecoverer: ~Copyable {
 
     deinit { UnsafeMutableRawPointer(sums).deallocate() }
 
-    /// Learns `packet`, a whole RTP packet with its extended sequence number, whichever way it came. One of
-    /// another stream starts anew.
+    /// Learns `packet`, a whole RTP packet with its extended sequence number, by whichever path it came. One of another
+    /// stream resets the decoder.
     public mutating func addSource(_ packet: borrowing Packet) {
         let info = packet.info
         guard info.flags.contains(.hasSequence), packet.byteCount >= RTPHeader.fixedByteCount else { return }

@@ -192,8 +192,8 @@ struct EquationTable: ~Copyable {
         return nil
     }
 
-    /// The packet `sequence` is known now: takes it out of row `index`, when it is there. A row that loses
-    /// its pivot by that is settled anew.
+    /// The packet `sequence` is known now: takes it out of row `index`, when it is there. A row that loses its pivot by
+    /// that is settled again.
     mutating func substitute(
         _ sequence: Int64, _ bytes: UnsafePointer<UInt8>, byteCount: Int, in index: Int
     ) {

@@ -41,8 +41,8 @@ public struct RLCDecoder: ~Copyable {
     /// What was made of the repairs so far.
     public private(set) var totals = Totals()
 
-    /// The window of a Freshet receiver: with what it keeps besides, parity is of use that comes 1536 packets after those
-    /// that it protects.
+    /// The window of a Freshet receiver: with what it keeps besides, FEC is of use that comes 1536 packets after those that
+    /// it protects.
     public static let usualWindow = 1024
 
     /// The most losses solved for at once.
@@ -73,8 +73,8 @@ public struct RLCDecoder: ~Copyable {
     /// Packets missing that some equation speaks of.
     public var equationCount: Int { equations.count }
 
-    /// Learns `packet`, a whole RTP packet with its extended sequence number, whichever way it came. One of
-    /// another stream starts anew.
+    /// Learns `packet`, a whole RTP packet with its extended sequence number, by whichever path it came. One of another
+    /// stream resets the decoder.
     public mutating func addSource(_ packet: borrowing Packet) {
         let info = packet.info
         guard info.flags.contains(.hasSequence) else { return }

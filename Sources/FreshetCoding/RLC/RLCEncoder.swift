@@ -4,10 +4,9 @@ internal import FreshetWire
 /// Makes repair symbols from the last packets of a stream: sliding-window random linear codes over GF(2^8)
 /// (RFC 8681).
 ///
-/// A repair symbol is the sum of the packets of a window, each times a coefficient that both ends draw from
-/// the repair key. The window may be any run of packets that are still kept, so the same encoder serves
-/// parity sent ahead and parity sent as the answer to requests. All storage is taken at start: one symbol a
-/// packet of the window.
+/// A repair symbol is the sum of the packets of a window, each times a coefficient that both ends draw from the repair key.
+/// The window may be any run of packets that are still kept, so the same encoder serves proactive FEC and repair symbols
+/// that NACKs request. All storage is taken at start: one symbol a packet of the window.
 public struct RLCEncoder: ~Copyable {
     private var symbols: SymbolRing
     private var stream = StreamIdentity()
@@ -31,9 +30,9 @@ public struct RLCEncoder: ~Copyable {
 
     deinit { UnsafeMutableRawPointer(sum).deallocate() }
 
-    /// Keeps `packet`, a whole RTP packet with its extended sequence number, in the place of one that is too
-    /// far from it, later or earlier, for one window. One of another stream starts anew; one without a number,
-    /// or too long, is not kept.
+    /// Keeps `packet`, a whole RTP packet with its extended sequence number, in the place of one that is too far from it,
+    /// later or earlier, for one window. One of another stream resets the encoder; one without a number, or too long, is
+    /// not kept.
     public mutating func add(_ packet: borrowing Packet) {
         let info = packet.info
         guard info.flags.contains(.hasSequence) else { return }
@@ -51,7 +50,7 @@ public struct RLCEncoder: ~Copyable {
         highest = max(highest ?? sequence, sequence)
     }
 
-    /// How many packets without a hole end with `last`, up to `limit`: the longest window that
+    /// How many packets without a gap end with `last`, up to `limit`: the longest window that
     /// ``repair(first:count:key:density:into:)`` can take there.
     public func run(endingAt last: Int64, limit: Int) -> Int {
         var count = 0

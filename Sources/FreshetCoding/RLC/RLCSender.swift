@@ -1,10 +1,10 @@
 public import FreshetCore
 
-/// Sends parity ahead of need: says after each packet whether a repair is due, of which window.
+/// Sends repair symbols ahead of need: says after each packet whether a repair is due, of which window.
 ///
-/// Repairs are spread evenly, one for so many packets, and each covers all packets of the last ``Configuration/window``.
-/// So every packet is in many repairs, and a burst is mended by those that follow it, however long it is, as
-/// soon as as many have come as packets were lost. How many follow the losses that receivers report.
+/// Repairs are spread evenly, one for so many packets, and each covers all packets of the last ``Configuration/window``. So
+/// every packet is in many repairs, and a burst is recovered by those that follow it, however long it is, as soon as as
+/// many have come as packets were lost. How many follow the losses that receivers report.
 public struct RLCSender: ~Copyable {
     /// How much is sent, and of what.
     public struct Configuration: Sendable, Equatable {
@@ -12,7 +12,7 @@ public struct RLCSender: ~Copyable {
         public var floor: Int
         /// See `floor`.
         public var cap: Int
-        /// How far back a repair reaches: the delay that receivers can mend within.
+        /// How far back a repair reaches: the delay that receivers can recover within.
         public var window: Nanoseconds
         /// Packets that a repair reaches back at most.
         public var packetLimit: Int

@@ -2,29 +2,29 @@ internal import FreshetCore
 
 /// The last packets of a stream as source symbols, by extended sequence number; storage taken once.
 ///
-/// A symbol is the RTP packet behind its length (16 bits), padded with zeros (RFC 8680 §4, without the flow
-/// identifier: there is one flow). The place of a number is its remainder, so a newer packet takes the place
-/// of the one `capacity` before it.
+/// A symbol is the RTP packet after its length (16 bits), padded with zeros (RFC 8680 §4, without the flow identifier:
+/// there is one flow). The slot of a number is its remainder, so a newer packet takes the slot of the one `capacity` before
+/// it.
 struct SymbolRing: ~Copyable {
     /// Bytes of length in front of each packet.
     static var prefixByteCount: Int { 2 }
 
-    /// How many symbols there is room for; a power of two.
+    /// How many symbols there is space for; a power of two.
     let capacity: Int
-    /// Bytes of a symbol's place: whole rows.
+    /// Bytes of a symbol's slot: whole rows.
     let stride: Int
     private let bytes: UnsafeMutablePointer<UInt8>
     private let sequences: UnsafeMutablePointer<Int64>
     private let lengths: UnsafeMutablePointer<Int>
 
-    /// Room for at least `count` symbols of up to `symbolByteCount` bytes.
+    /// Space for at least `count` symbols of up to `symbolByteCount` bytes.
     init(count: Int, symbolByteCount: Int) {
         precondition(count > 0 && count <= 1 << 14 && symbolByteCount > 2 && symbolByteCount <= 1 << 16)
         var capacity = 64
         while capacity < count { capacity *= 2 }
         self.capacity = capacity
         stride = GF256.rowByteCount(symbolByteCount)
-        // Not written here: a place uses memory only once it is filled.
+        // Not written here: a slot uses memory only once it is filled.
         bytes = UnsafeMutableRawPointer.allocate(byteCount: capacity * stride, alignment: 64)
             .bindMemory(to: UInt8.self, capacity: capacity * stride)
         sequences = .allocate(capacity: capacity)
@@ -39,13 +39,13 @@ struct SymbolRing: ~Copyable {
         lengths.deallocate()
     }
 
-    /// The place of `sequence`.
+    /// The slot of `sequence`.
     func slot(_ sequence: Int64) -> Int { Int(truncatingIfNeeded: sequence) & (capacity &- 1) }
 
     /// True when the symbol of `sequence` is here.
     func contains(_ sequence: Int64) -> Bool { sequences[slot(sequence)] == sequence }
 
-    /// The bytes of the symbol of `sequence`, zeros behind it; only while it is here.
+    /// The bytes of the symbol of `sequence`, zeros after it; only while it is here.
     func symbol(_ sequence: Int64) -> UnsafeMutablePointer<UInt8> { bytes + slot(sequence) * stride }
 
     /// Bytes of the symbol of `sequence`, its padding aside; only while it is here.
@@ -67,8 +67,7 @@ struct SymbolRing: ~Copyable {
         return true
     }
 
-    /// The place of `sequence`, marked as filled with `byteCount` bytes that the caller writes now; zeros
-    /// behind them.
+    /// The slot of `sequence`, marked as filled with `byteCount` bytes that the caller writes now; zeros after them.
     mutating func claim(_ sequence: Int64, byteCount: Int) -> UnsafeMutablePointer<UInt8> {
         let slot = slot(sequence)
         let target = bytes + slot * stride

@@ -3,13 +3,13 @@ package import FreshetWire
 
 /// All that a gateway decides about the pages of one site: their links, their renditions, and which of them get a copy.
 ///
-/// It covers all channels, because they share the site's uplink. The caller moves the messages and the chunks, and calls
+/// It covers all channels, because they share the site's uplink. The driver moves the messages and the chunks, and calls
 /// ``advance(to:)`` after each input and at least for each chunk.
 package final class SiteNode {
     /// A number that the node has given.
     package typealias PageID = BrowserDirector.PageID
 
-    /// What the caller must do.
+    /// What the driver must do.
     package enum Output: Equatable, Sendable {
         case send(PeerMessage, to: PageID)
         case pad(PageID, byteCount: Int)

@@ -1,6 +1,6 @@
 import FreshetCore
 
-/// The wait between failed tests of one uplink. It doubles with each failure, and starts anew after a time without one.
+/// The wait between failed tests of one uplink. It doubles with each failure, and is reset after a time without one.
 struct TrialBackOff {
     private static let doublingLimit = 5
     private static let memory = Nanoseconds.seconds(600)

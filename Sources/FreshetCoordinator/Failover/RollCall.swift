@@ -3,7 +3,7 @@ import FreshetCore
 /// Tells from the complaints of children when many members have failed at once. Then everybody is asked for a sign of life,
 /// for nobody complains of a relay whose children have died with it.
 struct RollCall {
-    /// Complaints are counted over this span, and those within it after a roll call are of the failure that caused it.
+    /// Complaints are counted over this interval, and those within it after a roll call are of the failure that caused it.
     private static let interval = Nanoseconds.seconds(1)
     /// A roll call is a message to everybody and one back, so there is none for so long after one…
     private static let rest = Nanoseconds.seconds(5)

@@ -3,8 +3,8 @@ package import FreshetWire
 
 /// NAT traversal: a member's addresses, its type of NAT (RFC 4787), and who can reach it.
 package struct MemberEndpoint: Sendable {
-    /// For so long after a join, tickets are valid from any port of the member's host. Its first parents are assigned
-    /// before the reflectors have seen its port.
+    /// For so long after a join, admission tokens are valid from any port of the member's host. Its first parents are
+    /// assigned before the reflectors have seen its port.
     private static let anyPortInterval = Nanoseconds.seconds(2)
 
     /// Where other members reach it, and how.
@@ -102,7 +102,7 @@ package struct MemberEndpoint: Sendable {
         return localAddress
     }
 
-    /// The address to which its tickets are bound; `nil` if the parent must validate it by a cookie.
+    /// The address to which its admission tokens are bound; `nil` if the parent must validate it by a cookie.
     func admissionAddress(now: Instant) -> PeerAddress? {
         let isNew = reflectorNonce == nil || now - connectedAt < Self.anyPortInterval
         return isPortKnown || isHostConfirmed && isNew ? address : nil

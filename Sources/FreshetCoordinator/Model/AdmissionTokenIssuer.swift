@@ -1,7 +1,7 @@
 import FreshetCore
 import FreshetWire
 
-/// The members' keys, and the key period and serial number of admission tickets. The wire calls a key period an era.
+/// The members' keys, and the key period and serial number of admission tokens. On the wire, the key period is `era`.
 struct AdmissionTokenIssuer {
     private static let period = Nanoseconds.seconds(60)
 
@@ -10,7 +10,7 @@ struct AdmissionTokenIssuer {
     private var announcedKeyPeriod: UInt32
     /// When the first key period began.
     var start: Instant?
-    /// Counts tickets and pings.
+    /// Counts admission tokens and pings.
     private(set) var serial: UInt32 = 0
 
     init(key: SipKey, firstKeyPeriod: UInt32) {

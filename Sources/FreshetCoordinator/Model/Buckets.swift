@@ -1,19 +1,19 @@
 import FreshetCore
 import FreshetWire
 
-/// Members sorted by what a search for a parent wants to know: per stripe, depth and cell of the network
-/// those with a free place, and per stripe and depth those with no more than a place kept for backups, and the leaves that
-/// another could take the place of.
+/// Members sorted by what a search for a parent wants to know: per stripe, depth and cell of the network those with a free
+/// slot, and per stripe and depth those with no more than a slot kept for backups, and the leaves that another could
+/// replace.
 ///
-/// Putting in and taking out are O(1): a member knows where it is (`Place.bucket`, `Place.bucketIndex`), and
-/// the last one of the bucket takes its place.
+/// Putting in and taking out are O(1): a member knows where it is (`Position.bucket`, `Position.bucketIndex`), and the last
+/// one of the bucket takes its place.
 struct Buckets {
     /// Cells of 40 ms, 8 by 8, around the origin of the coordinates.
     static let cellCount = 64
     static let depthCount = AncestorPath.countLimit + 1
     private static let rowCount = cellCount + 2
     private var buckets: [[Int32]]
-    /// Members with free places per stripe and depth, all cells together.
+    /// Members with free slots per stripe and depth, all cells together.
     private(set) var offerCount: [Int32]
 
     init(stripeCount: Int) {
@@ -37,7 +37,7 @@ struct Buckets {
 
     subscript(key: Int) -> [Int32] { buckets[key] }
 
-    /// Adds `member`; gives its place.
+    /// Adds `member`; gives its index.
     mutating func add(_ member: Int, to key: Int) -> Int {
         buckets[key].append(Int32(member))
         if key % Buckets.rowCount < Buckets.cellCount { offerCount[key / Buckets.rowCount] += 1 }

@@ -2,7 +2,7 @@ public import FreshetWire
 
 /// A coordinator's message, and the control connection that it is for.
 public struct CoordinatorOutput: Equatable, Sendable {
-    /// The caller's number of the connection.
+    /// The driver's number of the connection.
     public var connection: UInt32
     /// What to send.
     public var message: ControlMessage
@@ -12,7 +12,7 @@ public struct CoordinatorOutput: Equatable, Sendable {
     public var isFinal = false
 }
 
-/// The messages that the caller has not taken yet, in order.
+/// The messages that the driver has not taken yet, in order.
 struct ControlOutbox {
     private var queue: [CoordinatorOutput] = []
     private var head = 0

@@ -16,9 +16,9 @@ struct Position {
     /// The bucket it is found in, and where in it; -1 for none.
     var bucket: Int32 = -1
     var bucketIndex: Int32 = -1
-    /// Predicted way from the source, microseconds.
+    /// Predicted one-way delay from the source, microseconds.
     var delay: Int32 = 0
-    /// Members between it and the source, the source counted; `Forest.detached` when there is no way up.
+    /// Members between it and the source, the source counted; `Forest.detached` when there is no path up.
     var depth: UInt8 = Forest.detached
 
     /// The warm backups, at most two.
@@ -41,7 +41,7 @@ struct Forest {
 
     init(stripeCount: Int) { self.stripeCount = stripeCount }
 
-    /// Makes room for member `index`.
+    /// Makes space for member `index`.
     mutating func grow(to index: Int) {
         while positions.count < (index + 1) * stripeCount { positions.append(Position()) }
     }

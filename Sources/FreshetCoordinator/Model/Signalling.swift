@@ -61,7 +61,7 @@ enum Signalling {
         send(.streamState(message), to: member, in: &tree)
     }
 
-    /// The source gets it too: it needs the key period to accept new tickets.
+    /// The source gets it too: it needs the key period to accept new admission tokens.
     static func broadcastState(in tree: inout TreeModel) {
         for member in tree.members.indices where !tree.members[member].isRemoved {
             sendState(to: member, in: &tree)
@@ -96,7 +96,7 @@ enum Signalling {
             }
         }
         for parent in parents {
-            // Only the newest ticket for a parent is used, so it covers all stripes.
+            // Only the newest admission token for a parent is used, so it covers all stripes.
             let link = forward(to: member, by: parent, in: tree)
             message.offers.append(
                 offer(parent, to: member, stripes: link.stripes, backupStripes: link.backupStripes, in: &tree)
@@ -156,7 +156,7 @@ enum Signalling {
         send(.forward(message), to: parent, in: &tree)
     }
 
-    /// The addresses of `parent`, with a new ticket for `member`.
+    /// The addresses of `parent`, with a new admission token for `member`.
     static func offer(
         _ parent: Int, to member: Int, stripes: StripeSet, backupStripes: StripeSet, in tree: inout TreeModel
     ) -> ParentOffer {

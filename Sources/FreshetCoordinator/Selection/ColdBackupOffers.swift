@@ -1,11 +1,11 @@
 import FreshetCore
 import FreshetWire
 
-/// Cold backups: tickets for the time without a coordinator. They are drawn from the whole tree, so they do not fail
-/// with a member's neighbours. They have no reserved slot and no link, as in the passive view of HyParView (Leitão,
+/// Cold backups: admission tokens for the time without a coordinator. They are drawn from the whole tree, so they do not
+/// fail with a member's neighbours. They have no reserved slot and no link, as in the passive view of HyParView (Leitão,
 /// Pereira and Rodrigues, DSN 2007).
 enum ColdBackupOffers {
-    /// Well within the lifetime of a ticket.
+    /// Well within the lifetime of an admission token.
     private static let refreshInterval = Nanoseconds.seconds(30)
     private static let drawCount = 32
 

@@ -1,5 +1,5 @@
 /// A fixed row of objects that a hot loop walks over without counting references: counting costs an atomic write to each
-/// object, on every walk, which after an idle moment is one more line of memory to wait for.
+/// object, on every walk, which after an idle moment is one more cache line to wait for.
 ///
 /// The table owns its objects and lets go of them when it goes.
 public struct ObjectTable<Object: AnyObject>: ~Copyable {

@@ -23,7 +23,7 @@ public struct PacketInfo: Sendable {
     /// Bytes of transport header in front of the payload (the RTP header with its CSRCs and extension; else
     /// 0).
     public var headerByteCount: UInt16
-    /// How long the stages behind are to wait for what is missing, in milliseconds; 0: as they were told.
+    /// How long the downstream stages are to wait for what is missing, in milliseconds; 0: as they were configured.
     public var latencyMilliseconds: UInt16
     /// A `health` stage has found data missing or altered at this packet.
     @usableFromInline package var isDamaged: Bool
@@ -75,11 +75,11 @@ public struct PacketFlags: OptionSet, Sendable {
     @inlinable public static var isDiscontinuity: PacketFlags { PacketFlags(rawValue: 1 << 4) }
     /// The packet is a repair of one sent before.
     @inlinable public static var isRetransmission: PacketFlags { PacketFlags(rawValue: 1 << 5) }
-    /// Not media but a description of the media that follows (`samples` lines only).
+    /// Not media but a description of the media that follows (`samples` streams only).
     @inlinable public static var isFormat: PacketFlags { PacketFlags(rawValue: 1 << 6) }
     /// The packet carries a PCR at or before its last byte.
     @inlinable public static var hasClockReference: PacketFlags { PacketFlags(rawValue: 1 << 7) }
-    /// The packet was computed from parity (FEC); `isRetransmission` is set too.
+    /// The packet was computed from FEC; `isRetransmission` is set too.
     @inlinable public static var isFromParity: PacketFlags { PacketFlags(rawValue: 1 << 8) }
     /// Another receiver sent the packet again, not its source; `isRetransmission` is set too.
     @inlinable public static var isFromNeighbour: PacketFlags { PacketFlags(rawValue: 1 << 9) }

@@ -3,8 +3,8 @@ public import CPrefetch
 /// Has memory brought into the processor's caches before it is needed. Nothing is read, waited for or changed, so any
 /// address will do.
 ///
-/// For loops that call thousands of values in an order that is known a little ahead. A line that has left the caches takes
-/// 150 ns when it is waited for, and under 10 when it is asked for among others.
+/// For loops that call thousands of values in an order that is known a little ahead. A cache line that has left the caches
+/// takes 150 ns when it is waited for, and under 10 when it is asked for among others.
 public enum Prefetch {
     /// Bytes that come at once.
     @inlinable static var lineByteCount: Int { 64 }

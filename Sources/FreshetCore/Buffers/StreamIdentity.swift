@@ -1,5 +1,5 @@
-/// Which stream a packet is of. A source that begins anew may keep its SSRC while its numbers start low again: then the
-/// epoch alone tells.
+/// Which stream a packet is of. A source that restarts may keep its SSRC while its numbers start low again: then the epoch
+/// alone shows it.
 public struct StreamIdentity: Equatable, Sendable {
     /// The source's SSRC, repair bit cleared; 0 before there is a source.
     public let ssrc: UInt32

@@ -8,7 +8,7 @@ public enum Counter: Int, CaseIterable, Sendable {
     case lost
     /// Packets that were missing and came by repair.
     case recovered
-    /// Of those: computed from parity, sent again by another receiver, come by a second path.
+    /// Of those: computed from FEC, retransmitted by another receiver, come by a second path.
     case recoveredByFEC, recoveredByNeighbour, recoveredByPath
     /// Packets that came again and were dropped.
     case duplicates
@@ -48,11 +48,11 @@ public enum Counter: Int, CaseIterable, Sendable {
     case underruns
     /// Datagrams that ask for packets again, sent; and heard.
     case requestsOut, requestsIn
-    /// Packets sent again (or parity sent in answer), and their bytes.
+    /// Packets retransmitted (or repair symbols sent for NACKs), and their bytes.
     case repairsOut, repairBytesOut
     /// Requests that were not answered: for what was never sent, is no longer kept, or beyond the budget.
     case requestsRefused
-    /// Datagrams of parity sent, and come.
+    /// FEC datagrams sent, and received.
     case parityOut, parityIn
     /// Gauge: packets waiting in the stage now.
     case queued

@@ -1,5 +1,5 @@
-/// SipHash-2-4 (Aumasson and Bernstein, "SipHash: a fast short-input PRF", 2012): a keyed 64-bit tag over short
-/// messages, for tickets and cookies. Without the key nobody can make a tag, or say anything about it.
+/// SipHash-2-4 (Aumasson and Bernstein, "SipHash: a fast short-input PRF", 2012): a keyed 64-bit tag over short messages,
+/// for admission tokens and cookies. Without the key nobody can make a tag, or say anything about it.
 ///
 /// Fed in whole 64-bit words, which every message here is made of; the length in words closes it. The value is the
 /// state: start one per message.

@@ -1,4 +1,4 @@
-/// Why a pipeline cannot be loaded or run: one sentence, with the place in its text where there is one.
+/// Why a pipeline cannot be loaded or run: one sentence, with the position in its text where there is one.
 public struct PipelineError: Error, Sendable, CustomStringConvertible {
     /// Wrong usage or a failure of the world; decides the exit status.
     public var kind: StageError.Kind

@@ -3,8 +3,8 @@
 open class AnyStage {
     /// The stage's descriptor.
     public let descriptor: StageDescriptor
-    /// In a place of its own: a stored property of a class is checked for exclusive access each time another
-    /// module touches it, and here only the loop's own thread ever does.
+    /// In an allocation of its own: a stored property of a class is checked for exclusive access each time another module
+    /// touches it, and here only the loop's own thread ever does.
     @usableFromInline final let contextPointer: UnsafeMutablePointer<StageContext>
 
     @usableFromInline init(descriptor: StageDescriptor, context: consuming StageContext) {

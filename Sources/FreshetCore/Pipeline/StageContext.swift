@@ -92,7 +92,7 @@ public struct StageContext: ~Copyable {
     package var interfaceChangeCount: Int?
     /// The loop's index among those that share a thread; `nil` for a loop with its own thread.
     package var sharedLoopIndex: Int?
-    /// Serves the deprecated waits in a stage; set by a loop that has one line.
+    /// Serves the deprecated waits in a stage; set by a loop that has one pipeline segment.
     public var napper: Unmanaged<Napper>?
     /// Set in `finish` by a stage that has given everything but still serves peers. The later stages finish, and the
     /// stage's `finish` is called until it returns true.

@@ -102,7 +102,7 @@ public struct StageParameter: Sendable {
         case integer(ClosedRange<Int>)
         /// A span of time: a number of milliseconds, or numbers with units, such as `1.5s`, `30min` or `1h30m`.
         case duration
-        /// A span of time whose bare number is seconds.
+        /// A duration whose bare number is seconds.
         case seconds
         /// A span of time as ``duration``, or `auto`.
         case latency

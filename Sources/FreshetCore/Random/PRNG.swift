@@ -1,7 +1,7 @@
 /// A seeded generator of pseudo-random integers: xoshiro256** (Blackman and Vigna, "Scrambled linear
 /// pseudorandom number generators", 2021), seeded by SplitMix64.
 ///
-/// Integers only, so the same seed gives the same numbers on every machine. Chances are ratios, never floats.
+/// Integers only, so the same seed gives the same numbers on every machine. Probabilities are ratios, never floats.
 public struct PRNG: RandomNumberGenerator, Sendable {
     @usableFromInline var s0: UInt64
     @usableFromInline var s1: UInt64

@@ -1,4 +1,4 @@
-/// A place in a text that somebody wrote: a pipeline, a scenario.
+/// A position in a text that somebody wrote: a pipeline, a scenario.
 public struct TextLocation: Sendable, Equatable, CustomStringConvertible {
     /// The file's name, or what the text is called when it is in none.
     public var file: String

@@ -1,7 +1,7 @@
 internal import FreshetCore
 internal import FreshetNet
 
-/// Makes the loops, lines, rings and branches of a checked pipeline.
+/// Makes the loops, segments, rings and branches of a checked pipeline.
 struct EngineBuilder {
     let options: EngineOptions
     let controlWakeup: Wakeup
@@ -12,7 +12,7 @@ struct EngineBuilder {
     private let keepsTime: Bool
     /// The branch that is being built: see ``StageReport/branch``.
     private var branch: [Int] = []
-    /// The network loop's lines, and its pool.
+    /// The network loop's segments, and its pool.
     private var mainSegments: [PipelineSegment] = []
     private let mainPool: PacketPool
     /// The slots of all pools and rings: packets go from thread to thread without a copy.
@@ -47,7 +47,7 @@ struct EngineBuilder {
     /// True when the first of ``loops()`` is the network loop; false when every stage blocks.
     private(set) var hasNetworkLoop = false
 
-    /// The loops of the pipeline: the network loop first (it may be empty of lines when everything blocks).
+    /// The loops of the pipeline: the network loop first (it may be empty of segments when everything blocks).
     mutating func loops() throws(PipelineError) -> [Loop] {
         try build(stages, inlet: nil)
         var loops = exchange(&blockingLoops, with: [])
@@ -57,7 +57,7 @@ struct EngineBuilder {
         return loops
     }
 
-    /// A further branch of `stages` for the channel that runs: its lines for the network loop, and its own loops.
+    /// A further branch of `stages` for the channel that runs: its segments for the network loop, and its own loops.
     mutating func branch(of stages: [ChannelStage], from queue: TeeBranch) throws(PipelineError) -> (
         segments: [PipelineSegment], loops: [Loop]
     ) {
@@ -104,7 +104,7 @@ struct EngineBuilder {
         return step
     }
 
-    /// Builds `stages` into lines, cut where blocking stages begin or end; `inlet` stands in front of them.
+    /// Builds `stages` into segments, cut where blocking stages begin or end; `inlet` stands in front of them.
     private mutating func build(_ stages: [PlannedStage], inlet: SegmentStep.Link?) throws(PipelineError) {
         var inlet = inlet
         var rest = stages[...]
@@ -145,8 +145,8 @@ struct EngineBuilder {
         }
     }
 
-    /// The source of `steps` may gather packets when the thread behind them does so for `batchInterval` and nothing
-    /// between is in a hurry: a turn of the loop for each packet costs more than reading it.
+    /// The source of `steps` may gather packets when the thread after them does so for `batchInterval` and nothing between
+    /// is in a hurry: a turn of the loop for each packet costs more than reading it.
     private func letGather(_ steps: [SegmentStep], _ batchInterval: Nanoseconds) {
         guard let source = steps.first, steps.dropFirst().allSatisfy({ $0.descriptor.mayRunLate })
         else {
@@ -220,8 +220,8 @@ struct EngineBuilder {
         } catch { throw PipelineError(planned.explained(error), at: planned.location) }
     }
 
-    /// A tee and the lines of its branches, which all begin on the tee's own thread; a branch that blocks
-    /// goes on in its own.
+    /// A tee and the segments of its branches, which all begin on the tee's own thread; a branch that blocks goes on in its
+    /// own.
     private mutating func makeTee(_ planned: PlannedStage, _ pool: PacketPool) throws(PipelineError)
         -> SegmentStep
     {

@@ -3,8 +3,8 @@ internal import FreshetMedia
 internal import FreshetNet
 internal import Synchronization
 
-/// One thread's work: lines that share a pool and one wait. A turn reads the clock once, runs every line
-/// until it is quiet, and sleeps until a descriptor is ready or the least deadline comes.
+/// One thread's work: segments that share a pool and one wait. A turn reads the clock once, runs every segment until it is
+/// quiet, and sleeps until a descriptor is ready or the least deadline comes.
 ///
 /// `@unchecked Sendable`: made on one thread, then used by the loop's own thread only, but for
 /// `perform(_:)`, `report` and `isFinished`, which are atomic or locked.
@@ -16,11 +16,11 @@ final class Loop: Napper, @unchecked Sendable {
 
     let report: LoopReport
     @exclusivity(unchecked) private(set) var segments: [PipelineSegment]
-    /// The lines once more, as each turn walks over them.
+    /// The segments once more, as each turn walks over them.
     @exclusivity(unchecked) private var table: ObjectTable<PipelineSegment>
     @exclusivity(unchecked) private var steps: [SegmentStep]
     @exclusivity(unchecked) private var descriptors = StepDescriptors()
-    /// The lines of stages that were removed, until they have finished.
+    /// The segments of stages that were removed, until they have finished.
     @exclusivity(unchecked) private var retiring: [PipelineSegment] = []
     private let tasks = Mutex<[@Sendable (Loop) -> Void]>([])
     private let hasTasks = Atomic(false)
@@ -38,9 +38,9 @@ final class Loop: Napper, @unchecked Sendable {
     @exclusivity(unchecked) private var ownFailure: PipelineError?
     @exclusivity(unchecked) private var nextPublish = Instant.zero
     @exclusivity(unchecked) private var mustRunAgain = true
-    /// A line has more to do at once: what becomes ready meanwhile is seen all the same.
+    /// A segment has more to do at once: what becomes ready meanwhile is seen all the same.
     @exclusivity(unchecked) private var mustLook = false
-    /// How many descriptors a nap found ready, to be dealt with in the next turn.
+    /// How many descriptors a sleep found ready, to be dealt with in the next turn.
     @exclusivity(unchecked) private var readyCount = 0
     /// Something ran since the counters were last copied.
     @exclusivity(unchecked) private var isUnpublished = false
@@ -62,12 +62,12 @@ final class Loop: Napper, @unchecked Sendable {
         if isShared {
             for step in steps { step.stage.context.interfaceChangeCount = 0 }
         } else if segments.count == 1 {
-            // Nobody else waits for a turn while a stage of the only line sleeps.
+            // Nobody else waits for a turn while a stage of the only segment sleeps.
             for step in steps { step.stage.context.napper = .passUnretained(self) }
         }
     }
 
-    /// Starts every line's stages; a failure ends the loop. Called on the loop's own thread.
+    /// Starts every segment's stages; a failure ends the loop. Called on the loop's own thread.
     func start() {
         do {
             let now = MonotonicClock.now
@@ -107,7 +107,7 @@ final class Loop: Napper, @unchecked Sendable {
         stopWakeup?.signal()
     }
 
-    /// Asks every line with a source of its own to end, as a task.
+    /// Asks every segment with a source of its own to end, as a task.
     func requestStop(isRestarting: Bool = false) {
         perform { loop in
             loop.hasStopped = true
@@ -140,7 +140,7 @@ final class Loop: Napper, @unchecked Sendable {
         for task in tasks.withLock({ exchange(&$0, with: []) }) { task(self) }
     }
 
-    /// Goes on with the lines of `editor`. For a task.
+    /// Goes on with the segments of `editor`. For a task.
     func adopt(_ editor: SegmentEditor) {
         retiring += editor.retiring
         replaceSegments(by: editor.segments + editor.retiring)
@@ -171,11 +171,11 @@ final class Loop: Napper, @unchecked Sendable {
     /// True when the pipeline's source is on this loop, and has given everything. Any thread.
     var hasSourceEnded: Bool { sourceEnded.load(ordering: .acquiring) }
 
-    /// True when every line is done. Any thread.
+    /// True when every segment is done. Any thread.
     var isFinished: Bool { finished.load(ordering: .acquiring) }
     /// True when the whole pipeline must end because of this loop: see ``PipelineSegment/mustEndAll``. Any thread.
     var mustEndAll: Bool { fatal.load(ordering: .acquiring) }
-    /// Why the first line that failed did; to be asked when the loop has finished.
+    /// Why the first segment that failed did; to be asked when the loop has finished.
     var failure: PipelineError? {
         let failures = segments.compactMap(\.failure)
         return ownFailure ?? failures.first { $0.location != nil } ?? failures.first
@@ -191,7 +191,7 @@ final class Loop: Napper, @unchecked Sendable {
         }
     }
 
-    /// Runs until every line is done.
+    /// Runs until every segment is done.
     func run() {
         MonotonicClock.sharpenTimers()
         while !isFinished { turn(until: nil) }
@@ -220,7 +220,7 @@ final class Loop: Napper, @unchecked Sendable {
         var isDone = true
         for index in table.indices {
             let progress = table.with(index) { $0.turn(now: now) }
-            // What one line moved may be another's input: a tee and its branches share this loop.
+            // What one segment moved may be another's input: a tee and its branches share this loop.
             if progress == .unfinished { mustLook = true }
             if progress == .unfinished || (progress == .some && table.count > 1) { mustRunAgain = true }
             if table.with(index, { !$0.isDone }) { isDone = false }
@@ -232,7 +232,7 @@ final class Loop: Napper, @unchecked Sendable {
 
     private func wait(until limit: Instant?) {
         let deadline = deadline(before: limit)
-        // The only line's source reads in batches. Its control messages and all timers are still on time.
+        // The only segment's source reads in batches. Its control messages and all timers are still on time.
         if table.count == 1, case let end = table.with(0, { $0.batchDeadline }), end > .zero {
             Poller.wait(for: steps[0].stage.controlDescriptor, until: min(end, deadline ?? end))
         }
@@ -261,14 +261,14 @@ final class Loop: Napper, @unchecked Sendable {
     /// dealt with in the next turn.
     override func nap(until deadline: Instant, isListening: Bool) -> Instant? {
         if !isListening { return MonotonicClock.sleep(until: deadline) }
-        // What was found in a nap before is told once (the poller looks for edges): it must not be forgotten.
+        // What was found in a sleep before is reported once (the poller looks for edges): it must not be forgotten.
         if readyCount > 0 { return nil }
         readyCount = poll(until: deadline)
         let now = MonotonicClock.now
         return readyCount == 0 && now >= deadline ? now : nil
     }
 
-    /// The only line's source waits for its own descriptor.
+    /// The only segment's source waits for its own descriptor.
     override func awaitSource(until deadline: Instant) -> Instant? {
         if readyCount > 0 { return nil }
         readyCount = poll(until: deadline)

@@ -1,6 +1,6 @@
 package import FreshetCore
 
-/// What a log is told of packets that are lost or dropped: a line at the first, then at a limited rate, and a summary.
+/// What is logged about packets that are lost or dropped: a line at the first, then at a limited rate, and a summary.
 package struct LossLog {
     /// The time between two lines doubles within this range while the loss goes on.
     private static let intervals = Nanoseconds.seconds(10)...Nanoseconds.seconds(300)

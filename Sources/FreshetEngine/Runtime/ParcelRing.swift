@@ -4,13 +4,12 @@ internal import Synchronization
 
 /// A bounded single-producer single-consumer ring that carries packets from one loop's thread to another's.
 ///
-/// No byte is copied: every place holds a slot, full or empty. The producer trades its packet for the place's empty
-/// slot, the consumer an empty slot of its own for the packet, so neither pool is ever touched by two threads and no
-/// slot has to find its way home. Only a packet that is shared, by a tee, is copied. A full ring is back-pressure.
+/// No byte is copied: every entry holds a buffer, full or empty. The producer trades its packet for the entry's empty
+/// buffer, the consumer an empty buffer of its own for the packet, so neither pool is ever touched by two threads and no
+/// buffer has to be returned. Only a packet that is shared, by a tee, is copied. A full ring is back-pressure.
 ///
-/// `@unchecked Sendable`: place i is touched by the producer while `tail <= i < head + capacity` and by the consumer
-/// while `head <= i < tail`; the release store of each index and the acquiring load of it on the other side order
-/// those accesses.
+/// `@unchecked Sendable`: entry i is touched by the producer while `tail <= i < head + capacity` and by the consumer while
+/// `head <= i < tail`; the release store of each index and the acquiring load of it on the other side order those accesses.
 ///
 /// A side that is about to sleep sets its flag and then reads the counts, while the other side changes a count and then
 /// reads the flag. One of them sees the other's store only if all four accesses are sequentially consistent. On arm64 an
@@ -45,10 +44,10 @@ final class ParcelRing: @unchecked Sendable {
     private let isProducerWaiting = Atomic<Bool>(false)
     /// Signalled for the consumer: there is something to take.
     let dataWakeup: Wakeup
-    /// Signalled for the producer: there is room again.
+    /// Signalled for the producer: there is space again.
     let spaceWakeup: Wakeup
 
-    /// A ring of `capacity` places between pools of `family`.
+    /// A ring of `capacity` entries between pools of `family`.
     init(capacity: Int, family: SlotFamily) throws(SystemCallError) {
         precondition(capacity.nonzeroBitCount == 1)
         self.capacity = capacity
@@ -100,7 +99,7 @@ final class ParcelRing: @unchecked Sendable {
         let index = tail.load(ordering: .relaxed)
         precondition(index - head.load(ordering: .acquiring) < capacity)
         let slot = slot(index)
-        // Memory is touched when a place is first used.
+        // Memory is touched when an entry is first used.
         if index < capacity {
             guard let empty = storage.reserve.withdraw() else {
                 preconditionFailure("a place without a slot")

@@ -2,7 +2,7 @@ package import FreshetCore
 
 /// Stages in a row on one thread, from a source to a sink: runs each in turn until nothing moves.
 package final class PipelineSegment {
-    /// The most passes over the stages in one turn, so that no line starves the others of its loop.
+    /// The most passes over the stages in one turn, so that no segment starves the others of its loop.
     static let passLimit = 16
 
     /// What the stage at `index` has thrown.
@@ -37,21 +37,20 @@ package final class PipelineSegment {
     @exclusivity(unchecked) private var finishIndex: Int?
     /// Stages before that one that are still called; see ``StageContext/isLingering``.
     @exclusivity(unchecked) private var lingering: [Int] = []
-    /// When the line must run again if nothing comes, as of its last pass; `nil` for never.
+    /// When the segment must run again if nothing comes, as of its last pass; `nil` for never.
     @exclusivity(unchecked) private(set) var nextDeadline: Instant?
     /// Everything was given, drained and closed.
     @exclusivity(unchecked) private(set) var isDone = false
-    /// Why the line ended early, or will when what its source gave has drained.
+    /// Why the segment ended early, or will when what its source gave has drained.
     @exclusivity(unchecked) private(set) var failure: PipelineError?
-    /// A stage behind the source has failed, and the line is no branch: the whole pipeline must end.
+    /// A stage after the source has failed, and the segment is no branch: the whole pipeline must end.
     @exclusivity(unchecked) private(set) var mustEndAll = false
-    /// True when the line begins with a source of its own (not a ring or a branch), so that a stop ends it
-    /// there.
+    /// True when the segment begins with a source of its own (not a ring or a branch), so that a stop ends it there.
     let hasOwnSource: Bool
-    /// True for a line behind a tee: when it fails or asks for the end, the others go on.
+    /// True for a segment after a tee: when it fails or asks for the end, the others go on.
     let isBranch: Bool
-    /// Lets go of what feeds the line and tells what it feeds that nothing more will come, so that neither
-    /// side waits for it.
+    /// Lets go of what feeds the segment and tells what it feeds that nothing more will come, so that neither side waits
+    /// for it.
     private let release: () -> Void
 
     package init(_ steps: [SegmentStep], hasOwnSource: Bool, isBranch: Bool, release: @escaping () -> Void) {
@@ -69,7 +68,7 @@ package final class PipelineSegment {
         nothing.initialize(to: PacketBatch(capacity: 1))
     }
 
-    /// A line that releases the links of its `steps` at its end.
+    /// A segment that releases the links of its `steps` at its end.
     convenience init(linking steps: [SegmentStep], hasOwnSource: Bool, isBranch: Bool) {
         let links = steps.compactMap(\.link)
         self.init(steps, hasOwnSource: hasOwnSource, isBranch: isBranch) {
@@ -102,7 +101,7 @@ package final class PipelineSegment {
     /// True once its first stage has given everything.
     var isEnding: Bool { isDone || finishIndex != nil }
 
-    /// Ends the line before it ran: another line of its loop could not start.
+    /// Ends the segment before it ran: another segment of its loop could not start.
     func abandon() {
         for step in steps { step.output.pointee.removeAll() }
         // The engine's own last stage tells the thread behind it that nothing will come.
@@ -176,7 +175,7 @@ package final class PipelineSegment {
         if interval > .zero, table.allSatisfy({ $0.output.pointee.isEmpty }) { gatherEnd = now + interval }
     }
 
-    /// Runs the source alone; false when the whole line must run, since the source has ended or is short of room.
+    /// Runs the source alone; false when the whole segment must run, since the source has ended or is short of space.
     private func gather(now: Instant) throws(Failure) -> Bool {
         let end = gatherEnd
         gatherEnd = .zero
@@ -231,8 +230,8 @@ package final class PipelineSegment {
         return hasUnblocked || !isSourceQuiet ? .unfinished : .some
     }
 
-    /// The source can give no more now: there is no room for it, or it has said that it waits; and no stage can
-    /// have been short of packets.
+    /// The source can give no more now: there is no space for it, or it has said that it waits; and no stage can have been
+    /// short of packets.
     private var isSourceQuiet: Bool {
         if pool.usedCount * 2 >= pool.slotCount { return false }
         if table[0].isBlocked { return true }
@@ -296,7 +295,7 @@ package final class PipelineSegment {
         }
     }
 
-    /// Takes the error of the line's own source for the end of its stream: what came before is good, and drains in its
+    /// Takes the error of the segment's own source for the end of its stream: what came before is good, and drains in its
     /// time. False when another stage has failed.
     private func endSource(by cause: Failure) -> Bool {
         guard hasOwnSource, (finishIndex ?? 0) == 0, cause.index == 0 else { return false }
@@ -305,8 +304,8 @@ package final class PipelineSegment {
         return true
     }
 
-    /// Ends the line at the stage that failed; the stages behind it drain what they have, so that what was
-    /// good is kept.
+    /// Ends the segment at the stage that failed; the downstream stages drain what they have, so that what was good is
+    /// kept.
     private func fail(_ cause: Failure, now: Instant) {
         let broken = cause.index
         let error = steps[broken].failure(cause.error)

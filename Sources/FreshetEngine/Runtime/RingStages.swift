@@ -1,7 +1,7 @@
 internal import FreshetCore
 internal import FreshetNet
 
-/// The end of a line whose packets go on in another thread: a sink that fills a ``ParcelRing``.
+/// The end of a pipeline segment whose packets go on in another thread: a sink that fills a ``ParcelRing``.
 struct RingOutlet: Stage, ~Copyable {
     private let ring: ParcelRing
     /// How long packets may wait so that one wake-up serves many; zero for a wake-up at once.
@@ -65,7 +65,7 @@ struct RingOutlet: Stage, ~Copyable {
     deinit { ring.finish() }
 }
 
-/// The beginning of a line whose packets come from another thread: a source that empties a ``ParcelRing``.
+/// The beginning of a pipeline segment whose packets come from another thread: a source that empties a ``ParcelRing``.
 struct RingInlet: Stage, ~Copyable {
     private let ring: ParcelRing
 

@@ -1,9 +1,9 @@
 internal import FreshetCore
 
-/// Removes stages from the lines of a running loop, and attaches branches. The other stages keep their packets.
+/// Removes stages from the segments of a running loop, and attaches branches. The other stages keep their packets.
 struct SegmentEditor {
     private(set) var segments: [PipelineSegment]
-    /// The lines in which the removed stages finish.
+    /// The segments in which the removed stages finish.
     private(set) var retiring: [PipelineSegment] = []
     private let pool: PacketPool
 
@@ -12,7 +12,7 @@ struct SegmentEditor {
         pool = loop.pool
     }
 
-    /// Takes `stage` out of its line, and ends it. Returns false if that line is just ending.
+    /// Takes `stage` out of its segment, and ends it. Returns false if that segment is just ending.
     mutating func remove(_ stage: ChannelStage, isRestarting: Bool) -> Bool {
         guard let (number, index) = find(stage) else { return true }
         if segments[number].isDone {
@@ -35,7 +35,7 @@ struct SegmentEditor {
         return true
     }
 
-    /// Feeds `queue`, with which the `added` lines begin, from `stage`. Returns false if that stage has ended.
+    /// Feeds `queue`, with which the `added` segments begin, from `stage`. Returns false if that stage has ended.
     mutating func attach(_ added: [PipelineSegment], by queue: TeeBranch, after stage: ChannelStage) -> Bool {
         guard let (number, index) = find(stage), !segments[number].isEnding else { return false }
         let steps = segments[number].steps
@@ -57,7 +57,7 @@ struct SegmentEditor {
         return true
     }
 
-    /// Drops the branches that lead nowhere, numbers the others, and gives the pool room for what they may hold.
+    /// Drops the branches that lead nowhere, numbers the others, and gives the pool space for what they may hold.
     mutating func finish(packetLimit: Int) {
         for number in segments.indices where !segments[number].isBranch { prune(number, branch: []) }
         segments.removeAll { segment in

@@ -1,9 +1,9 @@
 package import FreshetCore
 internal import Synchronization
 
-/// One stage of a running line, and the batch behind it.
+/// One stage of a running segment, and the batch after it.
 package final class SegmentStep {
-    /// How one of the engine's own stages joins its line to others.
+    /// How one of the engine's own stages joins its segment to others.
     enum Link {
         case tee([TeeBranch])
         case branchInlet(TeeBranch)
@@ -20,7 +20,7 @@ package final class SegmentStep {
             }
         }
 
-        /// Tells the other lines that this one has ended.
+        /// Tells the other segments that this one has ended.
         func release() {
             switch self {
             case .tee(let branches): for branch in branches { branch.isFinished = true }
@@ -46,7 +46,7 @@ package final class SegmentStep {
     let location: SourceLocation?
     /// The branch that the stage stands in: see ``StageReport/branch``.
     var branch: [Int]
-    /// The batch behind the stage: the next step's input. A place of its own, which the line's table points
+    /// The batch after the stage: the next step's input. It has an allocation of its own, which the segment's table points
     /// to.
     let output: UnsafeMutablePointer<PacketBatch>
 

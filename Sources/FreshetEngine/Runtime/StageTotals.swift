@@ -17,7 +17,7 @@ extension Counters {
         for counter in DetailCounter.allCases where !counter.isGauge { add(counter, factor * other[counter]) }
     }
 
-    /// The total of a line that stands behind so many tees, and of the branches behind its own.
+    /// The total of a pipeline segment that stands after so many tees, and of the branches after its own.
     private init(totalOf stages: [StageReport], behind teeCount: Int) {
         self.init()
         for stage in stages where stage.branch.count == teeCount {

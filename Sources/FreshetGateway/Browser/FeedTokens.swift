@@ -6,14 +6,14 @@ internal import Synchronization
 ///
 /// A browser sends its viewer's cookies and password with any page's WebSocket, and CORS does not apply. A response for any
 /// origin, however, is readable only if it was fetched without them. So behind a login, only the stream's own page gets a
-/// ticket.
+/// feed token.
 final class FeedTokens: Sendable {
-    /// A ticket is given out for so long, and is accepted for twice as long.
+    /// A feed token is given out for so long, and is accepted for twice as long.
     private static let interval = Nanoseconds.seconds(300)
 
     private let issued = Mutex<[(text: String, start: Instant)]>([])
 
-    /// The ticket to give out at `now`.
+    /// The feed token to give out at `now`.
     func current(at now: Instant) -> String {
         issued.withLock { issued in
             if let newest = issued.last, now - newest.start < FeedTokens.interval { return newest.text }

@@ -2,7 +2,7 @@ internal import FreshetCore
 internal import FreshetMedia
 internal import FreshetNet
 
-/// A live media playlist and its segments, kept by the rules of RFC 8216 §6.2. It is told the time.
+/// A live media playlist and its segments, kept by the rules of RFC 8216 §6.2. It is given the time.
 struct HLSPlaylist {
     /// A player starts three target durations from the end (§6.3.3), so no live playlist is shorter (§6.2.2).
     static let shortestMilliseconds = 3 * HLSSegment.targetMilliseconds

@@ -139,7 +139,7 @@ package final class StreamRoutes: Sendable {
 
     /// The response to a request for `live`. The client is disconnected when `programme` gives `nil`.
     ///
-    /// A page of another origin that may have sent its viewer's login needs a ticket, unless it `isTrusted`.
+    /// A page of another origin that may have sent its viewer's login needs a feed token, unless it `isTrusted`.
     package func live(_ request: HTTPRequest, isTrusted: Bool = false, programme: @escaping () -> Programme?)
         -> HTTPAnswer
     {

@@ -18,7 +18,7 @@ struct BlockStore: ~Copyable {
     /// Where each block is, by its number modulo the count.
     private var slots: [UnsafeMutableRawPointer]
     private var freeSlots: [UnsafeMutableRawPointer]
-    /// The numbers of the blocks that have a place.
+    /// The numbers of the blocks that have a slot.
     private var held: Range<Int64> = 0..<0
 
     /// An empty store for `capacity` bytes.

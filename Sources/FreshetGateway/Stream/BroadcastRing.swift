@@ -3,7 +3,7 @@ internal import FreshetMedia
 internal import FreshetNet
 internal import FreshetThreads
 
-/// The newest bytes of a stream, once for all its readers, each of whom has a place of its own in it.
+/// The newest bytes of a stream, once for all its readers, each of whom has a position of its own in it.
 ///
 /// One thread appends, any may read. The writer never waits for a reader: what does not fit any more goes, and
 /// a reader who
@@ -13,7 +13,7 @@ internal import FreshetThreads
 package final class BroadcastRing: @unchecked Sendable {
     // Safe to share: every access to the state below is made with the condition locked.
 
-    /// A reader's place. A new one is put at the newest start by its first read.
+    /// A reader's position. A new one is put at the newest start by its first read.
     package struct Cursor {
         fileprivate(set) var position: Int64 = -1
         fileprivate var pin: Pin?
@@ -161,7 +161,7 @@ package final class BroadcastRing: @unchecked Sendable {
         store.discard(before: needed)
     }
 
-    /// Makes room for `byteCount` bytes, and for a reader who starts with them. Video without keyframes gets none.
+    /// Makes space for `byteCount` bytes, and for a reader who starts with them. Video without keyframes gets none.
     private func grow(for byteCount: Int, since keyframe: Instant) {
         guard byteCount > store.capacity / 3 * 2, MonotonicClock.now - keyframe < FrameRing.longestHistory
         else { return }

@@ -2,12 +2,12 @@ internal import FreshetCore
 package import FreshetNet
 internal import Synchronization
 
-/// Limits the clients of one or several streams. No single address gets all places: see ``SharedSlots``.
+/// Limits the clients of one or several streams. No single address gets all slots: see ``SharedSlots``.
 package final class ClientLimit: Sendable {
     private let slots: Mutex<SharedSlots>
     private let noun: String
 
-    /// Room for `limit` clients, which messages call `noun`.
+    /// Space for `limit` clients, which messages call `noun`.
     package init(_ limit: Int, of noun: String = "clients") {
         self.noun = noun
         slots = Mutex(SharedSlots(limit: limit))
@@ -19,7 +19,7 @@ package final class ClientLimit: Sendable {
         set { slots.withLock { $0.limit = newValue } }
     }
 
-    /// Why a client at `address` has no room; `nil` when it has.
+    /// Why a client at `address` has no space; `nil` when it has.
     func refusal(of address: SocketAddress) -> String? {
         slots.withLock { slots in
             guard slots.count < slots.limit else {

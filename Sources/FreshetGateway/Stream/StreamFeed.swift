@@ -3,14 +3,13 @@ internal import FreshetMedia
 internal import FreshetNet
 internal import FreshetWire
 
-/// Puts a line into a ring so that a player can start at each keyframe: with the tables that stand in front of
-/// it or, where
-/// none do, with the last ones as the ring's head.
+/// Puts a stream into a ring so that a player can start at each keyframe: with the tables that stand in front of it or,
+/// where none do, with the last ones as the ring's head.
 ///
 /// A transport stream may come cut anywhere. Bytes that are none are passed on as they come, and readers start
 /// at the end.
 package struct StreamFeed: ~Copyable {
-    /// What the line is, once its first bytes have come.
+    /// What the stream is, once its first bytes have come.
     package enum Kind: Sendable {
         case transportStream
         case bytes
@@ -40,8 +39,8 @@ package struct StreamFeed: ~Copyable {
     private var tableRunByteCount: Int?
     private var hasStart = false
 
-    /// A feed for a line whose first packet is `first`, into a new ring with `capacity` and `policy`, or into the ring
-    /// of the stream before it, if that was of the same kind.
+    /// A feed for a stream whose first packet is `first`, into a new ring with `capacity` and `policy`, or into the ring of
+    /// the stream before it, if that was of the same kind.
     package init(
         first: borrowing Packet, capacity: Int, policy: BufferPolicy? = nil,
         continuing earlier: (ring: BroadcastRing, kind: Kind)? = nil

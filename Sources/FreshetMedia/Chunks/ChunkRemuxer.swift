@@ -42,7 +42,7 @@ package enum ChunkRemuxer {
                 }
                 _ = try writer.take(event)
             }
-            // A browser plays no sound while it waits for a picture.
+            // A browser plays no audio while it waits for video.
             return KeyframeGate(into: source, keepsStoppedVideo: false)
         }
     }

@@ -69,7 +69,7 @@ struct FailoverRule {
     /// Takes a frame of `side`, at which decoding can begin if it `isStart`; true when the frame passes.
     mutating func take(_ side: Side, isStart: Bool, now: Instant) -> Bool {
         if side == .primary { notePrimary(at: now) } else { backup.noteFrame(at: now) }
-        // A primary that is joined between keyframes has sound at once, as it has without a backup.
+        // A primary that is joined between keyframes has audio at once, as it has without a backup.
         if side == .primary, active == nil { active = .primary }
         guard side != active, isStart else { return side == active }
         if side == .backup {

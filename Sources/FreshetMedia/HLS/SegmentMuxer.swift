@@ -47,7 +47,7 @@ final class SegmentMuxer {
     /// The segment of `cut`; `nil` while no frame could be written. One in a pause of silent video has only the tables.
     func segment(of cut: SegmentCut) throws(StageError) -> HLSSegment? {
         if !cut.format.tracks.elementsEqual(tracks, by: ===) { try begin(cut.format) }
-        // With room for the headers and the padding, the array need not grow.
+        // With space for the headers and the padding, the array need not grow.
         let sizes = cut.frames.map { $0.bytes.count * 188 / 184 + 2 * TSPacket.byteCount }
         collector.bytes.reserveCapacity(sizes.reduce(0, +))
         let frames = cut.frames.map { TrackFrame(sample: $0, stream: $0.track, track: tracks[$0.track]) }

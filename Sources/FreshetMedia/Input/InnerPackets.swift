@@ -2,7 +2,7 @@ import FreshetCore
 import FreshetWire
 
 /// The packets of a transport stream that has other bytes between them, without those: M2TS has a time code in front of
-/// each packet, a capture of DVB may have an error-correcting code behind each.
+/// each packet, a capture of DVB may have an error-correcting code after each.
 ///
 /// Where the packets lose their distance, as at a cut, what is in none is left out.
 final class InnerPackets: MediaBytes {

@@ -2,7 +2,7 @@ import FreshetCore
 
 /// Opens the inputs of a command: a single one as it is, and several, a playlist, a folder or a loop as one stream.
 ///
-/// It remembers from pass to pass what each playlist has had, and what was told.
+/// It remembers from pass to pass what each playlist has had, and what was reported.
 final class InputOpener {
     let options: MediaInput.Options
     /// What is to be told, until it is taken.

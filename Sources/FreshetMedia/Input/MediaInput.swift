@@ -112,9 +112,9 @@ public struct MediaInput: ~Copyable {
         if !isFinite { reader.setWatch(watch) }
     }
 
-    /// Puts packets in `output` as far as there is room, waiting for the first one if the medium comes from
-    /// elsewhere (a transport stream on a pipe: for 50 ms at most); false at the end. A loop for ever gives
-    /// nothing while it has nothing to play.
+    /// Puts packets in `output` as far as there is space, waiting for the first one if the medium comes from elsewhere (a
+    /// transport stream on a pipe: for 50 ms at most); false at the end. A loop for ever gives nothing while it has nothing
+    /// to play.
     public mutating func read(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {

@@ -9,7 +9,7 @@ struct ScatteredRead: ~Copyable {
     private let parts: UnsafeMutableBufferPointer<iovec>
     private let byteCountEach: Int
 
-    /// Room for `packetLimit` packets of `byteCountEach` bytes.
+    /// Space for `packetLimit` packets of `byteCountEach` bytes.
     init(packetLimit: Int, byteCountEach: Int) {
         packets = PacketBatch(capacity: packetLimit)
         parts = .allocate(capacity: packetLimit)

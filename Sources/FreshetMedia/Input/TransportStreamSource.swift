@@ -6,9 +6,9 @@ import FreshetWire
 /// ``TransportStreamLoop``): whole packets of 188 bytes, seven to a packet of ours where they are there already,
 /// fewer rather than wait. A file's are read to where they stay (``ScatteredRead``).
 ///
-/// Bytes that are no packet (in front of the first one, damage in the middle, a packet cut at the end) go in
-/// packets of their own, in their place, so that nothing is lost and what follows is aligned again. They are
-/// counted as malformed and told once.
+/// Bytes that are no packet (in front of the first one, damage in the middle, a packet cut at the end) go in packets of
+/// their own, in their place, so that nothing is lost and what follows is aligned again. They are counted as malformed and
+/// reported once.
 final class TransportStreamSource {
     private var input: TransportStreamInput
     private let buffer: UnsafeMutableRawBufferPointer

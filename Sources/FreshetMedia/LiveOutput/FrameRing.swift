@@ -21,7 +21,7 @@ package final class FrameRing: @unchecked Sendable {
         case end
     }
 
-    /// An output's place. It holds the frames from there on while it lives.
+    /// An output's position. It holds the frames from there on while it lives.
     final class Cursor {
         fileprivate var number = 0
         fileprivate var needsStart = false

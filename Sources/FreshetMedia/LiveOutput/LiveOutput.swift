@@ -1,7 +1,7 @@
 import CFFmpeg
 package import FreshetCore
 
-/// One output of a ``FrameRing``: its place there, and the muxer that it feeds. One thread uses it at a time.
+/// One output of a ``FrameRing``: its position there, and the muxer that it feeds. One thread uses it at a time.
 package final class LiveOutput {
     /// True once it transcodes, which takes too long for a thread that outputs share.
     package private(set) var needsThread = false

@@ -4,7 +4,7 @@ import FreshetCore
 /// Passes on the video and the main audio track of a live stream, in that order, and a format only when those change.
 ///
 /// A track that stops keeps its place for a while, so a pause brings in no other language. Paused audio is filled with
-/// silence, because players stop the picture while they wait for sound.
+/// silence, because players stop the video while they wait for audio.
 struct MainTracks {
     /// After so long, stopped video is given up, and stopped audio gives way to another track.
     private static let graceMicroseconds: Int64 = 20_000_000

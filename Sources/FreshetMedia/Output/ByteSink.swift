@@ -2,7 +2,7 @@ import CFFmpeg
 public import FreshetCore
 import Glibc
 
-/// Writes a line's bytes to a file or to standard output, as they come.
+/// Writes a stream's bytes to a file or to standard output, as they come.
 public final class ByteSink {
     private let file: FileOutput
     private let writer = GatheredWriter()

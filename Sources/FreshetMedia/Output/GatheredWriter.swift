@@ -17,7 +17,7 @@ final class GatheredWriter {
     /// When ``flush(to:)`` is due; `nil` when nothing waits.
     var deadline: Instant? { firstByte.map { $0 + GatheredWriter.interval } }
 
-    /// Adds `bytes` when there is room for them; false when what was gathered must be written first.
+    /// Adds `bytes` when there is space for them; false when what was gathered must be written first.
     @inline(__always)
     private func add(_ bytes: UnsafeRawBufferPointer, now: Instant) -> Bool {
         guard let source = bytes.baseAddress, bytes.count <= buffer.count - count else { return false }
@@ -27,7 +27,7 @@ final class GatheredWriter {
         return true
     }
 
-    /// Adds `bytes`; writes what was gathered to `file` when there is no room for more.
+    /// Adds `bytes`; writes what was gathered to `file` when there is no space for more.
     func append(_ bytes: UnsafeRawBufferPointer, to file: FileOutput, now: Instant) throws(StageError) {
         if bytes.isEmpty || add(bytes, now: now) { return }
         try flush(to: file)

@@ -73,8 +73,8 @@ struct MediaContainer {
         return path[path.index(after: dot)...].lowercased()
     }
 
-    /// The ending of `path` when it promises a container that is not written here: a transport stream of that name would
-    /// only puzzle its players.
+    /// The file extension of `path` when it promises a container that is not written here: a transport stream of that name
+    /// would only puzzle its players.
     static func foreignExtension(of path: String) -> String? {
         fileExtension(of: path).flatMap { foreignExtensions.contains($0) ? $0 : nil }
     }

@@ -26,7 +26,7 @@ final class MediaMuxer {
         var transport = TransportStreamProgram.Options()
     }
 
-    /// So many notices are remembered, so that they are not told again.
+    /// So many notices are remembered, so that they are not reported again.
     private static let reportedLimit = 4096
 
     /// One sentence for each thing that is left out or changed, until they are taken.

@@ -3,8 +3,8 @@ public import FreshetCore
 import FreshetWire
 import Glibc
 
-/// Turns a line into the bytes of another container, without re-encoding: a transport stream (or any bytes
-/// that FFmpeg can take apart) on a thread of its own, samples at once.
+/// Turns a stream into the bytes of another container, without re-encoding: a transport stream (or any bytes that FFmpeg
+/// can take apart) on a thread of its own, samples at once.
 public final class Remuxer {
     private enum Mode {
         case undecided
@@ -12,7 +12,7 @@ public final class Remuxer {
         case worker(RemuxWorker)
     }
 
-    /// Bytes that may wait for the line behind; past it the worker waits.
+    /// Bytes that may wait for the downstream stages; past it the worker waits.
     private static let outputByteCount = 4 << 20
     private let options: SampleMuxer.Options
     private let muxer: SampleMuxer
@@ -43,7 +43,7 @@ public final class Remuxer {
     /// Becomes readable when there is something to give.
     public var descriptor: Int32 { wakeup }
 
-    /// Takes packets of `input`; leaves what it has no room for.
+    /// Takes packets of `input`; leaves what it has no space for.
     public func take(_ input: inout PacketBatch, context: inout StageContext) throws(StageError) {
         while var packet = input.popFirst() {
             if case .undecided = mode { try decide(packet) }
@@ -67,7 +67,7 @@ public final class Remuxer {
         }
     }
 
-    /// Puts bytes in `batch` as far as there is room; true when there may be more.
+    /// Puts bytes in `batch` as far as there is space; true when there may be more.
     public func give(into batch: inout PacketBatch, context: inout StageContext) throws(StageError) -> Bool {
         for notice in board.take().notices { context.report(.notice(notice)) }
         while !batch.isFull, var packet = context.allocate() {
@@ -91,8 +91,7 @@ public final class Remuxer {
         return true
     }
 
-    /// Ends the container; true when all its bytes were given. Call again after room was made, or after 20
-    /// ms.
+    /// Ends the container; true when all its bytes were given. Call again after space was made, or after 20 ms.
     public func finish(into batch: inout PacketBatch, context: inout StageContext) throws(StageError) -> Bool
     {
         switch mode {

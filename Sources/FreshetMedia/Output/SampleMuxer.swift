@@ -1,17 +1,17 @@
 import CFFmpeg
 public import FreshetCore
 
-/// Turns a line of samples into the bytes of a container, in memory.
+/// Turns a stream of samples into the bytes of a container, in memory.
 ///
-/// The first packet it takes must be the line's format; where a later one changes the tracks, a transport
-/// stream gets a new PMT version and any other container starts again. Bytes are taken away with ``unread`` and
-/// ``removeFirst(_:)`` before more samples are given, or the buffer grows.
+/// The first packet it takes must be the stream's format; where a later one changes the tracks, a transport stream gets a
+/// new PMT version and any other container starts again. Bytes are taken away with ``unread`` and ``removeFirst(_:)``
+/// before more samples are given, or the buffer grows.
 public final class SampleMuxer {
     /// What to make.
     public struct Options: Sendable {
         /// The container, as `format=` names it ("ts" is MPEG-TS).
         public var formatName = "ts"
-        /// Which streams of a line of samples, by FFmpeg's stream specifiers joined by ","; "" for all.
+        /// Which streams of a stream of samples, by FFmpeg's stream specifiers joined by ","; "" for all.
         public var streams = ""
         /// Bits per second of a constant-rate transport stream, null packets included, `Int32.max` at most; 0 for as many
         /// as the media take. Gaps of more than 20 seconds in the source's times are closed then, not filled.
@@ -61,7 +61,7 @@ public final class SampleMuxer {
         buffer = MuxedBuffer(limit: (64 << 20) + gapByteCount)
         self.sink = sink ?? buffer
         var container = try MediaContainer(named: options.formatName)
-        // What goes down a line cannot be gone back to.
+        // What goes down a pipeline cannot be gone back to.
         if container.name == "mp4" || container.name == "mov" { container = .fragmentedMP4 }
         self.container = container
         let longestGap =

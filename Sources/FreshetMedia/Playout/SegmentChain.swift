@@ -2,7 +2,7 @@ import FreshetCore
 
 /// The bytes of a transport stream file, and then those of each file that continues it.
 ///
-/// A recording is cut into segments in front of a keyframe. Audio that is stored behind its video, and even half a PES
+/// A recording is cut into segments in front of a keyframe. Audio that is stored after its video, and even half a PES
 /// packet, is then in the next segment. So the segments are demuxed as one stream.
 final class SegmentChain: MediaBytes {
     /// Opens the next file if it continues the stream with this index.

@@ -3,7 +3,7 @@ import FreshetWire
 
 /// Ends a transport stream after a duration, without demuxing it.
 ///
-/// The leading stream ends in front of a frame. The other streams may be stored behind it, so they go on until they reach
+/// The leading stream ends in front of a frame. The other streams may be stored after it, so they go on until they reach
 /// the same time, and each completes its last PES packet.
 struct TransportStreamLimit {
     /// For so many microseconds of the leading stream the others are awaited.

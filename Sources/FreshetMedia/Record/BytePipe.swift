@@ -3,7 +3,7 @@ import FreshetCore
 import FreshetThreads
 import Glibc
 
-/// A bounded pipe of bytes from one thread to another, for libavformat, which pulls what the line pushes.
+/// A bounded pipe of bytes from one thread to another, for libavformat, which pulls what the pipeline pushes.
 ///
 /// A full pipe takes no more: the writer leaves its input where it is, which is back-pressure.
 final class BytePipe: MediaBytes, @unchecked Sendable {
@@ -26,8 +26,8 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
 
     deinit { storage.deallocate() }
 
-    /// Puts in as many of `bytes` as there is room for, after waiting up to `milliseconds` for any room;
-    /// returns how many. A reader that has gone takes everything, and throws it away.
+    /// Puts in as many of `bytes` as there is space for, after waiting up to `milliseconds` for any space; returns how
+    /// many. A reader that has gone takes everything, and throws it away.
     func write(_ bytes: UnsafeRawBufferPointer, waiting milliseconds: Int) -> Int {
         condition.lock()
         defer { condition.unlock() }

@@ -44,7 +44,7 @@ final class FrameRecording: FrameWriter {
     private var tracks: [Track] = []
     /// The recording's first decoding time.
     private var first: Int64?
-    /// Subtitles and data that have come before the first picture or sound.
+    /// Subtitles and data that have come before the first video or audio frame.
     private var earlySubtitles: ArraySlice<(sample: Sample, time: Int64)> = []
     private var reported: Set<String> = []
     private var isComplete = false

@@ -1,7 +1,7 @@
 import CFFmpeg
 import FreshetCore
 
-/// Lets a recording that joins a video between two keyframes begin its pictures with the next one.
+/// Lets a recording that joins a video between two keyframes begin its video with the next one.
 ///
 /// Frames are held until the first keyframe. The pictures before it are left out. Where no keyframe comes,
 /// or the video begins late, all frames pass. So do those of a format with several videos.

@@ -1,6 +1,6 @@
 import Glibc
 
-/// What a worker wants the line's own thread to know.
+/// What a worker wants the pipeline's own thread to know.
 final class NoticeBoard: @unchecked Sendable {
     // Safe to share: every access to the state below is made with the mutex held.
     private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)

@@ -3,7 +3,7 @@ public import FreshetCore
 import FreshetWire
 import Glibc
 
-/// Records a line to files, in the container that the file's name or `format=` asks for.
+/// Records a stream to files, in the container that the file's name or `format=` asks for.
 ///
 /// A transport stream into `.ts` is written byte for byte, without FFmpeg. Into any other container it is
 /// remuxed; samples are muxed directly. A track that the container cannot carry is re-encoded.
@@ -145,7 +145,7 @@ public final class Recorder {
         return opened
     }
 
-    /// Takes packets of `input`; leaves what it has no room for.
+    /// Takes packets of `input`; leaves what it has no space for.
     public func take(_ input: inout PacketBatch, context: inout StageContext) throws(StageError) {
         if case .stream(let recording) = mode { take(&input, to: recording, context: &context) }
         while var packet = input.popFirst() {

@@ -56,8 +56,7 @@ final class RemuxWorker {
         thread?.wait()
     }
 
-    /// Hands over as much of `packet` as there is room for after `milliseconds`; takes that off it. True when
-    /// all went.
+    /// Hands over as much of `packet` as there is space for after `milliseconds`; takes that off it. True when all went.
     func write(_ packet: inout Packet, waiting milliseconds: Int) throws(StageError) -> Bool {
         _ = try thread?.hasEnded(waiting: 0)
         let count = pipe.write(packet.unsafeBytes, waiting: milliseconds)

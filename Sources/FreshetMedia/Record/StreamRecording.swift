@@ -2,7 +2,7 @@ import CFFmpeg
 import FreshetCore
 import FreshetWire
 
-/// Writes a line of bytes to a file as they come: a transport stream stays what it is, bit for bit.
+/// Writes a stream of bytes to a file as they come: a transport stream stays what it is, bit for bit.
 final class StreamRecording {
     /// How long the files and the recording are.
     struct Options {

@@ -2,7 +2,7 @@ import FreshetCore
 
 /// Turns a span of a channel's recording into one MP4 file. It waits for the disk, and is for one thread at a time.
 ///
-/// An MP4 file has one header. So it first looks at each place where the tracks may change, and writes only if all fit.
+/// An MP4 file has one header. So it first looks at each point where the tracks may change, and writes only if all fit.
 package final class ClipRemuxer {
     /// What comes of the span. Anything but bytes is the last.
     package enum Output: Sendable {

@@ -1,8 +1,8 @@
 import FreshetWire
 import Glibc
 
-/// One reader's place in a channel's recording. It passes over what the reader may not see, and what cannot be read.
-/// It waits for the disk.
+/// One reader's position in a channel's recording. It passes over what the reader may not see, and what cannot be read. It
+/// waits for the disk.
 struct RecordingCursor {
     /// The next bytes to read.
     struct Step {

@@ -4,7 +4,7 @@ import FreshetWire
 ///
 /// So all renditions have the same PIDs, clock, audio and decoding times, and can be spliced at any keyframe.
 struct RenditionMuxer {
-    /// A video frame of the source. Its times are 90 kHz ticks on a line without jumps.
+    /// A video frame of the source. Its times are 90 kHz ticks on a timeline without jumps.
     struct Slot {
         var decodeTime: Int64
         var presentationTime: Int64

@@ -1,7 +1,7 @@
 import FreshetCore
 import FreshetWire
 
-/// Puts the times of a source's video frames on a line without jumps, and measures its rates from keyframe to keyframe.
+/// Puts the times of a source's video frames on a timeline without jumps, and measures its rates from keyframe to keyframe.
 struct SourceVideo {
     private static let second: Int64 = 90_000
     /// A picture may stand still for so long. With B-frames, the next one is then decoded as long before it is shown.

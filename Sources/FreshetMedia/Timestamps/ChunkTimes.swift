@@ -1,7 +1,7 @@
 /// Gives each video frame a duration before the next one is known, and a decoding time that follows the last without a
 /// gap. At a gap, Media Source Extensions would drop all frames up to the next keyframe.
 ///
-/// A frame behind a gap begins early, and lasts until its true end. Times are in any one unit.
+/// A frame after a gap begins early, and lasts until its true end. Times are in any one unit.
 struct VideoTimes {
     /// The intervals between the last frames. Their median is the next one's.
     private var intervals: [Int64]
@@ -24,8 +24,8 @@ struct VideoTimes {
     }
 }
 
-/// Puts audio frames end to end, and keeps them in step with their source's times. Browsers play by the count of
-/// samples, so a missing frame would move the sound against the picture for good.
+/// Puts audio frames end to end, and keeps them in step with their source's times. Browsers play by the count of samples,
+/// so a missing frame would move the audio against the video for good.
 struct AudioTimes {
     /// What to do with a frame.
     enum Placement: Equatable {

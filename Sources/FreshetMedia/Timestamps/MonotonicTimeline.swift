@@ -1,9 +1,9 @@
-/// Keeps the timestamps of one medium's tracks on one line that never goes back, whatever the source's clock
-/// does, and without moving the tracks against each other.
+/// Keeps the timestamps of one medium's tracks on one timeline that never goes back, whatever the source's clock does, and
+/// without moving the tracks against each other.
 ///
-/// A jump (a source that has restarted, a spliced file) moves everything that follows, so that the line goes on where it
-/// was. Frames keep their distances otherwise. Only video and audio move the line; subtitles and data are placed on it.
-/// Times are in microseconds.
+/// A jump (a source that has restarted, a spliced file) moves everything that follows, so that the timeline goes on where
+/// it was. Frames keep their distances otherwise. Only video and audio move the timeline; subtitles and data are placed on
+/// it. Times are in microseconds.
 struct MonotonicTimeline {
     /// What one track is known by.
     private struct Track {
@@ -25,7 +25,7 @@ struct MonotonicTimeline {
     static let jumpLimit: Int64 = 10_000_000
     /// A step back of more than this is a jump too: decoding times rise.
     static let backwardLimit: Int64 = 1_000_000
-    /// For so long the line is starting, and a track that is added after that may be so far behind.
+    /// For so long the timeline is starting, and a track that is added after that may be so far behind.
     private static let startLimit: Int64 = 2_000_000
     /// 142 years: no stream gets there, but damaged times can add up to it. Jumps go no further.
     private static let end: Int64 = 1 << 52
@@ -43,7 +43,7 @@ struct MonotonicTimeline {
     /// What is added to all that follows each jump; the first is 0.
     private var shifts: [Int64] = [0]
 
-    /// A line for `trackCount` tracks that has seen nothing. It closes a gap beyond `longestGap` like a jump.
+    /// A timeline for `trackCount` tracks that has seen nothing. It closes a gap beyond `longestGap` like a jump.
     init(trackCount: Int, mayJump: Bool, longestGap: Int64 = .max) {
         tracks = Array(repeating: Track(isOriginal: true), count: trackCount)
         self.mayJump = mayJump
@@ -56,7 +56,7 @@ struct MonotonicTimeline {
     private var furthest: Int64? { tracks.lazy.compactMap(\.position).max() }
 
     /// Goes on with other tracks, each of which continues the old track that `predecessors` names. Where the source
-    /// `isNew`, its clock may be another, so that all tracks continue where the line has ended.
+    /// `isNew`, its clock may be another, so that all tracks continue where the timeline has ended.
     mutating func change(predecessors: [Int?], isNew: Bool) {
         let added = Track(lastDecode: isNew ? furthest : nil, shiftIndex: shifts.count - 1)
         tracks = predecessors.map { $0.map { tracks[$0] } ?? added }
@@ -78,7 +78,8 @@ struct MonotonicTimeline {
         )
     }
 
-    /// What to add to the `time` of a subtitle or of data. One that is on no clock of the medium is put at the line's end.
+    /// What to add to the `time` of a subtitle or of data. One that is on no clock of the medium is put at the timeline's
+    /// end.
     func shift(ofSubtitleAt time: Int64) -> Int64 {
         guard let furthest else { return newestShift }
         func distance(_ shift: Int64) -> Int64 { abs(time + shift - furthest) }
@@ -87,7 +88,7 @@ struct MonotonicTimeline {
     }
 
     /// What to add to the times of the next video or audio frame of `track`, which is decoded at `decode` and lasts
-    /// `duration`. One that `followsPause` is known to be behind a gap and not behind a jump.
+    /// `duration`. One that `followsPause` is known to be after a gap and not after a jump.
     mutating func shift(track index: Int, decode: Int64, duration: Int64, followsPause: Bool = false) -> Int64
     {
         while tracks.count <= index { tracks.append(Track(shiftIndex: shifts.count - 1)) }
@@ -102,7 +103,7 @@ struct MonotonicTimeline {
             } else {
                 jumpCount += 1
                 if hasOneClock, decode + newestShift > furthest { hasClosedGap = true }
-                // Behind everything there is, so that no track runs into its own past.
+                // After everything there is, so that no track runs into its own past.
                 shifts.append(min(furthest, MonotonicTimeline.end) - decode)
                 if shifts.count > 64 { forgetOldShifts(&track) }
                 track.shiftIndex = shifts.count - 1

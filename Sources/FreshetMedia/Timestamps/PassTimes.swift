@@ -27,7 +27,7 @@ struct PassTimes {
         var byteCount: Int64 = 0
         var lastByteCount: Int64 = 0
 
-        /// When the last PES packet ends. It lasts as the others do on average, less where it holds fewer frames of sound.
+        /// When the last PES packet ends. It lasts as the others do on average, less where it holds fewer audio frames.
         var end: Int64 {
             guard count > 1 else { return last }
             let average = (last - first) / (count - 1)

@@ -1,7 +1,7 @@
 import CFFmpeg
 import FreshetCore
 
-/// Puts each entry of a playlist behind the one before. Times are ticks of 27 MHz.
+/// Puts each entry of a playlist after the one before. Times are ticks of 27 MHz.
 ///
 /// The video decides where it can, so that pictures keep their rhythm and a pass lasts as long as its videos. The
 /// ``AudioJoiner`` then makes the audio fit.

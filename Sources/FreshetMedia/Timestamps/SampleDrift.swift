@@ -2,8 +2,8 @@ import CFFmpeg
 
 /// Compares the samples that an audio encoder has taken with their timestamps.
 ///
-/// The resampler makes up only for a difference of 0.1 s. The joins of a loop would each add a little, so that the sound
-/// drifts from the picture by up to that.
+/// The resampler makes up only for a difference of 0.1 s. The joins of a loop would each add a little, so that the audio
+/// drifts from the video by up to that.
 struct SampleDrift {
     /// In seconds: what the resampler tolerates, and what a join may leave.
     private static let resamplerLimit = 0.1

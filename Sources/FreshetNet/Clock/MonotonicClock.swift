@@ -2,7 +2,7 @@ import CLinux
 public import FreshetCore
 import Glibc
 
-/// This host's clocks. The only reader of a clock in the whole program: everything else is told the time.
+/// This host's clocks. The only reader of a clock in the whole program: everything else is given the time.
 public enum MonotonicClock {
     /// Now, on CLOCK_MONOTONIC.
     public static var now: Instant { Instant(nanoseconds: clinux_monotonic_nanoseconds()) }

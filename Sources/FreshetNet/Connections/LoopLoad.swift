@@ -1,6 +1,6 @@
 import FreshetCore
 
-/// Decides from the load of a loop how long it gathers chunks, and whether it has room for more viewers.
+/// Decides from the load of a loop how long it gathers chunks, and whether it has space for more viewers.
 struct LoopLoad {
     static let window = Nanoseconds.milliseconds(250)
     /// This is below the delay that a site's budget takes for a queue, and below a page's least margin.

@@ -68,7 +68,7 @@ final class SubscriptionTable {
             inbox.takeRaised(pace, into: &raised)
             for subscription in raised {
                 _ = subscription.isRaised.exchange(false, ordering: .acquiringAndReleasing)
-                // A viewer that is behind is resumed when its socket has room.
+                // A viewer that is behind is resumed when its socket has space.
                 for connection in subscription.connections.values
                 where pace == .immediate || !connection.isBlocked {
                     resume(connection)

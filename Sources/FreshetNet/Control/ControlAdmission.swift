@@ -14,7 +14,7 @@ struct ControlAdmission {
         self.descriptors = descriptors
     }
 
-    /// Takes a place for a connection of `peer`, which has the descriptor `number`. Returns false if there is none.
+    /// Takes a slot for a connection of `peer`, which has the descriptor `number`. Returns false if there is none.
     mutating func admit(_ peer: SocketAddress, descriptor number: Int32, at now: Instant) -> Bool {
         descriptors.update(connectionCount: slots.count + 1, at: now)
         descriptors.noteAccepted(number, connectionCount: slots.count + 1)

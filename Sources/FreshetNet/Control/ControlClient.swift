@@ -72,7 +72,7 @@ public final class ControlClient: Sendable {
     /// The next event; `nil` when there is none.
     public func next() -> ControlEvent? { mailbox.popEvent() }
 
-    /// Sends what waits, says goodbye and connects no more. What has come can still be taken.
+    /// Sends what waits, closes the connection and connects no more. What has come can still be taken.
     public func close() {
         mailbox.close()
         thread.hub.wake(dialer)

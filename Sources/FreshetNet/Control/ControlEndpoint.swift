@@ -16,7 +16,7 @@ package struct ControlEndpoint: Hashable, Sendable, CustomStringConvertible {
         self.port = port
     }
 
-    /// The place that `text`, a `HOST:PORT`, names; `nil` for any other text.
+    /// The endpoint that `text`, a `HOST:PORT`, names; `nil` for any other text.
     package init?(_ text: String) {
         guard text.utf8.count <= 261, text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }), !text.contains(","),
             let (host, port) = try? ControlURL.place(Substring(text), in: text), !host.isEmpty, port != 0

@@ -14,7 +14,7 @@ package enum ControlVerdict: Equatable, Sendable {
     case deliverAndWatch(others: [ControlEndpoint], timeout: Nanoseconds)
     /// It only shows that the other side is alive.
     case discard
-    /// Close, and connect to this place.
+    /// Close, and connect to this endpoint.
     case redirect(ControlEndpoint)
     /// Close for this reason, and try the next host.
     case abandon(String)

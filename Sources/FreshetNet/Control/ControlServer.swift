@@ -78,7 +78,7 @@ public final class ControlServer: Sendable {
 
     deinit { close() }
 
-    /// Says goodbye to everybody and gives the port back. Nothing happens any more.
+    /// Closes all connections and gives the port back. Nothing happens any more.
     public func close() {
         thread.inbox.perform(connections.closeAll)
         ConnectionThread.stop([thread], within: ControlProtocol.closeTimeout)

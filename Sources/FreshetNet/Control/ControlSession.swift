@@ -30,7 +30,7 @@ final class ControlSession: WebSocketSession, Sendable {
     /// Bytes that wait to be sent.
     var queuedByteCount: Int { state.withLock { $0.byteCount } }
 
-    /// Queues `message`, unless the session is closing. Returns false when there is no room; an empty queue takes any.
+    /// Queues `message`, unless the session is closing. Returns false when there is no space; an empty queue takes any.
     func send(_ message: WebSocketMessage) -> Bool {
         defer { ownSignal?.raise() }
         return state.withLock { state in

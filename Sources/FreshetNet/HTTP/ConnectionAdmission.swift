@@ -70,7 +70,7 @@ final class ConnectionAdmission: Sendable {
         }
     }
 
-    /// Runs `body` with the places, whose limits are up to date.
+    /// Runs `body` with the slots, whose limits are up to date.
     func withSlots<Result: Sendable>(_ body: (inout ConnectionSlots<Key>) -> Result) -> Result {
         state.withLock { state in
             state.descriptors.update(connectionCount: state.slots.openCount, at: MonotonicClock.now)

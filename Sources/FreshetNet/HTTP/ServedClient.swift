@@ -1,11 +1,11 @@
 import FreshetCore
 
-/// One connection of an ``HTTPServer``: finds a place for each request, passes that to the router, and the answer back.
-/// It belongs to the thread of the connection's loop.
+/// One connection of an ``HTTPServer``: finds a slot for each request, passes that to the router, and the answer back. It
+/// belongs to the thread of the connection's loop.
 final class ServedClient: ConnectionOwner {
     private enum Standing {
         case reserve
-        /// It has a place for this address, which is `nil` for a proxy. The trusted proxies may change meanwhile.
+        /// It has a slot for this address, which is `nil` for a proxy. The trusted proxies may change meanwhile.
         case busy(SocketAddress?)
         case idle
     }
@@ -26,7 +26,7 @@ final class ServedClient: ConnectionOwner {
         self.router = router
     }
 
-    /// True while it has no place.
+    /// True while it has no slot.
     var isInReserve: Bool { if case .reserve = standing { true } else { false } }
 
     func received(_ message: HTTPMessage, on connection: SocketConnection) {
@@ -89,7 +89,7 @@ final class ServedClient: ConnectionOwner {
         connection.respond(with: answer)
     }
 
-    /// Returns the limit that leaves no place for `address`.
+    /// Returns the limit that leaves no slot for `address`.
     private func takeSlot(for address: SocketAddress?) -> ConnectionCounts.Limit? {
         switch admission.withSlots({ $0.take(for: address) }) {
         case .refusal(let limit): return limit

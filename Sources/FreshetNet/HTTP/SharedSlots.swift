@@ -1,33 +1,32 @@
-/// Places for clients, shared among the addresses that they come from: each may have four times as many as it leaves free.
+/// Slots for clients, shared among the addresses that they come from: each may have four times as many as it leaves free.
 ///
-/// One address alone gets four fifths, so that many behind one translator or proxy are served, and nobody can take all
-/// that there is from everybody else. Addresses of IPv6 count as one where their first 64 bits are the same: a host has
-/// all of those.
+/// One address alone gets four fifths, so that many behind one NAT or proxy are served, and nobody can take all that there
+/// is from everybody else. Addresses of IPv6 count as one where their first 64 bits are the same: a host has all of those.
 public struct SharedSlots: Sendable {
     /// Below ``count``, it admits nobody until enough have left.
     package var limit: Int
     private var counts: [SocketAddress: Int] = [:]
-    /// Places that are taken.
+    /// Slots that are taken.
     public private(set) var count = 0
 
-    /// `limit` places, all free.
+    /// `limit` slots, all free.
     public init(limit: Int) { self.limit = limit }
 
-    /// True when one more client at `address` may have a place.
+    /// True when one more client at `address` may have a slot.
     public func hasSpace(for address: SocketAddress) -> Bool {
         count(of: address) < 4 * (limit - count)
     }
 
-    /// The places that clients at `address` have.
+    /// The slots that clients at `address` have.
     func count(of address: SocketAddress) -> Int { counts[SharedSlots.host(of: address), default: 0] }
 
-    /// A client at `address` takes a place.
+    /// A client at `address` takes a slot.
     public mutating func take(for address: SocketAddress) {
         counts[SharedSlots.host(of: address), default: 0] += 1
         count += 1
     }
 
-    /// A client at `address` gives its place back.
+    /// A client at `address` gives its slot back.
     public mutating func giveBack(from address: SocketAddress) {
         let host = SharedSlots.host(of: address)
         guard let own = counts[host] else { return }

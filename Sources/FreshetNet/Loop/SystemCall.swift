@@ -13,7 +13,7 @@ public struct Errno: Error, Equatable, Hashable, Sendable, CustomStringConvertib
 
     /// A signal interrupted the call.
     public static let interrupted = Errno(4)
-    /// Nothing to read, or no room to write, now.
+    /// Nothing to read, or no space to write, now.
     public static let wouldBlock = Errno(11)
     /// Not enough privilege.
     public static let notPermitted = Errno(1)

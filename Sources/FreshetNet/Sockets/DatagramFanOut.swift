@@ -59,7 +59,7 @@ final class DatagramFanOut {
         }
     }
 
-    /// Sends each destination what it waits for in `window`; false if the socket has no room for all of it.
+    /// Sends each destination what it waits for in `window`; false if the socket has no space for all of it.
     func send(_ window: borrowing PacketWindow, with list: inout MessageList, now: Instant) -> Bool {
         while layOut(window, in: &list) {
             if send(list) { continue }
@@ -91,7 +91,7 @@ final class DatagramFanOut {
 
     private func after(_ index: Int) -> Int { index &+ 1 == destinations.count ? 0 : index &+ 1 }
 
-    /// Sends `list`, or its front if the rest must be laid out again; false if the socket has no room.
+    /// Sends `list`, or its front if the rest must be laid out again; false if the socket has no space.
     private func send(_ list: borrowing MessageList) -> Bool {
         var cursor = 0
         var hasRetried = false

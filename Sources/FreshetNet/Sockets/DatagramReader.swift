@@ -16,11 +16,11 @@ public struct DatagramReader: ~Copyable {
     private let arrivals: UnsafePointer<clinux_arrival>
     /// Packets waiting to be filled, by message index.
     private var packets: FixedSlots<Packet>
-    /// Places from here to `filledEnd` hold packets for sure.
+    /// Entries from here to `filledEnd` hold packets for sure.
     private var openEnd = 0
-    /// Places from here on were never filled.
+    /// Entries from here on were never filled.
     private var filledEnd = 0
-    /// How many bytes each place was given for its message.
+    /// How many bytes each buffer was given for its message.
     private var bufferByteCounts: [Int]
     /// Bytes of a slot given to a message; the datagram size of the last joined piece, once there was one.
     private var bufferByteCount = Int.max
@@ -100,10 +100,10 @@ public struct DatagramReader: ~Copyable {
         return .success(Int(count))
     }
 
-    /// Puts a packet in each of the first `wanted` places; gives how many have one, counted from the first.
+    /// Puts a packet in each of the first `wanted` entries; gives how many have one, counted from the first.
     ///
-    /// Packets leave from the front of a batch, so only places below `openEnd` can be empty among those ever filled; nearly
-    /// always that is one.
+    /// Packets leave from the front of a batch, so only entries below `openEnd` can be empty among those ever filled;
+    /// nearly always that is one.
     private mutating func fill(_ wanted: Int, _ pool: PacketPool) -> Int {
         openEnd = max(openEnd, messageCount)
         for index in 0..<min(wanted, openEnd) where packets.isEmpty(index) {
@@ -200,8 +200,8 @@ public struct DatagramReader: ~Copyable {
         }
     }
 
-    /// Joined pieces of datagrams of `segment` bytes come: from now on a place is exactly that long, so that
-    /// a piece's first datagram need not be copied.
+    /// Joined pieces of datagrams of `segment` bytes come: from now on a buffer is exactly that long, so that a piece's
+    /// first datagram need not be copied.
     private mutating func adapt(to segment: Int) {
         bufferByteCount = segment
         for index in 0..<capacity where index >= messageCount {
@@ -212,7 +212,7 @@ public struct DatagramReader: ~Copyable {
         }
     }
 
-    /// The last packet's datagram was longer than a slot or its place, and is not whole.
+    /// The last packet's datagram was longer than a slot or its buffer, and is not whole.
     public var isOversized: Bool {
         isTooLong || arrivals[currentIndex].flags & UInt32(CLINUX_TRUNCATED) != 0
     }
@@ -255,8 +255,8 @@ public struct DatagramReader: ~Copyable {
         return min(clock.instant(WallTime(nanoseconds: wall)), readAt)
     }
 
-    /// How many datagrams the kernel has dropped for want of room since this was last asked, as far as the
-    /// last packet tells.
+    /// How many datagrams the kernel has dropped for want of space since this was last asked, as far as the last packet
+    /// tells.
     public mutating func takeOverflowCount() -> Int {
         let count = arrivals[currentIndex].overflow_count
         if count == 0 || count == lastOverflowCount { return 0 }

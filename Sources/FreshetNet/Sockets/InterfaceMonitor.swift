@@ -3,7 +3,7 @@ import CLinux
 /// Tells when interfaces, their addresses or routes come and go (rtnetlink), so that sockets can follow.
 ///
 /// Where a host does not let a program hear of that (a service that may use the internet's protocols alone), nothing is
-/// ever told: a stream is not worth less for it than it was.
+/// ever reported: a stream is not worth less for it than it was.
 public struct InterfaceMonitor: ~Copyable {
     private let descriptor: Descriptor?
     /// The descriptor to watch for reading; -1 where nothing is told.

@@ -31,7 +31,7 @@ struct PacketWindow: ~Copyable {
 
     private func index(of number: Int) -> Int { (number &- origin) & (PacketWindow.capacity - 1) }
 
-    /// Keeps a share of `packet`. There must be room.
+    /// Keeps a share of `packet`. There must be space.
     mutating func append(_ packet: borrowing Packet, now: Instant) {
         if isEmpty { origin = start }
         let index = index(of: end)

@@ -10,7 +10,7 @@ package struct SendDestination: Sendable {
     package internal(set) var sentCount = 0
     /// Datagrams that the kernel refused.
     package internal(set) var refusedCount = 0
-    /// Datagrams that were dropped because the kernel had no room for them in time.
+    /// Datagrams that were dropped because the kernel had no space for them in time.
     package internal(set) var droppedCount = 0
     /// Equal packets go as one message. Cleared for good if the kernel or the device refuses that.
     package internal(set) var isSegmenting = true

@@ -18,7 +18,7 @@ package final class SendQueue {
     package enum Failure: Equatable {
         /// The kernel refused a datagram.
         case refused(Errno)
-        /// Packets were dropped, because the kernel had no room for them in time.
+        /// Packets were dropped, because the kernel had no space for them in time.
         case congested
     }
 
@@ -29,7 +29,7 @@ package final class SendQueue {
     /// Packets given up at each timeout while no destination accepts any.
     private static let stallDropCount = 48
 
-    /// How long a packet may wait for room.
+    /// How long a packet may wait for space.
     private let timeout: Nanoseconds
     /// The caller cannot wait, so late packets are dropped even if all destinations are behind.
     private let isLive: Bool
@@ -45,7 +45,7 @@ package final class SendQueue {
     @exclusivity(unchecked) private var isBacklogged = false
     /// When to flush again; `nil` if nothing waits.
     @exclusivity(unchecked) package private(set) var retryDeadline: Instant?
-    /// Datagrams dropped so far for want of room, of all destinations.
+    /// Datagrams dropped so far for want of space, of all destinations.
     @exclusivity(unchecked) package private(set) var droppedCount = 0
 
     /// A queue without destinations; see ``addChannel(_:to:reopen:)``.
@@ -137,7 +137,7 @@ package final class SendQueue {
         window.append(packet, now: now)
     }
 
-    /// Sends what waits, as far as there is room. `hasBacklog` says that the caller is waiting for room in the queue.
+    /// Sends what waits, as far as there is space. `hasBacklog` says that the caller is waiting for space in the queue.
     package func flush(hasBacklog: Bool = false, now: Instant) {
         if window.isEmpty { return }
         if hasBacklog { isBacklogged = true }

@@ -131,7 +131,7 @@ public struct UDPSocket: ~Copyable {
 
     /// Arrivals tell when the kernel got them.
     public borrowing func reportTimestamps() { _ = clinux_report_timestamps(number) }
-    /// Arrivals tell how many datagrams the kernel had no room for.
+    /// Arrivals tell how many datagrams the kernel had no space for.
     public borrowing func reportOverflow() { _ = clinux_report_overflow(number) }
     /// Arrivals tell the address they were sent to, and the interface.
     public borrowing func reportDestination() { _ = clinux_report_destination(number, family.code) }

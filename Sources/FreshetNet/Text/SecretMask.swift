@@ -1,8 +1,8 @@
 /// Replaces the secrets in a message by `***`, in time that is linear in its length.
 ///
-/// A secret is recognised by its place: the password of a URL, the value of an option such as `token=` or `passphrase=`,
-/// or an HTTP header. A message does not show where a secret with spaces ends, and may quote a secret alone; for
-/// these cases the secrets of the command line are learned first.
+/// A secret is recognised by its position: the password of a URL, the value of an option such as `token=` or `passphrase=`,
+/// or an HTTP header. A message does not show where a secret with spaces ends, and may quote a secret alone; for these
+/// cases the secrets of the command line are learned first.
 struct SecretMask {
     private typealias Bytes = ArraySlice<UInt8>
 
@@ -87,7 +87,7 @@ struct SecretMask {
         } ?? 0
     }
 
-    /// Finds secrets by their place.
+    /// Finds secrets by their position.
     private struct Scanner {
         let bytes: [UInt8]
         let isOneWord: Bool

@@ -1,6 +1,6 @@
 import Glibc
 
-/// The lines of standard input: typed in a ``SegmentEditor`` where input and output are a terminal, else read as they are.
+/// The lines of standard input: typed in a ``LineEditor`` where input and output are a terminal, else read as they are.
 final class ChatInput {
     private let editor = LineEditor()
     /// The start of a line whose end has not come.

@@ -184,7 +184,7 @@ struct TopCommand {
         trouble = reason
     }
 
-    /// Of many looks, one that a reader has no room for is left out.
+    /// Of many looks, one that a reader has no space for is left out.
     private mutating func print(_ look: String) {
         trouble = nil
         if isOnce {

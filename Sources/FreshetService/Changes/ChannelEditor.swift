@@ -105,7 +105,7 @@ final class ChannelEditor {
         log.write(.info, "the API's changes are saved now")
     }
 
-    /// The service stops, so this is the last chance to save.
+    /// The service stops, so this is the last opportunity to save.
     func finish() {
         saveAgain()
         guard hasUnsavedChanges else { return }

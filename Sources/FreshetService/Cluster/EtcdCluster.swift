@@ -4,7 +4,8 @@ package import FreshetNet
 package import FreshetCoordinator
 internal import Synchronization
 
-/// A coordinator's place among several that agree through etcd. An ``EtcdSession`` works for it on a thread of its own.
+/// A coordinator's membership among several that agree through etcd. An ``EtcdSession`` works for it on a thread of its
+/// own.
 package final class EtcdCluster: Cluster {
     private let board: ClusterBoard
     private let thread: LoopThread

@@ -19,7 +19,7 @@ final class ServiceLog {
     var level = Level.info
     /// Gets each line about a channel from `info` up, whatever the ``level``.
     var channelObserver: ((_ channel: String, Level, String) -> Void)?
-    /// Lines that standard error had no room for.
+    /// Lines that standard error had no space for.
     private var droppedCount = 0
 
     /// Writes `message`, without its secrets. A reader that has stopped does not hold up the service.

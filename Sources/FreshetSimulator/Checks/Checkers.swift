@@ -17,7 +17,7 @@ struct Checkers {
     private let limits: Limits
     private let latency: Nanoseconds
     private let interval: Nanoseconds
-    /// Asks that leave their segment, asks that stay in each, and newly lost packets of the second that runs, and lost
+    /// NACKs that leave their segment, NACKs that stay in each, and newly lost packets of the second that runs, and lost
     /// packets of the one before.
     private var windowNacks = 0
     private var windowLocalNacks: [Int]
@@ -169,7 +169,7 @@ struct Checkers {
         totals.mediaByteCount += wireByteCount
     }
 
-    /// A copy of packet `number` is lost on its first way, for `count` receivers.
+    /// A copy of packet `number` is lost on its first transmission, for `count` receivers.
     mutating func lost(_ number: Int64, for count: Int) {
         guard count > 0 else { return }
         totals.lossCount += count
@@ -204,8 +204,8 @@ struct Checkers {
         totals.controlByteCount += wireByteCount
     }
 
-    /// `host` asks for packet `number`, which can be there `reach` from now at the earliest; of `segment` when it asks its
-    /// own segment only.
+    /// `host` requests packet `number`, which can be there `reach` from now at the earliest; of `segment` when the NACK
+    /// goes to its own segment only.
     mutating func noteNack(_ number: Int64, by host: Int32, of segment: Int32?, reach: Nanoseconds) {
         totals.nackCount += 1
         if let segment { windowLocalNacks[Int(segment)] += 1 } else { windowNacks += 1 }

@@ -7,13 +7,13 @@ struct PacketRecord {
     var missedAt = Instant.distantFuture
     /// When it first left again as a repair.
     var repairedAt = Instant.distantFuture
-    /// Copies of it that were lost on their first way, counted by receivers.
+    /// Copies of it that were lost on their first transmission, counted by receivers.
     var lossCount: Int32 = 0
     /// Requests that named it.
     var nackCount: Int32 = 0
     /// Of those, the ones that were to leave their segment.
     var farNackCount: Int32 = 0
-    /// Times it was sent again.
+    /// Times it was retransmitted.
     var repairCount: Int32 = 0
 }
 
@@ -34,7 +34,7 @@ struct PacketLedger {
     private(set) var nacks = DelayHistogram()
     /// Requests for each packet that more than half of the receivers lost.
     private(set) var commonNacks = DelayHistogram()
-    /// Of all requests, the ones that the source hears: segments ask among themselves first.
+    /// Of all requests, the ones that the source hears: segments try local repair first.
     private(set) var farNacks = DelayHistogram()
     /// Repairs sent for each such packet.
     private(set) var repairs = DelayHistogram()

@@ -10,14 +10,14 @@ struct PlayerRecord {
     var lostCount = 0
     /// When each packet that is missing now was missed.
     var missing: [Int64: Instant] = [:]
-    /// The highest number seen on any way; -1 before the first.
+    /// The highest number seen on any path; -1 before the first.
     var highest: Int64 = -1
     /// The player's host is there.
     var isPresent = false
     /// When it came.
     var since = Instant.zero
 
-    /// Packet `number` came: what is missing now before it. True when it was missing itself.
+    /// Notes that packet `number` came, and the gap before it. Returns when it was first missed, or `nil`.
     mutating func saw(_ number: Int64, at time: Instant) -> Instant? {
         if number > highest {
             if highest >= 0 && number - highest <= 4096 {

@@ -1,6 +1,6 @@
 public import FreshetCore
 
-/// Sums of a run, over all hosts.
+/// Totals of a run, over all hosts.
 public struct Totals: Sendable {
     /// Media packets that the source sent, each once.
     public var packetCount = 0
@@ -12,7 +12,7 @@ public struct Totals: Sendable {
     public var residualCount = 0
     /// When a player last gave a packet up, from the start of the run.
     package var lastResidual = Nanoseconds.zero
-    /// Copies lost on their first way, counted by receivers.
+    /// Copies lost on their first transmission, counted by receivers.
     public var lossCount = 0
     /// Packets that at least one receiver lost.
     public var lostPacketCount = 0

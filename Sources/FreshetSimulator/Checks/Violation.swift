@@ -10,7 +10,7 @@ public enum Invariant: String, Sendable {
     case content
     /// No packet waits longer than the latency.
     case deadline
-    /// Nothing, or little, is asked for that cannot come in time.
+    /// Nothing, or little, is requested that cannot come in time.
     case hopeless
     /// Nobody asks more than the losses are worth.
     case storm
@@ -24,7 +24,7 @@ public enum Invariant: String, Sendable {
     case residual
     /// Nobody wants to be called again and again at one moment.
     case rest
-    /// Nobody receives from itself, by whatever way.
+    /// Nobody receives from itself, by whatever path.
     case cycle
     /// Nobody is without packets for long while the stream goes on.
     case split

@@ -1,12 +1,12 @@
 import FreshetCore
 
-/// Something that will happen: when, and what, told by three numbers whose meaning depends on the kind.
+/// Something that will happen: when, and what, described by three numbers whose meaning depends on the kind.
 struct Event<Kind: BitwiseCopyable> {
     var time: Instant
     var serial: UInt64
     var kind: Kind
     var target: Int32
-    /// The datagram's place in the hold.
+    /// The datagram's slot in the ``InFlightStore``.
     var cargo: Int32
     var extra: Int32 = 0
 
@@ -19,29 +19,29 @@ struct Event<Kind: BitwiseCopyable> {
 /// What will happen, in the order in which it will: by time, and at one time in the order in which it was put
 /// in, so that a run is the same each time. It grows.
 ///
-/// A wheel of narrow spans of time: what falls into one of the next spans goes to the end of that span's blocks,
-/// what is farther off waits in a heap. A span's events are sorted when its turn comes, so an event costs the
+/// A wheel of narrow intervals of time: what falls into one of the next intervals goes to the end of that interval's
+/// blocks, what is farther off waits in a heap. An interval's events are sorted when its turn comes, so an event costs the
 /// same whether ten others are pending or a million.
 struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
     typealias Item = Event<Kind>
 
-    /// A span has 2^`shift` ns.
+    /// An interval has 2^`shift` ns.
     private let shift: Int64
     private static var intervalCount: Int64 { 1 << 14 }
 
-    /// Events of one span lie together, so many in a block: they are fetched from memory at once.
+    /// Events of one interval lie together, so many in a block: they are fetched from memory at once.
     private static var blockCount: Int { 8 }
 
-    /// The events of the span whose turn it is, in order, and which of them is next.
+    /// The events of the interval whose turn it is, in order, and which of them is next.
     private var turn: [Item] = []
     private var next = 0
     /// Where they stand while they are sorted.
     private var unsorted: [Item] = []
-    /// The number of that span since the world began.
+    /// The number of that interval since the world began.
     private var cursor: Int64 = -1
-    /// The newest block of each span's list and how many events are in that block; -1 for none.
+    /// The newest block of each interval's list and how many events are in that block; -1 for none.
     private let heads: UnsafeMutablePointer<(block: Int32, count: Int32)>
-    /// Spans that have events, a bit each, and words of those bits that are not 0.
+    /// Intervals that have events, a bit each, and words of those bits that are not 0.
     private let occupied: UnsafeMutablePointer<UInt64>
     private let occupiedWords: UnsafeMutablePointer<UInt64>
     private var blocks: UnsafeMutablePointer<Item>
@@ -55,7 +55,7 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
     private var far: EventHeap<Kind>
     private var serial: UInt64 = 0
 
-    /// An empty queue with places for `capacity` events in the wheel. Its spans have 2^`intervalShift` ns, and are best
+    /// An empty queue with space for `capacity` events in the wheel. Its intervals have 2^`intervalShift` ns, and are best
     /// shorter than the quickest link; the default makes a wheel of a quarter of a second.
     init(capacity: Int = 1024, intervalShift: Int64 = 14) {
         precondition(intervalShift >= Self.sliceShift)
@@ -130,7 +130,7 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
     }
 
     private mutating func insertIntoTurn(_ event: Item) {
-        // What is put in now mostly comes last of all in the span.
+        // What is put in now mostly comes last of all in the interval.
         if turn.isEmpty || turn[turn.count &- 1] < event { return turn.append(event) }
         var low = next
         var high = turn.count
@@ -155,7 +155,7 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
     @inline(__always)
     func peek(behind distance: Int) -> Item? { next &+ distance < turn.count ? turn[next &+ distance] : nil }
 
-    /// Makes it the turn of the next span that has events; false when there is none.
+    /// Makes it the turn of the next interval that has events; false when there is none.
     @inline(never)
     private mutating func openNextInterval() -> Bool {
         let near = nextOccupied()
@@ -195,10 +195,10 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
 
     /// So many are sorted quickest by insertion.
     private static var fewCount: Int { 24 }
-    /// A span has 2^`sliceShift` slices.
+    /// An interval has 2^`sliceShift` slices.
     private static var sliceShift: Int64 { 9 }
 
-    /// Sorts the turn by the slices of its span, by counting; true when that leaves few out of order in each.
+    /// Sorts the turn by the slices of its interval, by counting; true when that leaves few out of order in each.
     private mutating func sortBySlices() -> Bool {
         let width = shift - Self.sliceShift
         var starts = InlineArray<512, Int32>(repeating: 0)
@@ -236,7 +236,7 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
         }
     }
 
-    /// The next span of the wheel that has events.
+    /// The next interval of the wheel that has events.
     private func nextOccupied() -> Int64? {
         if wheelCount == 0 { return nil }
         let start = Int((cursor &+ 1) & (Self.intervalCount &- 1))

@@ -17,7 +17,7 @@ struct FaultSchedule {
     /// When the last fault is over.
     private(set) var lastEnd = Nanoseconds.zero
 
-    /// The faults of `scenario` in `net`; chance comes from `random`.
+    /// The faults of `scenario` in `net`; randomness comes from `random`.
     init(_ scenario: Scenario, _ net: Topology, random: PRNG) {
         var random = random
         for (index, plan) in scenario.faults.enumerated() {

@@ -12,7 +12,7 @@ enum Channel: UInt8 {
     case island, islandControl
 }
 
-/// A datagram under way.
+/// A datagram in flight.
 struct Cargo: ~Copyable {
     var packet: Packet
     /// The node that sent it.
@@ -35,7 +35,7 @@ struct Cargo: ~Copyable {
     }
 }
 
-/// Everything that is under way, each at a numbered place. It grows.
+/// Everything that is in flight, each in a numbered slot. It grows.
 struct InFlightStore: ~Copyable {
     private var storage: UnsafeMutablePointer<Cargo?>
     private var capacity: Int
@@ -57,7 +57,7 @@ struct InFlightStore: ~Copyable {
         storage.deallocate()
     }
 
-    /// Stows `cargo`; its place.
+    /// Stores `cargo`, and returns its slot.
     mutating func put(_ cargo: consuming Cargo) -> Int32 {
         if freeSlots.isEmpty { grow() }
         let place = freeSlots.removeLast()

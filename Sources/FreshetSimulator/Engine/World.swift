@@ -2,10 +2,10 @@ import FreshetCore
 import FreshetStages
 import FreshetWire
 
-/// A simulated network with hosts on it, in virtual time: takes the next event, tells whom it concerns, puts
-/// what they send on its way.
+/// A simulated network with hosts on it, in virtual time: takes the next event, passes it to the hosts concerned, and sends
+/// their datagrams.
 ///
-/// One thread, one queue, one source of chance: a seed gives the same run on every machine.
+/// One thread, one queue, one source of randomness: a seed gives the same run on every machine.
 struct World<Node: Host & ~Copyable>: ~Copyable {
     let scenario: Scenario
     var now = Instant.zero
@@ -28,14 +28,14 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
     let logs: UnsafeMutablePointer<PacketLog>
     /// The same of other datagrams.
     let passings: UnsafeMutablePointer<PassingLog>
-    /// Members of a class that were told of a datagram at once.
+    /// Members of a class that were given a datagram at once.
     var recipients: [Int32] = []
     /// What looks at hosts found, which nobody wants to know; it keeps them from being optimised away.
     var glances = 0
     let repairsInGroup: Bool
     private let inPlace = InPlace()
 
-    /// The world of `scenario`; all chance comes from `seed`. The hosts of a fault sweep share `sweep`.
+    /// The world of `scenario`; all randomness comes from `seed`. The hosts of a fault sweep share `sweep`.
     init(_ scenario: Scenario, seed: UInt64, sweep: SweepState? = nil) {
         let rootRandom = PRNG(seed: seed)
         var layout = rootRandom.split(by: 1)
@@ -155,7 +155,7 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
 
     // MARK: Hosts
 
-    /// Creates the node at a place.
+    /// Creates the node at an index.
     mutating func create(_ index: Int32) {
         destroy(index)
         setClock(of: index)
@@ -164,7 +164,7 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
         isThere[Int(index)] = true
     }
 
-    /// Takes the node at a place away.
+    /// Takes the node at an index away.
     mutating func destroy(_ index: Int32) {
         if isThere[Int(index)] { (nodes + Int(index)).deinitialize(count: 1) }
         isThere[Int(index)] = false

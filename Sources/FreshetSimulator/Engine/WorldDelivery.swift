@@ -33,13 +33,13 @@ extension World where Node: ~Copyable {
         }
     }
 
-    /// The number of a media packet on its first way; `nil` for every other datagram.
+    /// The number of a media packet on its first transmission; `nil` for every other datagram.
     private func originalNumber(of cargo: borrowing Cargo) -> Int64? {
         guard let media = cargo.media, !media.isRetransmission else { return nil }
         return media.number
     }
 
-    /// Members with lines of their own take it each by itself.
+    /// Members with links of their own take it each by itself.
     private mutating func spread(_ cargo: consuming Cargo, over group: Int) {
         let first = Int32(net.groups[group].firstAttachment)
         for member in 0..<net.groups[group].count where net.groups[group].isPresent[member] {
@@ -280,7 +280,7 @@ extension World where Node: ~Copyable {
         call(node) { $0.catchUp(slept, &$1) }
     }
 
-    /// The class and place of a node that is there and asleep; `nil` for all others.
+    /// The class and index of a node that is there and asleep; `nil` for all others.
     @inline(__always)
     private func sleeper(_ node: Int32) -> (group: Int, member: Int)? {
         let place = net.stations[Int(node)].onlyAttachment

@@ -1,7 +1,7 @@
 import FreshetCore
 import FreshetStages
 
-/// What breaks and what mends.
+/// What breaks and what recovers.
 extension World where Node: ~Copyable {
     /// Fault `index` happens.
     mutating func breaks(_ index: Int) {

@@ -2,8 +2,8 @@ import FreshetCore
 import FreshetStages
 import FreshetWire
 
-/// A datagram's way: own line, segment, core, segment, own line. Every line decides when the datagram is
-/// there, so each sees datagrams in the order of time.
+/// A datagram's path: own link, segment, core, segment, own link. Every link decides when the datagram is there, so each
+/// sees datagrams in the order of time.
 extension World where Node: ~Copyable {
     /// Puts a datagram of `sender` on its way.
     mutating func send(_ outgoing: consuming Outgoing, from sender: Int32) {
@@ -109,7 +109,7 @@ extension World where Node: ~Copyable {
         hostContext.checkers.lost(media.number, for: cargo.receiver >= 0 ? 1 : count)
     }
 
-    /// Sends `cargo` over a line, or on at once where there is none. Lost, it is so for `losing` receivers.
+    /// Sends `cargo` over a link, or on at once where there is none. Lost, it is so for `losing` receivers.
     mutating func pass(
         _ cargo: consuming Cargo, over link: Int32, to kind: WorldEvent, _ target: Int32, losing: Int
     ) {
@@ -209,7 +209,7 @@ extension World where Node: ~Copyable {
         reachesLink(receiver, cargo)
     }
 
-    /// A datagram for one member is at the start of its line.
+    /// A datagram for one member is at the start of its link.
     mutating func reachesLink(_ index: Int32, _ cargo: consuming Cargo) {
         let attachment = net.attachments[Int(index)]
         if attachment.isDownCut { return lose(cargo, for: 1) }

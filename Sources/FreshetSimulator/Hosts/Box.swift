@@ -1,5 +1,5 @@
-/// Room for one value that may not be there. The value stays where it is: looking at it or changing it moves
-/// nothing, which an optional of something large does at every call.
+/// Space for one value that may not be there. The value stays where it is: looking at it or changing it moves nothing,
+/// which an optional of something large does at every call.
 struct Box<Value: ~Copyable>: ~Copyable {
     /// Where the value is; `nil` when there is none.
     private(set) var value: UnsafeMutablePointer<Value>?

@@ -2,13 +2,13 @@ import FreshetCore
 import FreshetOverlay
 import FreshetWire
 
-/// What runs at a place of the simulated network: it turns datagrams and time into datagrams and deliveries,
-/// by calling the shipping protocol code.
+/// What runs at a node of the simulated network: it turns datagrams and time into datagrams and deliveries, by calling the
+/// shipping protocol code.
 ///
 /// A world is generic over its hosts, so nothing is looked up at run time. Instants are those of the host's
 /// own clock.
 protocol Host: ~Copyable {
-    /// The host at place `host` in its life number `life`, which begins at `hostContext.now`.
+    /// The host with the index `host` in its life number `life`, which begins at `hostContext.now`.
     init(_ blueprint: HostBlueprint, host: Int32, life: Int32, _ hostContext: inout HostContext)
     /// A datagram came.
     mutating func receive(
@@ -24,7 +24,7 @@ protocol Host: ~Copyable {
     /// means nothing.
     mutating func glance() -> Bool
     mutating func glance(at request: HeardRequest) -> Bool
-    /// The end: what is held goes to the player, and a goodbye on the wire.
+    /// The end: what is held goes to the player, and a BYE on the wire.
     mutating func finish(_ hostContext: inout HostContext)
     /// How it stands after what it was told.
     mutating func standing(at now: Instant) -> HostStanding
@@ -36,18 +36,18 @@ struct HostStanding {
     var deadline: Instant?
     /// The next media packet, if it follows the last one, changes nothing but counts and what the player is given.
     var isQuiet = true
-    /// The node that answers requests in its place, while it misses nothing: repairs, and requests that are the first for
-    /// a packet, then change nothing but what it knows; -1: nobody.
+    /// The node that retransmits in its place, while it misses nothing: repairs, and requests that are the first for a
+    /// packet, then change nothing but what it knows; -1: nobody.
     var localRepairer: Int32 = -1
 }
 
-/// A datagram that changes nothing for members that miss nothing and leave answers to another.
+/// A datagram that changes nothing for members that miss nothing and leave retransmission to another.
 enum Passing {
     /// A repair of this packet, which all in the class have.
     case repair(Int64)
     /// The first request for some packets.
     case request
-    /// A heartbeat that tells of nothing new; a repair of a packet that nobody here lost or asked for; a request from
+    /// A heartbeat that tells of nothing new; a repair of a packet that nobody here lost or requested; a request from
     /// elsewhere for packets that nobody here lost: forgotten as soon as heard.
     case trifle(isRepair: Bool)
 }
@@ -69,7 +69,7 @@ struct Outgoing: ~Copyable {
     }
 }
 
-/// What a host is given at each call: the time, buffers, a way out, and the checkers to tell what it gives to
+/// What a host is given at each call: the time, buffers, an output, and the checkers to which it reports what it gives to
 /// its player.
 struct HostContext: ~Copyable {
     /// The host's own time.
@@ -83,7 +83,7 @@ struct HostContext: ~Copyable {
     var input = PacketBatch(capacity: 4)
     var output = PacketBatch(capacity: 512)
 
-    /// A line for `hostCount` hosts. Behind one gap each may hold some hundreds of packets; what is not used is not
+    /// A context for `hostCount` hosts. Behind one gap each may hold some hundreds of packets; what is not used is not
     /// touched.
     init(hostCount: Int, carriedByteCount: Int, checkers: Checkers) {
         let mediaPool = PacketPool(
@@ -97,7 +97,7 @@ struct HostContext: ~Copyable {
         stage = StageContext(pool: mediaPool, random: PRNG(seed: 0))
     }
 
-    /// A new media packet; there is room for all that can be under way.
+    /// A new media packet; there is space for all that can be in flight.
     func allocateMedia() -> Packet {
         guard let packet = outbox.mediaPool.allocate() else {
             preconditionFailure("the simulated network is full of media")

@@ -18,7 +18,7 @@ struct HostBlueprint {
     let ssrc: UInt32
     /// The first packet's number.
     let firstNumber: Int64
-    /// The round trip between the source and each station with idle lines.
+    /// The round trip between the source and each station with idle links.
     let roundTrips: [Nanoseconds]
     /// The least time from a station's request to an answer from anybody.
     private let leastRoundTrips: [Nanoseconds]
@@ -110,14 +110,14 @@ struct HostBlueprint {
         return configuration
     }
 
-    /// The chance of a host in one of its lives.
+    /// The randomness of a host in one of its lives.
     func random(host: Int32, life: Int32) -> PRNG {
         random.split(by: UInt64(UInt32(bitPattern: host)) << 32 | UInt64(UInt32(bitPattern: life)))
     }
 }
 
 extension Topology {
-    /// How long a datagram takes from `a` to `b` by the fastest path, with idle lines and no jitter.
+    /// How long a datagram takes from `a` to `b` by the fastest path, with idle links and no jitter.
     func delay(_ a: Int32, _ b: Int32, _ scenario: Scenario) -> Nanoseconds {
         var least = Nanoseconds(.max)
         let from = stations[Int(a)]

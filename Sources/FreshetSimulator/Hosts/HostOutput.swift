@@ -42,7 +42,7 @@ final class Outbox {
 /// A host's sockets: puts what its ``StreamNode`` sends on the simulated network.
 final class HostOutput: NodeOutput {
     private let outbox: Outbox
-    /// How often each RTCP datagram is sent: once, unless the host has that flaw.
+    /// How often each RTCP datagram is sent: once, unless the host has that seeded bug.
     private let controlCopies: Int
     /// By stripe.
     private var children: [[Int32]] = []

@@ -40,7 +40,7 @@ enum MediaPacket {
         let isRetransmission: Bool
     }
 
-    /// The packet in `datagram`, be it bare or inside a group's RTCP; `nil` if it carries none.
+    /// The packet in `datagram`, be it plain RTP or inside a group's RTCP; `nil` if it carries none.
     static func label(of datagram: borrowing Packet, on channel: Channel) -> Label? {
         // On an island a packet is a copy, which the ledger of originals must not see.
         if channel == .island { return nil }

@@ -1,7 +1,7 @@
 import FreshetCore
 import FreshetWire
 
-/// The other side of ``NaiveRepair``: sends whatever is asked for, at once, as often as it is asked for.
+/// The other side of ``NaiveRepair``: sends whatever is requested, at once, as often as it is requested.
 struct NaiveHistory: ~Copyable {
     private static let capacity: Int64 = 4096
     private var packets = FixedSlots<Packet>(capacity: Int(capacity))
@@ -17,7 +17,7 @@ struct NaiveHistory: ~Copyable {
         packets.put(packet.share(), at: Int(highest & (NaiveHistory.capacity - 1)))
     }
 
-    /// Sends what `datagram` asks for.
+    /// Sends what `datagram` requests.
     mutating func retransmit(_ datagram: RawSpan, to peer: Int32, _ hostContext: inout HostContext) {
         var requested = RequestedNumbers(near: highest)
         requested.read(datagram, ssrc: ssrc)

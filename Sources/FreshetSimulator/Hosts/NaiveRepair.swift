@@ -1,9 +1,8 @@
 import FreshetCore
 import FreshetWire
 
-/// The simplest repair there is: asks for every hole at once, and again after each round trip until it is
-/// given up. It knows nothing of budgets, of deadlines' reach or of others, and is the measure for those that
-/// do.
+/// The simplest repair there is: requests every gap at once, and again after each round trip until it is given up. It knows
+/// nothing of budgets, of deadlines' reach or of others, and is the measure for those that do.
 struct NaiveRepair {
     private struct Gap {
         var sequence: Int64
@@ -18,7 +17,7 @@ struct NaiveRepair {
     private let ssrc: UInt32
     private(set) var nextDeadline: Instant?
 
-    /// Asks for packets of `ssrc`.
+    /// Requests packets of `ssrc`.
     init(ssrc: UInt32, roundTrip: Nanoseconds, latency: Nanoseconds) {
         self.ssrc = ssrc
         self.roundTrip = max(roundTrip + roundTrip / 4, .milliseconds(2))

@@ -1,7 +1,7 @@
 import FreshetCore
 import FreshetWire
 
-/// The packets that a datagram of control asks for, in whatever form.
+/// The packets that a datagram of control requests, in whatever form.
 struct RequestedNumbers {
     private(set) var numbers: [Int64] = []
     private let reference: Int64

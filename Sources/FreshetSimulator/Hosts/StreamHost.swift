@@ -2,8 +2,8 @@ import FreshetCore
 import FreshetOverlay
 import FreshetWire
 
-/// The source of a stream or one of its viewers: one of the two is there. (Two berths and not an enum, whose payload
-/// would be moved out and back at every call.)
+/// The source of a stream or one of its viewers: one of the two is there. (Two boxes and not an enum, whose payload would
+/// be moved out and back at every call.)
 struct StreamHost: Host, ~Copyable {
     private var source = Box<StreamSource>()
     private var viewer = Box<Viewer>()

@@ -3,9 +3,9 @@ import FreshetStages
 
 /// Members of a segment that are alike: what goes to all of them reaches all of them at once.
 ///
-/// A member that nothing has happened to since its last packet is *asleep*: it is told of packets that came in
-/// order later, all together, before anything else happens to it. One that besides misses nothing and leaves answers
-/// to another is *inattentive*: it is told later of what changes nothing for it, too.
+/// A member that nothing has happened to since its last packet is *asleep*: it is given packets that came in order later,
+/// all together, before anything else happens to it. One that besides misses nothing and leaves retransmission to another
+/// is *inattentive*: it is later given what changes nothing for it, too.
 ///
 /// A class of its own in the other sense as well: it is looked at for every datagram, and too large to be copied.
 final class MemberGroup {
@@ -14,7 +14,7 @@ final class MemberGroup {
     let count: Int
     let firstAttachment: Int32
     let delay: Nanoseconds
-    /// Each member has a line of its own.
+    /// Each member has a link of its own.
     let isPersonal: Bool
     @exclusivity(unchecked) var loss: SharedLoss
     /// Members that are there and are told of each packet, a bit each: they are told in their own order,
@@ -23,7 +23,7 @@ final class MemberGroup {
     /// Members that are told later of what changes nothing for them, a bit each.
     @exclusivity(unchecked) private var inattentive: [UInt64]
     @exclusivity(unchecked) var isPresent: [Bool]
-    /// The last number that a member asleep was told of.
+    /// The last number that a member asleep was given.
     @exclusivity(unchecked) var deliveredThrough: [Int64]
     /// How many of the datagrams in the log of those that passed a member was told of.
     @exclusivity(unchecked) var passedCount: [Int64]
@@ -36,10 +36,10 @@ final class MemberGroup {
     @exclusivity(unchecked) var sweptThrough: Int64 = -1
     /// And of so many datagrams that passed.
     @exclusivity(unchecked) var sweptCount: Int64 = 0
-    /// To whom all inattentive members leave answers.
+    /// To whom all inattentive members leave retransmission.
     @exclusivity(unchecked) private var localRepairer: Int32 = -1
     @exclusivity(unchecked) private(set) var inattentiveCount = 0
-    /// The last packets that were asked for in the segment, by their numbers' last bits.
+    /// The last packets that were requested in the segment, by their numbers' last bits.
     @exclusivity(unchecked) private var requested: [Int64] = []
     /// The last packets that a member lost, in the same way.
     @exclusivity(unchecked) private var missed: [Int64] = []
@@ -116,10 +116,10 @@ final class MemberGroup {
         for number in numbers.suffix(4096) { missed[Int(number & 4095)] = number }
     }
 
-    /// True when some member did not get packet `number` on its first way.
+    /// True when some member did not get packet `number` on its first transmission.
     func isMissed(_ number: Int64) -> Bool { !missed.isEmpty && missed[Int(number & 4095)] == number }
 
-    /// True when somebody on the segment asked for packet `number`.
+    /// True when somebody on the segment requested packet `number`.
     func isRequested(_ number: Int64) -> Bool {
         !requested.isEmpty && requested[Int(number & 4095)] == number
     }
@@ -137,8 +137,8 @@ final class MemberGroup {
         }
     }
 
-    /// True when a request of `sender` means something to those who leave answers to another: it is the other
-    /// himself, or asks for something for the second time.
+    /// True when a request of `sender` means something to those who leave retransmission to another: it is the other
+    /// himself, or requests something for the second time.
     func isRemarkable(_ numbers: [Int64], from sender: Int32) -> Bool {
         if requested.isEmpty { requested = Array(repeating: -1, count: 4096) }
         var isKnown = sender == localRepairer

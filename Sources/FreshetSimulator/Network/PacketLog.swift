@@ -1,14 +1,14 @@
 import FreshetCore
 import FreshetOverlay
 
-/// The last media packets that reached a class of members: what members asleep are told of later.
+/// The last media packets that reached a class of members: what members asleep are given later.
 ///
 /// In storage of its own, so that a host can look at it while it is told.
 struct PacketLog: ~Copyable {
     /// Numbers that are remembered, a power of two; members asleep are told before they are forgotten.
     let capacity: Int64
     private let arrivals: UnsafeMutablePointer<Instant>
-    /// The packets, as those who were told of them hold them.
+    /// The packets, as those who were given them hold them.
     let sharedCache: SharedPacketCache
     /// Pools outlive their packets.
     private let pool: PacketPool
@@ -27,7 +27,7 @@ struct PacketLog: ~Copyable {
     @inline(__always)
     private func slot(_ number: Int64) -> Int { Int(number & (capacity - 1)) }
 
-    /// Notes that packet `number` came at `time` of the world; its ticket is `packet`.
+    /// Notes that packet `number` came at `time` of the world; its handle is `packet`.
     mutating func note(_ number: Int64, at time: Instant, _ packet: consuming Packet) {
         arrivals[slot(number)] = time
         sharedCache.put(packet)

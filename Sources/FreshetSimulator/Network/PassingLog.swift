@@ -20,7 +20,7 @@ struct PassingLog: ~Copyable {
     enum Content {
         /// It repairs this packet.
         case repair(Int64)
-        /// It asks for packets; read once, as all in the class hear it.
+        /// It requests packets; read once, as all in the class hear it.
         case request(HeardRequest, from: PeerAddress)
         /// Something else, to be read by each.
         case control(from: PeerAddress)

@@ -3,9 +3,9 @@ import FreshetStages
 
 /// Who of many members of one class loses a datagram that goes to all of them.
 ///
-/// The same law as ``LinkModel``'s for each member by itself (independent losses, or Gilbert bursts), drawn
-/// for the class as a whole: members and datagrams stand in one long row, and the loss skips from one lost
-/// place to the next. Members in a burst are in a list of their own.
+/// The same law as ``LinkModel``'s for each member by itself (independent losses, or Gilbert bursts), drawn for the class
+/// as a whole: members and datagrams stand in one long row, and the loss skips from one lost position to the next. Members
+/// in a burst are in a list of their own.
 struct SharedLoss {
     private var random: PRNG
     private let turnsBad: GeometricSkip

@@ -1,18 +1,18 @@
 import FreshetCore
 import FreshetStages
 
-/// A line on which datagrams go one by one.
+/// A link on which datagrams go one by one.
 struct Link {
     var model: LinkModel
     var isCut = false
 }
 
-/// A segment and its line to the core.
+/// A segment and its link to the core.
 struct Segment {
     var name: String
     var plan: Int
     var path: Int
-    /// Index of its line up and down; -1 for one that does nothing.
+    /// Index of its link up and down; -1 for one that does nothing.
     var up: Int32
     var down: Int32
     var isUpCut = false
@@ -30,18 +30,18 @@ struct Segment {
 struct Attachment {
     var node: Int32
     var segment: Int32
-    /// Its class and its place there.
+    /// Its class and its index there.
     var group: Int32
     var member: Int32
-    /// Index of its own line to the segment; -1 for one that does nothing.
+    /// Index of its own link to the segment; -1 for one that does nothing.
     var up: Int32
-    /// Index of its own line from the segment; -1 when the class has one for all.
+    /// Index of its own link from the segment; -1 when the class has one for all.
     var down: Int32
     var isUpCut = false
     var isDownCut = false
 }
 
-/// Where a node is attached: one place for each path, −1 where it is not.
+/// Where a node is attached: one index for each path, −1 where it is not.
 struct AttachmentIndices {
     static let limit = 8
     private var items = InlineArray<8, Int32>(repeating: -1)
@@ -91,7 +91,7 @@ struct Topology {
     /// The first source.
     var source: Int32 = 0
 
-    /// Lays out `scenario`; all chance comes from `random`.
+    /// Lays out `scenario`; all randomness comes from `random`.
     init(_ scenario: Scenario, random: inout PRNG) {
         for (index, plan) in scenario.segments.enumerated() {
             for copy in 0..<max(plan.count, 1) {
@@ -187,7 +187,7 @@ struct Topology {
 }
 
 extension LinkModel.Configuration {
-    /// A line that changes nothing.
+    /// A link that changes nothing.
     var isNothing: Bool {
         delay == .zero && loss == 0 && !needsOwnLink
     }

@@ -1,7 +1,7 @@
 import FreshetCore
 import FreshetWire
 
-/// What is told of a run, of receivers or of a tree: the same table and the same JSON around different figures.
+/// What is reported of a run, of receivers or of a tree: the same table and the same JSON around different figures.
 public struct RunReport: Sendable {
     /// One figure: its name in the JSON, its words in the table, and its text in both.
     typealias Figure = (name: String, words: String, text: String)

@@ -20,7 +20,7 @@ public struct SimulationResult: Sendable {
     public var nacks: DelayHistogram
     /// Requests for each packet that more than half of the receivers lost.
     public var commonNacks: DelayHistogram
-    /// Of all requests, the ones that the source hears: segments ask among themselves first.
+    /// Of all requests, the ones that the source hears: segments try local repair first.
     public var farNacks: DelayHistogram
     /// Repairs sent for each packet that was lost.
     public var repairs: DelayHistogram

@@ -57,7 +57,7 @@ public struct StreamPlan: Sendable {
 public struct RepairPlan: Sendable {
     /// The mechanism.
     public enum Mode: String, Sendable, CaseIterable {
-        /// Nothing is asked for.
+        /// Nothing is requested.
         case off
         /// Asks at once and again after each round trip, knowing nothing of deadlines' reach, budgets or
         /// others: the measure for the real ones.
@@ -89,7 +89,7 @@ package struct CoordinatorPlan: Sendable {
     package var stripeCount = 1
 }
 
-/// A network that hosts are attached to, and its line to the core.
+/// A network that hosts are attached to, and its link to the core.
 public struct SegmentPlan: Sendable {
     /// Its name; that of copies ends with a number.
     public var name: String
@@ -104,7 +104,7 @@ public struct SegmentPlan: Sendable {
     /// From the core.
     public var down = LinkModel.Configuration()
 
-    /// A segment called `name` with a perfect line.
+    /// A segment called `name` with a perfect link.
     public init(name: String) { self.name = name }
 }
 
@@ -173,7 +173,7 @@ public struct HostPlan: Sendable {
 public struct FaultPlan: Sendable {
     /// What breaks.
     public enum Action: String, Sendable, CaseIterable {
-        /// A segment's line to the core carries nothing, or a host's to its segment.
+        /// A segment's link to the core carries nothing, or a host's to its segment.
         case cut
         /// A segment's link to the core carries no multicast, in either direction.
         case cutMulticast = "cut-multicast"
@@ -181,13 +181,13 @@ public struct FaultPlan: Sendable {
         case crash
         /// The host that is a segment's bridge crashes.
         case crashBridge = "crash-bridge"
-        /// A host says goodbye, and comes back as new.
+        /// A host sends BYE, and comes back as new.
         case leave
         /// A host's link carries a lower bit rate.
         case slow
     }
 
-    /// Which way of a line.
+    /// Which direction of a link.
     public enum Direction: String, Sendable, CaseIterable {
         /// Towards the core, from it, both.
         case up, down, both
@@ -199,19 +199,19 @@ public struct FaultPlan: Sendable {
     public var at = Nanoseconds.zero
     /// How often again; zero: once.
     public var every = Nanoseconds.zero
-    /// Up to this much later, by chance.
+    /// Up to this much later, at random.
     public var jitter = Nanoseconds.zero
     /// How many times, when it recurs.
     public var times = 1
-    /// Names of segments or hosts; one of them by chance each time.
+    /// Names of segments or hosts; one of them at random each time.
     public var targets: [String] = []
-    /// Which way of the line.
+    /// Which direction of the link.
     public var direction = Direction.both
     /// Bits per second of a link that slows down.
     package var rate = 0
     /// For how long at least; zero: for good.
     public var lasting = Nanoseconds.zero
-    /// Up to this much longer, by chance.
+    /// Up to this much longer, at random.
     public var lastingJitter = Nanoseconds.zero
 
     /// `action` once at the start.

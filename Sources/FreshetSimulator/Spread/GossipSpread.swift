@@ -16,7 +16,7 @@ struct GossipSpread: ~Copyable {
     private var network: SpreadNetwork
     private var queue = EventQueue<Kind>(intervalShift: 18)
     private var nodes: [GossipNode] = []
-    /// Messages under way, and the free indices among them.
+    /// Messages in flight, and the free indices among them.
     private var inFlight: [GossipMessage] = []
     private var freeIndices: [Int32] = []
     private static let firstAddress: UInt32 = 0x0A00_0000

@@ -21,7 +21,7 @@ struct TreeSpread: ~Copyable {
         triesLeft = Array(repeating: tryCount, count: scenario.nodeCount)
     }
 
-    /// Runs until nothing is under way, or the time is up.
+    /// Runs until nothing is in flight, or the time is up.
     mutating func run() -> SpreadNetwork {
         forward(from: 0, now: network.start)
         while let event = queue.popFirst(through: network.end) {

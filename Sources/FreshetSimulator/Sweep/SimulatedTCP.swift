@@ -46,7 +46,7 @@ final class SimulatedTCP {
 
     /// The world's time.
     var now = Instant.zero
-    /// Hosts for which something is under way since the world last looked, and when it arrives.
+    /// Hosts for which something is in flight since the world last looked, and when it arrives.
     var wakeUps: [(host: Int32, at: Instant)] = []
     private let plan: SweepPlan
     private var inFlight: [[Segment]]

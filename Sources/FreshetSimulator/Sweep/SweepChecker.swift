@@ -50,12 +50,12 @@ final class SweepChecker {
         violation = violation ?? (invariant, host, detail)
     }
 
-    /// True if a fault that `matters` was under way at some time in the last `span`.
+    /// True if a fault that `matters` was active at some time in the last `span`.
     private func hadFault(within span: Nanoseconds, _ matters: (SweepPlan.Fault) -> Bool) -> Bool {
         plan.faults.contains { $0.span.lowerBound <= now && $0.span.upperBound > now - span && matters($0) }
     }
 
-    /// True if a home that forwards on too slow a line has just joined. Only a child can find that out.
+    /// True if a home that forwards on too slow a link has just joined. Only a child can find that out.
     private var hasUntriedSlowHome: Bool {
         viewers.map(\.record).contains {
             let site = plan.site(of: $0.host)
@@ -115,7 +115,7 @@ final class SweepChecker {
 
     /// The access check has refused `host`.
     func noteRefusal(of host: Int32, _ reason: String) {
-        // Its other connection may have been welcomed while this join was under way.
+        // Its other connection may have been welcomed while this join was in flight.
         let admittedAt = records.last { $0.host == host }?.admittedAt ?? now
         guard host < SweepPlan.firstViewer || now - admittedAt > .milliseconds(200) else { return }
         fail(.identity, host, "it was admitted before, and is refused: \(reason)")

@@ -69,8 +69,8 @@ final class SweepRouter {
             || plan.segment(of: other) == plan.segment(of: host)
     }
 
-    /// True if `datagram` asks a reflector for the host's address. That answers, unless a fault is in the way. A packet
-    /// train is not answered here, since it must cross the network.
+    /// True if `datagram` asks a reflector for the host's address. That answers, unless a fault is in the way. A dispersion
+    /// probe is not answered here, since it must cross the network.
     func reflects(_ datagram: RawSpan, to address: PeerAddress) -> Bool {
         guard let index = Self.reflectorPorts.firstIndex(of: address.port), !Self.isProbePacket(datagram)
         else {
@@ -81,7 +81,7 @@ final class SweepRouter {
         return true
     }
 
-    /// True if `datagram`, which has reached the coordinator's host from this one, is of a packet train.
+    /// True if `datagram`, which has reached the coordinator's host from this one, belongs to a dispersion probe.
     func reflectsProbePacket(_ datagram: RawSpan, arrival: Instant) -> Bool {
         guard Self.isProbePacket(datagram) else { return false }
         reflect(datagram, at: 0, arrival: arrival)

@@ -1,9 +1,9 @@
 import FreshetCore
 
 /// Judges the end of a fault sweep whose links cannot serve all sites. As many must play as the links can serve, and the
-/// coordinator must show who does not. The source keeps trying for more, so most spans count and not each.
+/// coordinator must show who does not. The source keeps trying for more, so most intervals count and not each.
 struct SweepShortage {
-    /// What is seen of one viewer at the end of a span.
+    /// What is seen of one viewer at the end of an interval.
     struct Viewer {
         let host: Int32
         let branch: Int?
@@ -13,9 +13,9 @@ struct SweepShortage {
     }
 
     static let interval = Nanoseconds.seconds(2)
-    /// So many spans before the end of the stream are judged.
+    /// So many intervals before the end of the stream are judged.
     static let intervalCount = 11
-    /// A viewer that does not play is shown within so many spans.
+    /// A viewer that does not play is shown within so many intervals.
     private static let unshownLimit = 4
 
     private let siteCount: Int
@@ -31,7 +31,7 @@ struct SweepShortage {
         if servableCount == siteCount { return nil }
     }
 
-    /// Takes the end of a span. Returns what is wrong, and with which host.
+    /// Takes the end of an interval. Returns what is wrong, and with which host.
     mutating func note(_ viewers: [Viewer]) -> (host: Int32, detail: String)? {
         for viewer in viewers {
             let count = viewer.plays || viewer.isShown ? 0 : unshownCounts[viewer.host, default: 0] + 1

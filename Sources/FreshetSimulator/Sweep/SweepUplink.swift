@@ -1,7 +1,7 @@
 import FreshetCore
 import FreshetStages
 
-/// The sending direction of a line in a fault sweep.
+/// The sending direction of a link in a fault sweep.
 struct SweepUplink: Equatable {
     /// What it carries, in percent of the stream.
     let percent: Int

@@ -58,7 +58,7 @@ final class ViewerRecord {
     func hasSaid(_ words: String) -> Bool { notices.contains { $0.contains(words) } }
 
     /// What its `lost` must be when it exits at `now`. The two ends differ only by what a viewer cannot know: the end of a
-    /// run that crashed or that it says it may have missed, a run that it never heard of, and what was under way at a stop.
+    /// run that crashed or that it says it may have missed, a run that it never heard of, and what was in flight at a stop.
     func expectedLoss(_ runs: [SourceRun], now: Instant, end: Instant) -> ClosedRange<Int64> {
         var (least, most): (Int64, Int64) = (0, 0)
         for (index, run) in runs.enumerated() {

@@ -2,12 +2,12 @@ import FreshetCore
 import FreshetOverlay
 import FreshetWire
 
-/// Probabilistic resilient multicast, as its authors describe it: a member that receives a packet passes it on
-/// to its children, and with a small chance to a few members anywhere; whoever hears from another member what
-/// that one has asks it at once for what it misses itself.
+/// Probabilistic resilient multicast, as its authors describe it: a member that receives a packet passes it on to its
+/// children, and with a small probability to a few members anywhere; whoever hears from another member what that one has
+/// sends it a NACK at once for what it misses itself.
 ///
-/// The overlay tree is mended by itself: here a dead parent is noticed by heartbeats, and the member asks for
-/// another; no backups are kept.
+/// The overlay tree is repaired separately: here a dead parent is noticed by heartbeats, and the member requests another;
+/// no backups are kept.
 enum RandomForwarding {
     /// One packet in a hundred at each member goes to others than the children…
     static let forwardingOdds: UInt64 = 100
@@ -17,7 +17,7 @@ enum RandomForwarding {
     static let detection = Nanoseconds.seconds(5)
     /// Packets back from the newest that a member tells it has.
     static let window: Int64 = 64
-    /// The same packet is not asked for again for so long.
+    /// The same packet is not requested again for so long.
     static let pause = Nanoseconds.milliseconds(200)
 }
 
@@ -37,7 +37,7 @@ extension TreeSimulation {
         sendNack(index, from: peer, before: number)
     }
 
-    /// Asks `peer`, which just sent packet `number`, for what it has and `index` misses.
+    /// Sends a NACK to `peer`, which just sent packet `number`, for what it has and `index` misses.
     mutating func sendNack(_ index: Int32, from peer: Int32, before number: Int64) {
         guard isAlive[Int(peer)], peer >= 0, views[Int(index)].firstAt >= 0 else { return }
         if number != hosts[Int(index)].held.highest { return }
@@ -52,7 +52,7 @@ extension TreeSimulation {
             }
             missing += 1
         }
-        // Those asked for a moment ago are under way.
+        // Those requested a moment ago are in flight.
         if now < hosts[Int(index)].lastNackTime + RandomForwarding.pause {
             wanted &= ~shifted(hosts[Int(index)].lastNackMask, by: number - hosts[Int(index)].lastNackNumber)
         }

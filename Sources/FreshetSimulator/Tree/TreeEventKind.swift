@@ -4,17 +4,17 @@ enum TreeEventKind: UInt8, BitwiseCopyable {
     case emit
     /// A packet arrives. `target`: at whom, `cargo`: its number, `extra`: from whom.
     case packet
-    /// The same, sent again on request.
+    /// The same, retransmitted on request.
     case repair
     /// The same, sent at random to somebody who is no child.
     case stray
-    /// A request for packets. `cargo`: the place of what is asked.
+    /// A request for packets. `cargo`: the slot of the NACK.
     case nack
-    /// A datagram of the link arrives. `cargo`: its place in the hold, `extra`: from whom.
+    /// A datagram of the link arrives. `cargo`: its slot in the ``InFlightStore``, `extra`: from whom.
     case datagram
     /// A datagram of repair arrives.
     case repairControl
-    /// A message for a member. `cargo`: its place, `extra`: the connection.
+    /// A message for a member. `cargo`: its slot, `extra`: the connection.
     case message
     /// A message for the coordinator; `target`: from whom.
     case petition

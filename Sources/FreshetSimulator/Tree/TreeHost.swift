@@ -2,8 +2,7 @@ import FreshetCore
 import FreshetOverlay
 import FreshetWire
 
-/// A member of a simulated tree: the shipping node, the shipping repair of its hops, and what an edge keeps for
-/// both.
+/// A member of a simulated tree: the shipping node, the shipping repair of its hops, and what the I/O layer keeps for both.
 struct TreeHost: ~Copyable {
     /// What a packet needs lies in the first so many bytes.
     static var packetPathByteCount: Int { 128 + TreeNode.packetPathByteCount }
@@ -33,14 +32,14 @@ struct TreeHost: ~Copyable {
 
     /// The control connection; 0 for none.
     var connection: UInt32 = 0
-    /// Who it is to the coordinator, and the key of tickets for it.
+    /// Who it is to the coordinator, and the key of admission tokens for it.
     var member = MemberID.none
     var admissionKey = SipKey(low: 0, high: 0)
-    /// What was asked for last: bits from 64 below that number.
+    /// The packets of the last NACK, as bits from 64 below ``lastNackNumber``.
     var lastNackMask: UInt64 = 0
     var lastNackNumber: Int64 = 0
     var lastNackTime = Instant.zero
-    /// Since when it has more children than its line carries; `nil` while it has not.
+    /// Since when it has more children than its link carries; `nil` while it has not.
     var isOverSince: Instant?
     /// It does nothing until then.
     var stalledUntil = Instant.zero

@@ -3,11 +3,11 @@ import FreshetCore
 /// Where viewers are: a plane 100 ms wide and 50 ms high with metropolises on it, in which networks of eight
 /// viewers lie, each with an access link of its own.
 ///
-/// The way from one to another takes their distance on the plane and both access links' delay: what Vivaldi's
-/// authors found to describe the Internet best (Dabek, Cox, Kaashoek, Morris, SIGCOMM 2004, §2.6), which
-/// favours nobody here: the nodes are told nothing but round trips.
+/// The one-way delay between two hosts is their distance on the plane and both access links' delay: what Vivaldi's authors
+/// found to describe the Internet best (Dabek, Cox, Kaashoek, Morris, SIGCOMM 2004, §2.6), which favours nobody here: the
+/// nodes are told nothing but round trips.
 struct TreeMap {
-    /// One place.
+    /// One location.
     struct Spot {
         /// On the plane, microseconds.
         var x: Int32
@@ -30,7 +30,7 @@ struct TreeMap {
     private let strangers: UInt64
     private let strangerSeed: UInt64
 
-    /// Places for `count` hosts and the source, which is number 0.
+    /// Locations for `count` hosts and the source, which is number 0.
     init(_ scenario: TreeScenario, count: Int, random: inout PRNG) {
         strangers = UInt64(scenario.strangerShare) << 32 / 1_000_000
         strangerSeed = scenario.strangerShare > 0 ? random.next() : 0

@@ -2,7 +2,7 @@ public import FreshetCore
 
 /// A relay tree on a simulated internet: who joins, who goes, what breaks, and what must hold.
 public struct TreeScenario: Sendable {
-    /// How the tree is healed and holes are filled.
+    /// How the tree is healed and gaps are filled.
     public enum Scheme: String, Sendable, CaseIterable {
         /// What ships: warm backups called on silence, repair hop by hop.
         case freshet
@@ -24,7 +24,7 @@ public struct TreeScenario: Sendable {
     public enum InjectedFailure: String, Sendable, CaseIterable {
         /// Nothing.
         case none
-        /// A share of all viewers, by chance; silently, as when the power goes.
+        /// A share of all viewers, at random; silently, as when the power goes.
         case crash
         /// Everybody in one metropolis, the largest that is not more than the share.
         case region
@@ -38,7 +38,7 @@ public struct TreeScenario: Sendable {
         case relays
         /// Relays stop hearing, one every `every`, and are well again after `lasting`.
         case deaf
-        /// Everybody is held up at once, for half of `lasting` to one and a half of it, once every `every`: as on one
+        /// Everybody is stalled at once, for half of `lasting` to one and a half of it, once every `every`: as on one
         /// machine with too much to do.
         case stall
     }
@@ -79,8 +79,8 @@ public struct TreeScenario: Sendable {
     public var children = 8
     /// Children of the source.
     public var sourceChildren = 8
-    /// The round trip between any two hosts, instead of places on a plane; zero: as the places say. Everybody forwards to
-    /// ``children`` then.
+    /// The round trip between any two hosts, instead of locations on a plane; zero: as the locations say. Everybody
+    /// forwards to ``children`` then.
     public var roundTrip = Nanoseconds.zero
     /// What viewers can forward.
     public var uplinks = Uplinks.mixed
@@ -109,7 +109,7 @@ public struct TreeScenario: Sendable {
     public var failureShare = 200_000
     /// For how long.
     public var failureDuration = Nanoseconds.seconds(5)
-    /// How often again, for strikes that recur.
+    /// How often again, for failures that recur.
     public var failureInterval = Nanoseconds.seconds(1)
     /// How trees are healed.
     public var scheme = Scheme.freshet
@@ -139,9 +139,9 @@ public struct TreeLimits: Sendable {
     public var depth = 14
     /// Nobody who is there goes without packets for longer.
     public var split = Nanoseconds.seconds(3)
-    /// Least of the viewers that no packet is missing at, from the strike on.
+    /// Least of the viewers that no packet is missing at, from the injected failure on.
     public var whole = 0
-    /// From the strike to when everybody who is there is fed again.
+    /// From the injected failure to when everybody who is there is fed again.
     public var healed = Nanoseconds.seconds(3600)
     /// The longest gap of a viewer.
     public var gap = Nanoseconds.seconds(3600)

@@ -3,8 +3,8 @@ import FreshetCoordinator
 import FreshetOverlay
 import FreshetWire
 
-/// A relay tree in virtual time: the shipping coordinator and a shipping node per viewer on a simulated
-/// internet, one queue, one source of chance: a seed gives the same run on every machine.
+/// A relay tree in virtual time: the shipping coordinator and a shipping node per viewer on a simulated internet, one
+/// queue, one source of randomness: a seed gives the same run on every machine.
 ///
 /// It is frozen as the model for up to 100,000 viewers. New protocol work is simulated in ``World``.
 struct TreeSimulation: ~Copyable {
@@ -15,23 +15,23 @@ struct TreeSimulation: ~Copyable {
     let measuredNumber: Int64
     /// CPU time, for the coordinator's share of it; told by the caller, and changing nothing.
     let threadTime: () -> Int64
-    /// Hosts that may be there: the source, the viewers at first, the standbys, and room for those who come.
+    /// Hosts that may be there: the source, the viewers at first, the standbys, and space for those who come.
     let hostCount: Int
     let hosts: UnsafeMutablePointer<TreeHost>
     let isAlive: UnsafeMutablePointer<Bool>
     let views: UnsafeMutablePointer<Viewing>
-    /// Times that each place was taken: another life has another port.
+    /// Times that each slot was taken: another life has another port.
     let lives: UnsafeMutablePointer<Int32>
 
     var now = Instant.zero
     var queue = EventQueue<TreeEventKind>(capacity: 1 << 16, intervalShift: 19)
     var digest = Digest()
-    /// Chance of the network, of what breaks, and of the nodes.
+    /// The randomness of the network, of what breaks, and of the nodes.
     var weather: PRNG
     var fate: PRNG
     let nodeRandom: PRNG
 
-    /// The last packets, a ticket each, for the histories of repair. (Before the pool, which outlives it.)
+    /// The last packets, a handle each, for the histories of repair. (Before the pool, which outlives it.)
     var packets: FixedSlots<Packet>
     var inFlight: InFlightStore
     let pool: PacketPool
@@ -61,7 +61,7 @@ struct TreeSimulation: ~Copyable {
     static let loopLimit = Nanoseconds.milliseconds(750)
     var totals = TreeTotals()
     var violation: Violation?
-    /// When the last of those that are held up goes on.
+    /// When the last of those that are stalled goes on.
     var stallEnd = Instant.zero
     var sourceSecond: Int64 = 0
     var events: UInt64 = 0
@@ -71,7 +71,7 @@ struct TreeSimulation: ~Copyable {
     static let firstSequence: Int64 = 720_720
     private let inPlace = InPlace()
 
-    /// The world of `scenario`; all chance comes from `seed`.
+    /// The world of `scenario`; all randomness comes from `seed`.
     init(_ scenario: TreeScenario, seed: UInt64, threadTime: @escaping () -> Int64) {
         let rootRandom = PRNG(seed: seed)
         self.scenario = scenario
@@ -238,7 +238,7 @@ struct TreeSimulation: ~Copyable {
     }
 
     private func adapt(_ configuration: inout TreeNodeConfiguration) {
-        // Pulses are for stripes that pause; the stream here comes in bigger packets than a real one.
+        // Keepalives are for stripes that pause; the stream here comes in bigger packets than a real one.
         let gap = scenario.interval * Int64(scenario.stripeCount)
         if gap * 2 > configuration.keepaliveInterval { configuration.keepaliveInterval = gap * 2 }
         if scenario.scheme == .prm { configuration.silenceLimit = RandomForwarding.detection }

@@ -30,7 +30,7 @@ extension TreeSimulation {
         settle(index)
     }
 
-    /// A viewer that is there, by chance.
+    /// A viewer that is there, at random.
     private mutating func anybody() -> Int32? {
         for _ in 0..<64 where present.count > 1 {
             let index = present[Int(fate.below(UInt64(present.count)))]
@@ -39,7 +39,7 @@ extension TreeSimulation {
         return nil
     }
 
-    /// A viewer that forwards, by chance.
+    /// A viewer that forwards, at random.
     private mutating func anyRelay() -> Int32? {
         for _ in 0..<10_000 {
             guard let index = anybody() else { return nil }
@@ -104,7 +104,7 @@ extension TreeSimulation {
         }
     }
 
-    /// What comes to somebody that is held up waits until that one goes on; the coordinator is on the source's machine.
+    /// What comes to somebody that is stalled waits until that one goes on; the coordinator is on the source's machine.
     /// - Returns: Whether `event` has been put off.
     mutating func postpone(_ event: Event<TreeEventKind>) -> Bool {
         var index = Int(event.target)
@@ -134,7 +134,7 @@ extension TreeSimulation {
         }
     }
 
-    /// From here on gaps are the strike's.
+    /// From here on gaps are the injected failure's.
     private mutating func markFailure() {
         failedAt = now
         for index in present {
@@ -211,7 +211,7 @@ extension TreeSimulation {
                     admissionToken: admissionToken)
             ]
             hosts[Int(top)].node.receive(.regraft(order), now: now)
-            // Nor does it mend what it did.
+            // Nor does it undo what it did.
             coordinator.clear()
             return settle(top)
         }

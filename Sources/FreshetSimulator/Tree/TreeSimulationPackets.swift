@@ -2,7 +2,7 @@ import FreshetCore
 import FreshetOverlay
 import FreshetWire
 
-/// The way of packets and datagrams from one member to another.
+/// The path of packets and datagrams from one member to another.
 extension TreeSimulation {
     /// How a packet came.
     enum Passage { case original, repair, stray }
@@ -71,8 +71,8 @@ extension TreeSimulation {
         totals.firstPacketTrips.add(waited * 1000 / max(1, trip))
     }
 
-    /// Who is cut off within this span of the strike is cut off by it, the first parent that it took then being gone too;
-    /// later ones are between two parents since they were moved.
+    /// Who is cut off within this interval of the injected failure is cut off by it, the first parent that it took then
+    /// being gone too; later ones are between two parents since they were moved.
     private static let aftermath = Nanoseconds.seconds(1)
 
     private mutating func noteOutage(_ span: Int64) {

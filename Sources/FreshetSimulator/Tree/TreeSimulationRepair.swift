@@ -2,7 +2,7 @@ import FreshetCore
 import FreshetOverlay
 import FreshetWire
 
-/// What an edge does for a member's repair. Members have one where their hops lose packets.
+/// What the I/O layer does for a member's repair. Members have one where their hops lose packets.
 extension TreeSimulation {
     /// The repair that ships, with tables as small as the scenario's few packets allow.
     func makeRepair(isSource: Bool, random: inout PRNG) -> HopRepair {
@@ -15,7 +15,7 @@ extension TreeSimulation {
         return repair
     }
 
-    /// Makes the packet `number` that all histories share: a header, and nothing behind it.
+    /// Makes the packet `number` that all histories share: a header, and nothing after it.
     mutating func cachePacket(_ number: Int64) {
         guard var packet = pool.allocate() else { preconditionFailure("the network is full") }
         let sequence = TreeSimulation.firstSequence + number

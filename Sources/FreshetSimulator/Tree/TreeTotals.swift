@@ -1,6 +1,6 @@
 public import FreshetCore
 
-/// Sums of a run of a tree, over all members, from the moment that packets are counted.
+/// Totals of a run of a tree, over all members, from the moment that packets are counted.
 public struct TreeTotals: Sendable {
     /// Packets that were due at players.
     public var dueCount: Int64 = 0
@@ -36,13 +36,13 @@ public struct TreeTotals: Sendable {
     public var exchangeCount = 0
     /// Loops of parents that were there for a moment.
     public var loopCount = 0
-    /// Viewers that missed a packet from the strike on, and all that were there before and after.
+    /// Viewers that missed a packet from the injected failure on, and all that were there before and after.
     public var brokenCount = 0
     /// See ``brokenCount``.
     public var survivorCount = 0
     /// The longest gap of a viewer.
     public var longestGap = Nanoseconds.zero
-    /// From the strike to when everybody who is there had packets again.
+    /// From the injected failure to when everybody who is there had packets again.
     public var healedAfter = Nanoseconds.zero
     /// From the connection to the first packet, nanoseconds.
     public var firstPacket = DelayHistogram()
@@ -52,11 +52,11 @@ public struct TreeTotals: Sendable {
     public var outage = DelayHistogram()
     /// The longest gaps of all viewers that had one, nanoseconds.
     public var gaps = DelayHistogram()
-    /// The way of packets from the source, nanoseconds; every sixteenth.
+    /// The one-way delay of packets from the source, nanoseconds; every sixteenth.
     public var oneWayDelay = DelayHistogram()
     /// The same for each viewer's tree path at the end.
     public var delay = DelayHistogram()
-    /// That in thousandths of the direct way.
+    /// That in thousandths of the direct path.
     public var stretch = DelayHistogram()
     /// Members between the source and each viewer, the source counted.
     public var depth = DelayHistogram()

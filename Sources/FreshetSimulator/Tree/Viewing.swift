@@ -2,9 +2,9 @@ import FreshetCore
 
 /// What the player of one viewer sees, packet by packet: in time or not.
 ///
-/// A player begins a second after its first packet. It plays `latency` behind the quickest way that packets
-/// took in the last seconds; when that becomes longer or shorter for good the playout follows, by at most one
-/// part in a hundred, as people do not notice.
+/// A player begins a second after its first packet. It plays `latency` behind the shortest one-way delay in the last
+/// seconds; when that becomes longer or shorter for good the playout follows, by at most one part in a hundred, as people
+/// do not notice.
 struct Viewing: BitwiseCopyable {
     /// The longest that playout moves in ten seconds.
     private static let slew: Int64 = 100_000_000
@@ -19,7 +19,7 @@ struct Viewing: BitwiseCopyable {
     var firstAt: Int64 = -1
     /// When the last one came.
     var lastAt: Int64 = -1
-    /// The usual way from the source, nanoseconds.
+    /// The usual one-way delay from the source, nanoseconds.
     var base: Int64 = .max
     private var least: Int64 = .max
     private var periodEnd: Int64 = 0
@@ -32,7 +32,7 @@ struct Viewing: BitwiseCopyable {
     /// Packets that were due, and those that were there.
     var dueCount: Int64 = 0
     var inTimeCount: Int64 = 0
-    /// Packets missing since the last strike.
+    /// Packets missing since the last injected failure.
     var missedCount: Int64 = 0
 
     /// Packet `number`, sent at `sent`, came at `now` for the first time.

@@ -28,7 +28,7 @@ public struct DepartureQueue: ~Copyable {
         freeSlots = Array((0..<capacity).reversed())
     }
 
-    /// How many packets are under way.
+    /// How many packets are in flight.
     public var count: Int { nodes.count }
     /// How many more can be.
     public var freeCount: Int { capacity - nodes.count }

@@ -32,7 +32,7 @@ public struct ImpairStage: Stage, ~Copyable {
     private var link: LinkModel
     private var inFlight: DepartureQueue
 
-    /// A link with the given behaviour on which up to `hold` packets can be under way.
+    /// A link with the given behaviour on which up to `hold` packets can be in flight.
     public init(_ configuration: LinkModel.Configuration, hold: Int = 16384, seed: UInt64 = 1) {
         link = LinkModel(configuration, seed: seed)
         inFlight = DepartureQueue(capacity: max(2, hold))
@@ -45,7 +45,7 @@ public struct ImpairStage: Stage, ~Copyable {
             seed: UInt64(arguments.integer("seed") ?? 1))
     }
 
-    /// What may be under way.
+    /// What may be in flight.
     public static func heldCount(arguments: StageArguments) -> Int { arguments.integer("hold") ?? 0 }
 
     /// Puts packets on the link and gives those that have left it.
@@ -66,7 +66,7 @@ public struct ImpairStage: Stage, ~Copyable {
         release(into: &output, context: &context)
     }
 
-    /// Gives what is still under way, each packet when it leaves.
+    /// Gives what is still in flight, each packet when it leaves.
     public mutating func finish(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {

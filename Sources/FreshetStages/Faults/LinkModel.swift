@@ -2,15 +2,14 @@ public import FreshetCore
 
 /// One seeded model of a bad link: what happens to each packet that enters it, and when it leaves.
 ///
-/// A pure state machine used wherever Freshet imitates a network. A packet's way through the link:
+/// A pure state machine used wherever Freshet imitates a network. A packet's path through the link:
 ///
 /// ```
 ///  cut? ─▶ MTU ─▶ queue and rate ─▶ loss ─▶ delay, jitter, reorder ─▶ (corruption) ─▶ out, perhaps twice
 /// ```
 ///
-/// For every packet the same number of dice is drawn, whatever the settings. So the packet with index *k*
-/// meets the same dice whenever the seed is the same, and changing the loss, say, changes no other packet's
-/// delay.
+/// For every packet the same count of random numbers is drawn, whatever the settings. So the packet with index *k* gets the
+/// same numbers whenever the seed is the same, and changing the loss, say, changes no other packet's delay.
 ///
 /// Bursts follow the Gilbert model (E. N. Gilbert, "Capacity of a burst-noise channel", 1960; the two-state
 /// case of Gilbert–Elliott in which the bad state loses all): with mean loss *p* and mean burst length *b*
@@ -30,7 +29,7 @@ public struct LinkModel: Sendable {
     public struct Configuration: Sendable {
         /// Every packet takes this long.
         public var delay = Nanoseconds.zero
-        /// And up to this long on top, each by its own dice.
+        /// And up to this long on top, drawn for each packet.
         public var jitter = Nanoseconds.zero
         /// How the jitter is distributed.
         public var jitterShape = JitterShape.uniform
@@ -48,7 +47,7 @@ public struct LinkModel: Sendable {
         public var burstTime = Nanoseconds.zero
         /// When the link is cut, from its beginning.
         public var cuts: [OutageSchedule.Outage] = []
-        /// And when it is cut by chance.
+        /// And when it is cut at random.
         public var randomCuts = OutageSchedule.RandomOutages()
         /// The seed of the random cuts; links that take turns have one in common. `nil`: the link's own.
         public var cutSeed: UInt64?
@@ -75,7 +74,7 @@ public struct LinkModel: Sendable {
 
     /// Why a packet does not arrive.
     public enum Loss: Sendable, Equatable {
-        /// By the dice.
+        /// At random.
         case random
         /// The queue in front of the link was full.
         case queueFull
@@ -112,8 +111,8 @@ public struct LinkModel: Sendable {
     private let duplicateThreshold: UInt64
     private let corruptThreshold: UInt64
 
-    /// A link with the given behaviour; all its chance comes from `seed`. Its time counts from `beginning`,
-    /// or from its first packet when that is `nil`.
+    /// A link with the given behaviour; all its randomness comes from `seed`. Its time counts from `beginning`, or from its
+    /// first packet when that is `nil`.
     public init(_ configuration: Configuration, seed: UInt64, beginning: Instant? = nil) {
         self.configuration = configuration
         self.beginning = beginning
@@ -158,7 +157,7 @@ public struct LinkModel: Sendable {
         return UInt64(truncatingIfNeeded: (UInt128(part) << 64) / UInt128(whole))
     }
 
-    /// The dice of one packet: always drawn all, in this order.
+    /// The random numbers of one packet: always drawn all, in this order.
     private struct RandomDraws {
         var loss: UInt64
         var jitter: UInt64

@@ -51,7 +51,7 @@ public struct OutageSchedule: Sendable {
     public private(set) var beginCount = 0
     private var drawnCount = 0
 
-    /// The schedule of `given` outages and those by `randomOutages`, whose dice come from `seed`.
+    /// The schedule of `given` outages and those by `randomOutages`, whose random numbers come from `seed`.
     public init(given: [Outage] = [], randomOutages: RandomOutages = RandomOutages(), seed: UInt64) {
         self.given = given.sorted { $0.start < $1.start }[...]
         self.randomOutages = randomOutages
@@ -103,7 +103,7 @@ public struct OutageSchedule: Sendable {
             + duration(randomOutages.meanUp - min(randomOutages.leastUp, randomOutages.meanUp))
     }
 
-    /// A span with the given mean, exponentially distributed.
+    /// A duration with the given mean, exponentially distributed.
     private mutating func duration(_ mean: Nanoseconds) -> Nanoseconds {
         let product = Int128(mean.count) * Int128(OutageSchedule.negativeLogarithm(random.next()))
         return Nanoseconds(max(1, Int64(truncatingIfNeeded: product >> 24)))

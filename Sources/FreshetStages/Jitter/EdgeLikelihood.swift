@@ -3,11 +3,11 @@ import FreshetCore
 /// Finds the drift of a clock between two sharp edges: jitter that is bounded below *and* above, with many
 /// packets near both bounds.
 ///
-/// Near a sharp edge the distances of packets from it are exponential, so a line below all of them is the
-/// likelier the higher it passes: by a factor of e for each mean distance over the number of packets. The
-/// answer is the mean over all lines, each weighed so (Pitman's estimator of a bound), not the best of them.
-/// The two edges are independent witnesses; what both find likely is nearer the truth than what either says
-/// and has shorter tails. When they disagree by far more than chance explains, the upper bound is none.
+/// Near a sharp edge the distances of packets from it are exponential, so a line below all of them is the likelier the
+/// higher it passes: by a factor of e for each mean distance over the number of packets. The answer is the mean over all
+/// lines, each weighed so (Pitman's estimator of a bound), not the best of them. The two edges are independent witnesses;
+/// what both find likely is nearer the truth than what either says and has shorter tails. When they disagree by far more
+/// than noise explains, the upper bound is none.
 struct EdgeLikelihood {
     private static let slopeCount = 129
     /// How far the bins may lie from an edge, against an even spread, for it to be sharp.

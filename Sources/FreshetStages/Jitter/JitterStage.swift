@@ -3,11 +3,11 @@ public import FreshetCore
 /// Plays a stream out as evenly as its source meant it, in order, at constant latency, whatever the network
 /// did to it.
 ///
-/// From the arrivals and the RTP timestamps it learns the source's clock (``SourceClock``); every packet is
-/// due `latency` after the earliest instant at which it could have come, and is held until then. A missing
-/// packet is waited for until the one behind it is due, and where repairs come for `latency` after that one came:
-/// so long it is asked for. A bare transport stream has no sequence numbers: it stays in the order of arrival
-/// and its clock references serve as timestamps; without any it is delayed by `latency`.
+/// From the arrivals and the RTP timestamps it learns the source's clock (``SourceClock``); every packet is due `latency`
+/// after the earliest instant at which it could have come, and is held until then. A missing packet is waited for until the
+/// one after it is due, and where repairs come for `latency` after that one came: so long it is requested. A raw transport
+/// stream has no sequence numbers: it stays in the order of arrival and its clock references serve as timestamps; without
+/// any it is delayed by `latency`.
 public struct JitterStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {

@@ -3,12 +3,12 @@ public import FreshetCore
 /// When each packet is due: at constant latency behind the source's recovered clock, and as evenly spaced as
 /// the source meant it.
 ///
-/// The clock's estimate moves a little all the time. The schedule follows it with a time constant of 4 s and
-/// never by more than 500 parts per million of the time that passes, so that the spacing of packets stays the
-/// source's own (0.65 µs off at most for packets 1.3 ms apart). When the clock is off by more than half the
-/// latency, and by 20 ms at least, the schedule steps: it would take too long to get there, and packets would
-/// come too late. In its first second it steps back already by 2 ms: what comes first may have waited until a neighbour
-/// was found (ARP; RFC 4861), and the viewer would pay for that with half a minute of more latency than asked for.
+/// The clock's estimate moves a little all the time. The schedule follows it with a time constant of 4 s and never by more
+/// than 500 parts per million of the time that passes, so that the spacing of packets stays the source's own (0.65 µs off
+/// at most for packets 1.3 ms apart). When the clock is off by more than half the latency, and by 20 ms at least, the
+/// schedule steps: it would take too long to get there, and packets would come too late. In its first second it steps back
+/// already by 2 ms: what comes first may have waited until a neighbour was found (ARP; RFC 4861), and the viewer would pay
+/// for that with half a minute of more latency than requested.
 public struct PlayoutSchedule: Sendable {
     private static let timeConstant = Nanoseconds.seconds(4).count
     private static let slewDivisor: Int64 = 2000
@@ -83,7 +83,7 @@ public struct PlayoutSchedule: Sendable {
     private static func slew(_ error: Int64, over duration: Int64, _ divisor: Int64) -> Int64 {
         if duration <= 0 { return 0 }
         if duration >= timeConstant { return max(-duration / divisor, min(duration / divisor, error)) }
-        // In whole microseconds of span the product stays in 64 bits for any latency below 10 days.
+        // In whole microseconds of duration the product stays in 64 bits for any latency below 10 days.
         let share = error &* (duration / 1000) / (timeConstant / 1000)
         let limit = duration / divisor
         return max(-limit, min(limit, share))

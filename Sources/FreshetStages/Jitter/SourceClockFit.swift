@@ -118,9 +118,9 @@ extension SourceClock {
 
     // MARK: Far behind
 
-    /// A packet came too late to be played. Within 50 ms it shows whether what was held up catches up (the
-    /// delay falls faster than half of real time: a stall of the network), or has moved for good (a pause of
-    /// the source, a longer route).
+    /// A packet came too late to be played. Within 50 ms it shows whether what was delayed catches up (the delay falls
+    /// faster than half of real time: a stall of the network), or has moved for good (a pause of the source, a longer
+    /// route).
     mutating func weigh(_ excess: Int64, _ arrival: Instant) {
         if !urgent.isRunning {
             watch(excess, arrival, isCatchingUp: false)

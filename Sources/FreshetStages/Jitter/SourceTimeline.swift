@@ -1,6 +1,6 @@
 public import FreshetCore
 
-/// Turns a source's timestamps into one continuous line of media time: wraps are unwound and jumps taken out.
+/// Turns a source's timestamps into one continuous media timeline: wraps are unwound and jumps taken out.
 ///
 /// A jump is a timestamp more than ``tolerance`` ahead of what the time since the last packet explains, or
 /// that far behind the last one. (A timestamp that merely lags, as after a pause of the source or a stall of

@@ -1,12 +1,11 @@
 import FreshetCore
 import FreshetWire
 
-/// Datagrams of a bare transport stream that wait for their playout, placed on the stream's own timeline by
-/// the clock references (PCR) inside.
+/// Datagrams of a raw transport stream that wait for their playout, placed on the stream's own timeline by the clock
+/// references (PCR) inside.
 ///
-/// A datagram's time is known when the reference behind it has come; times between two references run
-/// linearly with the bytes. While no reference comes, the last rate serves; without any rate a datagram has
-/// no time.
+/// A datagram's time is known when the reference after it has come; times between two references run linearly with the
+/// bytes. While no reference comes, the last rate serves; without any rate a datagram has no time.
 struct TransportQueue: ~Copyable {
     /// A datagram and where it stands in the stream.
     struct Entry: ~Copyable {

@@ -1,7 +1,7 @@
 public import FreshetCore
 import FreshetWire
 
-/// Measures the line it stands in and says so once per interval; passes everything untouched.
+/// Measures the stream it stands in and says so once per interval; passes everything untouched.
 ///
 /// Rates count the media bytes, without the RTP header. Gaps are packets missing in the RTP sequence at this
 /// point, continuity errors what is missing in the transport stream, and clock jitter is how far the earliest
@@ -47,7 +47,7 @@ public struct StatsStage: Stage, ~Copyable {
         deadline = context.now + interval
     }
 
-    /// Passes what there is room for.
+    /// Passes what there is space for.
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
@@ -129,7 +129,7 @@ public struct StatsStage: Stage, ~Copyable {
     }
 }
 
-/// What went by in a span.
+/// What went by in one interval.
 private struct LineTally {
     var packetCount = 0
     var byteCount = 0

@@ -76,11 +76,11 @@ public struct PaceStage: Stage, ~Copyable {
     private let batch: Nanoseconds
     private var held: PacketBatch
     private var deadline: Instant?
-    /// All that departs up to here goes in one batch; kept while the output has no room for all of it.
+    /// All that departs up to here goes in one batch; kept while the output has no space for all of it.
     private var batchEnd = Instant.zero
     private var isBlocked = false
     private var seenRestartCount = 0
-    /// Whether the stage behind has taken the first packet.
+    /// Whether the next stage has taken the first packet.
     private var beginning = Beginning.none
     /// When a file that Freshet has muxed may begin.
     private var fillEnd: Instant?
@@ -245,7 +245,7 @@ public struct PaceStage: Stage, ~Copyable {
         return held.isEmpty
     }
 
-    /// The departure of the first packet held; `nil` when there is none, or it waits for room.
+    /// The departure of the first packet held; `nil` when there is none, or it waits for space.
     public var nextDeadline: Instant? { deadline }
 
     /// Refuses bytes that no stage has read a clock of: they would all go at once.
@@ -283,8 +283,8 @@ public struct PaceStage: Stage, ~Copyable {
         // The schedule's clock is slow by the batch, so the first packet of one leaves that much late, and what leaves
         // with it may be as much ahead of time.
         let clock = context.now - batch
-        // A stage behind may wait for its receivers before it takes anything. A file begins then; a live source does not
-        // wait, and what it gave meanwhile is a backlog.
+        // A downstream stage may wait for its receivers before it takes anything. A file begins then; a live source does
+        // not wait, and what it gave meanwhile is a backlog.
         if beginning == .offered, !output.isEmpty, !isOff {
             if delivery != .realTime, !follows {
                 pacer.postpone(now: clock)

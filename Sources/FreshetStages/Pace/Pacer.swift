@@ -6,13 +6,12 @@ public import FreshetCore
 ///  departure = start + (media time − first media time) / speed
 /// ```
 ///
-/// Departures are absolute: a wake-up that comes late moves none of the later ones. What is late by no more
-/// than the burst limit goes at once. After a longer stall the backlog goes out `catchUpFactor` times faster
-/// than the stream, not in one burst (but for what falls due within the burst limit while wake-ups are late),
-/// until the schedule is met again; after a stall longer than the late
-/// limit the schedule itself starts anew at the packet in hand.
+/// Departures are absolute: a wake-up that comes late moves none of the later ones. What is late by no more than the burst
+/// limit goes at once. After a longer stall the backlog goes out `catchUpFactor` times faster than the stream, not in one
+/// burst (but for what falls due within the burst limit while wake-ups are late), until the schedule is met again; after a
+/// stall longer than the late limit the schedule itself restarts at the packet in hand.
 public struct Pacer: Sendable {
-    /// What a pacer is told.
+    /// A pacer's settings.
     public struct Configuration: Sendable {
         /// Stream time per real time, in parts per million.
         public var speedPartsPerMillion: Int64 = 1_000_000
@@ -25,7 +24,7 @@ public struct Pacer: Sendable {
         public var burstLimit = Nanoseconds.milliseconds(5)
         /// How many times faster than the stream a backlog goes out.
         public var catchUpFactor: Int64 = 4
-        /// A packet later than this starts the schedule anew.
+        /// A packet later than this restarts the schedule.
         public var lateLimit = Nanoseconds.milliseconds(500)
 
         /// Keeps in step with a live source, whose clock is not this host's; see
@@ -50,7 +49,7 @@ public struct Pacer: Sendable {
     private var catchUp: (instant: Instant, scheduled: Instant)?
     private var isLeading: Bool
 
-    /// How often the schedule was started anew.
+    /// How often the schedule was restarted.
     public private(set) var restartCount = 0
 
     /// The least time that a packet had to spare on arrival, in this window.
@@ -66,8 +65,7 @@ public struct Pacer: Sendable {
     /// The schedule is drawn forward by at most a thousandth: 1 ms a second.
     private static let slewDivisor: Int64 = 1000
 
-    /// Two packets further apart than this on the timeline are taken for a fault, and the schedule starts
-    /// anew.
+    /// Two packets further apart than this on the timeline are taken for a fault, and the schedule restarts.
     public static let longestGap = Nanoseconds.seconds(60)
 
     /// A pacer without a schedule; the first packet starts it.
@@ -145,8 +143,8 @@ public struct Pacer: Sendable {
         }
     }
 
-    /// The packet asked for last has not gone yet, at `now`, and no other before it: the schedule begins later by as
-    /// much.
+    /// The packet whose departure was computed last has not gone yet, at `now`, and no other before it: the schedule begins
+    /// later by as much.
     public mutating func postpone(now: Instant) {
         guard let origin = anchor else { return }
         anchor = (now - lead, origin.time)

@@ -215,7 +215,7 @@ struct ClockFinder: Sendable {
     private mutating func takeOver(_ candidate: Candidate, kind: Kind) -> Finding {
         let span = ClockReference.step(from: candidate.first.value, to: candidate.last.value)
         if span < 0 {
-            // It jumped itself: watch it anew.
+            // It jumped itself: watch it afresh.
             var fresh = candidate
             fresh.first = candidate.last
             if kind == .clockReference { otherReference = fresh } else { decodingTimes = fresh }

@@ -3,12 +3,12 @@ import FreshetWire
 
 /// Takes the RTP header and padding off and gives the transport stream inside, untouched.
 ///
-/// A payload is a transport stream when its length is a multiple of 188 and most of its packets begin with
-/// the sync byte 0x47 (ISO/IEC 13818-1 §2.4.3.2). Most, not all: a source that is damaged in places passes
-/// bit-exact, damage included. A sender whose packets have been a transport stream may send bytes that are in
-/// no packet between and behind them (payload type 33, same epoch); they pass too. A datagram of anything else
-/// is dropped as `malformed`. The end packets of a signed stream are no part of it, and an encrypted stream is refused.
-/// Of a sender's 192- or 204-byte packets the 188 bytes inside are given.
+/// A payload is a transport stream when its length is a multiple of 188 and most of its packets begin with the sync byte
+/// 0x47 (ISO/IEC 13818-1 §2.4.3.2). Most, not all: a source that is damaged in places passes bit-exact, damage included. A
+/// sender whose packets have been a transport stream may send bytes that are in no packet between and after them (payload
+/// type 33, same epoch); they pass too. A datagram of anything else is dropped as `malformed`. The end packets of a signed
+/// stream are no part of it, and an encrypted stream is refused. Of a sender's 192- or 204-byte packets the 188 bytes
+/// inside are given.
 public struct DepacketizeStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
@@ -51,7 +51,7 @@ public struct DepacketizeStage: Stage, ~Copyable {
         passesStrayBytes = !arguments.flag("whole")
     }
 
-    /// Strips each packet that there is room for.
+    /// Strips each packet that there is space for.
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {

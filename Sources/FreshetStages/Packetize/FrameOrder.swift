@@ -1,6 +1,6 @@
 package import FreshetCore
 
-/// Tells whether a source interleaves its tracks by decoding time, as encoders do. A muxer then need not wait for the
+/// Detects whether a source interleaves its tracks by decoding time, as encoders do. A muxer then need not wait for the
 /// other tracks before it writes a frame.
 package struct FrameOrder: Sendable {
     /// A frame may be this much older than one before it. PCRs that are added between frames then still rise.

@@ -1,4 +1,4 @@
-/// How time goes by along a stretch of a stream, for many places in it: a multiplication each instead of a division,
+/// How time goes by along a stretch of a stream, for many positions in it: a multiplication each instead of a division,
 /// with the same result.
 struct LineSlope: Sendable {
     private var ticksPerByte = 0.0

@@ -3,8 +3,8 @@ import FreshetWire
 
 /// Lays the bytes of a transport stream on one continuous, monotone timeline of 27 MHz ticks.
 ///
-/// Between two clock references time runs linearly with the byte position (ISO/IEC 13818-1 §2.4.2.2), so the
-/// schedule of every byte is known as soon as the reference behind it has been seen:
+/// Between two clock references time runs linearly with the byte position (ISO/IEC 13818-1 §2.4.2.2), so the schedule of
+/// every byte is known as soon as the reference after it has been seen:
 ///
 /// ```
 ///  time │                       ╱ reference 3

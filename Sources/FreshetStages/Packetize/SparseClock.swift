@@ -3,9 +3,8 @@ import FreshetWire
 
 /// Supplies the references that a stream with few PCRs lacks, from the decoding times of its frames.
 ///
-/// Those are on the same clock, ahead of the PCR by the muxer's delay. That delay is measured at the first frame behind
-/// each PCR. A muxer with frequent PCRs may vary it by up to a second, so frames are used only once the PCRs have proved
-/// sparse.
+/// Those are on the same clock, ahead of the PCR by the muxer's delay. That delay is measured at the first frame after each
+/// PCR. A muxer with frequent PCRs may vary it by up to a second, so frames are used only once the PCRs have proved sparse.
 struct SparseClock: Sendable {
     /// The frames of one PID since the last PCR.
     private struct Track: Sendable {

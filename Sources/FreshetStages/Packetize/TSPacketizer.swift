@@ -1,8 +1,8 @@
 public import FreshetCore
 import FreshetWire
 
-/// Makes RTP packets of a transport stream: whole 188-byte packets, up to seven to a datagram, every byte in
-/// its order, each datagram with its place on the stream's own schedule.
+/// Makes RTP packets of a transport stream: whole 188-byte packets, up to seven to a datagram, every byte in its order,
+/// each datagram with its position on the stream's own schedule.
 ///
 /// ```
 ///  bytes ──▶ framer ──▶ datagrams without a time ──▶ datagrams with one ──▶ RTP packets
@@ -10,18 +10,16 @@ import FreshetWire
 ///                └─▶ clock finder ─▶ timeline ───────────┘
 /// ```
 ///
-/// A datagram is held until the clock reference behind it has been seen; then its departure is exact (see
-/// `PCRTimeline`). That adds at most one interval of references. At most ``Configuration/holdLimit``
-/// datagrams are held: when they are full, or nothing has come for ``Configuration/holdTimeout``, the
-/// timeline goes on at the rate measured last, or at the arrivals' own, or at
-/// ``Configuration/fallbackBitRate``.
+/// A datagram is held until the clock reference after it has been seen; then its departure is exact (see `PCRTimeline`).
+/// That adds at most one interval of references. At most ``Configuration/holdLimit`` datagrams are held: when they are
+/// full, or nothing has come for ``Configuration/holdTimeout``, the timeline goes on at the rate measured last, or at the
+/// arrivals' own, or at ``Configuration/fallbackBitRate``.
 ///
-/// Bytes that are in no packet (a stream cut in the middle, a hole) travel in datagrams of their own, in
-/// their place; so does a last packet cut short. A mechanism, not a stage: the owner calls
-/// ``process(_:into:context:)``, ``advance(into:context:)`` at ``nextDeadline`` and
-/// ``finish(into:context:)``.
+/// Bytes that are in no packet (a stream cut in the middle, a gap) travel in datagrams of their own, in their place; so
+/// does a last packet cut short. A mechanism, not a stage: the owner calls ``process(_:into:context:)``,
+/// ``advance(into:context:)`` at ``nextDeadline`` and ``finish(into:context:)``.
 public struct TSPacketizer: ~Copyable {
-    /// A datagram that waits for its time, or for room.
+    /// A datagram that waits for its time, or for space.
     struct Held: ~Copyable {
         var packet: Packet
         /// Where its first byte stands in the stream.
@@ -87,14 +85,14 @@ public struct TSPacketizer: ~Copyable {
     /// Datagrams held now.
     public var heldCount: Int { held.count }
 
-    /// Takes packets of a transport stream from `input` and gives RTP packets to `output`. What it has no
-    /// room for it leaves in `input`. Packets that are RTP already pass untouched, behind what is held.
+    /// Takes packets of a transport stream from `input` and gives RTP packets to `output`. What it has no space for it
+    /// leaves in `input`. Packets that are RTP already pass untouched, after what is held.
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) {
         noteResumption(now: context.now)
         release(into: &output)
-        // What could go but finds no room is enough to hold: more would only take memory.
+        // What could go but finds no space is enough to hold: more would only take memory.
         while !input.isEmpty, !output.isFull || timedCount <= 1 {
             if input[0].info.flags.contains(.hasSequence) {
                 guard passRTP(&input, into: &output, context: &context) else { return }
@@ -176,8 +174,8 @@ public struct TSPacketizer: ~Copyable {
 
     // MARK: Taking
 
-    /// Takes the first packet of `input`, whole or in part, and with one that says nothing of the clock those like it
-    /// behind it; false when there is no room for all of the first.
+    /// Takes the first packet of `input`, whole or in part, and with one that says nothing of the clock those like it after
+    /// it; false when there is no space for all of the first.
     private mutating func takeFirst(of input: inout PacketBatch, context: inout StageContext) -> Bool {
         if framer.isAtBoundary, !isLastOpen {
             let silentCount = silentCount(input)
@@ -210,7 +208,7 @@ public struct TSPacketizer: ~Copyable {
     }
 
     /// How many packets from the front of `input` on can go out in their own slots and say nothing of the clock. They are
-    /// looked at in one go: so the processor waits for many at once, each of which is far away where bytes are lent.
+    /// looked at in one go: so the processor waits for many at once, each of which is likely to miss the cache.
     private func silentCount(_ input: borrowing PacketBatch) -> Int {
         var count = 0
         while count < input.count, let marks = marks(of: input[count]), finder.isSilent(marks) {
@@ -237,7 +235,8 @@ public struct TSPacketizer: ~Copyable {
         return marks >> 24 == 0 ? marks : nil
     }
 
-    /// Holds as many of the first `count` packets of `input` as there is room for; none of them says anything of the clock.
+    /// Holds as many of the first `count` packets of `input` as there is space for; none of them says anything of the
+    /// clock.
     private mutating func adopt(_ count: Int, of input: inout PacketBatch, now: Instant) {
         var left = min(count, held.freeCount)
         while left > 0, let packet = input.popFirst() {
@@ -292,7 +291,7 @@ public struct TSPacketizer: ~Copyable {
         if held[last].packet.byteCount &+ TSPacket.byteCount > datagramByteCount { isLastOpen = false }
     }
 
-    /// Makes the last held datagram one that can take `piece`; false when there is no place or packet for it.
+    /// Makes the last held datagram one that can take `piece`; false when there is no slot or packet for it.
     private mutating func makeSpace(for piece: TSFramer.Piece, context: inout StageContext) -> Bool {
         var isStray = false
         if case .stray = piece { isStray = true }

@@ -20,7 +20,7 @@ extension TSPacketizer {
         case reference
     }
 
-    /// What a packetizer is told.
+    /// A packetizer's settings.
     public struct Configuration: Sendable {
         /// TS packets to a datagram, 1 to 7.
         public var packetsPerDatagram = 7

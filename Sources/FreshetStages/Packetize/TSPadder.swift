@@ -8,8 +8,8 @@ import FreshetWire
 /// packets are removed first. Each PCR is corrected by the delay of its packet, so it is the exact time of its slot.
 ///
 /// A burst above the rate is delayed, by at most half of the time that the stream leaves between a frame's arrival and its
-/// decoding. Beyond that the packets are sent faster than the rate and the user is told once. No other byte changes, and
-/// nothing is dropped or reordered.
+/// decoding. Beyond that the packets are sent faster than the rate and the user is notified once. No other byte changes,
+/// and nothing is dropped or reordered.
 package struct TSPadder: ~Copyable {
     /// A packet in `storage`, or up to 188 bytes that are in no packet.
     struct Entry {
@@ -63,7 +63,7 @@ package struct TSPadder: ~Copyable {
         ClockReference.writeNullPacket(into: &raw, at: TSPadder.capacity * TSPacket.byteCount)
     }
 
-    /// Pads the bytes of `input` into `packetizer`, and leaves what finds no room. RTP packets pass unpadded.
+    /// Pads the bytes of `input` into `packetizer`, and leaves what finds no space. RTP packets pass unpadded.
     package mutating func process(
         _ input: inout PacketBatch, through packetizer: inout TSPacketizer, into output: inout PacketBatch,
         context: inout StageContext
@@ -123,7 +123,7 @@ package struct TSPadder: ~Copyable {
 
     // MARK: Taking
 
-    /// Takes as many bytes of `packet` as there is room for. Only after all that is ready has been given.
+    /// Takes as many bytes of `packet` as there is space for. Only after all that is ready has been given.
     private mutating func take(_ packet: borrowing Packet, context: inout StageContext) -> Int {
         var offset = 0
         while !entries.isFull {
@@ -223,7 +223,7 @@ package struct TSPadder: ~Copyable {
 
     // MARK: Giving
 
-    /// Gives the slots that are ready; false when not all found room.
+    /// Gives the slots that are ready; false when not all found space.
     private mutating func give(
         to packetizer: inout TSPacketizer, into output: inout PacketBatch, context: inout StageContext
     ) -> Bool {

@@ -1,6 +1,6 @@
 import FreshetCore
 
-/// Says once that a buffer is too small for the latency that was asked for.
+/// Says once that a buffer is too small for the latency that was requested.
 struct CapacityNotice {
     private var isGiven = false
 

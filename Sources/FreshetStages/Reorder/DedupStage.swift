@@ -1,7 +1,7 @@
 public import FreshetCore
 
-/// Lets each numbered packet through once, at once and in the order of arrival, and counts what is missing. For relays:
-/// a stream that comes by two paths goes on as one, and what is behind puts it in order.
+/// Lets each numbered packet through once, at once and in the order of arrival, and counts what is missing. For relays: a
+/// stream that comes by two paths goes on as one, and a downstream stage puts it in order.
 ///
 /// `lost` says what is missing at this moment: a packet that comes late, or is repaired, takes its own off again.
 /// With a `latency`, a packet counts only once it has been missing for that long.
@@ -30,7 +30,7 @@ public struct DedupStage: Stage, ~Copyable {
         if arguments.has("latency") { latency = arguments.latency("latency") ?? .milliseconds(200) }
     }
 
-    /// Passes what there is room for.
+    /// Passes what there is space for.
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
@@ -81,7 +81,7 @@ public struct DedupStage: Stage, ~Copyable {
     }
 }
 
-/// Tells a packet's first arrival from others, whatever the order.
+/// Distinguishes a packet's first arrival from others, whatever the order.
 ///
 /// It knows every number that a 16-bit one can mean: from the highest that came, 32 768 up or down.
 private struct FirstArrivals {

@@ -1,12 +1,12 @@
 import FreshetCore
 
-/// Says whether a gap whose time is over may be given up, on a thread that may have been held up: what arrived in
-/// time may still wait to be read.
+/// Says whether a gap whose time is over may be given up, on a thread that may have been stalled: what arrived in time may
+/// still wait to be read.
 ///
-/// A stage that is called when a gap is due gives it up at once. One that is called later than that, by more than a
-/// timer is late, was held up, and what fills the gap may lie in a socket: behind the batch at hand where that is full
-/// (one of two paths is read before the other), or come since the last look. So it waits for the first turn after the
-/// gap was due that everything has been read for. That costs no time to speak of: the turns follow at once.
+/// A stage that is called when a gap is due gives it up at once. One that is called later than that, by more than a timer
+/// is late, was stalled, and what fills the gap may lie in a socket: behind the batch at hand where that is full (one of
+/// two paths is read before the other), or come since the last look. So it waits for the first turn after the gap was due
+/// that everything has been read for. That costs no time to speak of: the turns follow at once.
 struct GapExpiry {
     /// Timers are late by no more on a machine that has time.
     private static let punctuality = Nanoseconds.milliseconds(2)

@@ -2,9 +2,9 @@ public import FreshetCore
 
 /// Puts packets back into the order in which they were sent and counts what never came.
 ///
-/// A bounded ring of packets indexed by extended sequence number: inserting is O(1), giving out is in order
-/// only. When to stop waiting for a missing packet is the caller's policy, told by ``force(through:)``; the
-/// buffer itself never looks at a clock.
+/// A bounded ring of packets indexed by extended sequence number: inserting is O(1), giving out is in order only. When to
+/// stop waiting for a missing packet is the caller's policy, set by ``force(through:)``; the buffer itself never looks at a
+/// clock.
 ///
 /// Words used by its counters (the usual ones of RTP receivers, RFC 3550 §6.4.1 and GStreamer's jitter
 /// buffer):
@@ -12,14 +12,13 @@ public import FreshetCore
 /// - **late**: a packet that came after its number had been given up, or from before all that was given out;
 ///   dropped.
 /// - **duplicates**: a packet whose number had already been received; dropped.
-/// - **reordered**: a packet that came in time, but behind one with a higher number, and was not sent again.
-/// - **recovered**: a repair (or a second path's packet) that filled a hole in time.
+/// - **reordered**: a packet that came in time, but after one with a higher number, and was not retransmitted.
+/// - **recovered**: a repair (or a second path's packet) that filled a gap in time.
 ///
-/// Inside, packets stand at *positions*: the sequence number plus a shift that changes with each segment of
-/// the stream. A new segment begins at the start, with each new epoch, when numbering jumps further than the
-/// ring reaches, and when a source starts its numbering again. Its first-arrived packet is placed `reach`
-/// positions behind the old end, so that packets sent before it, but arriving after it, still find their
-/// place.
+/// Inside, packets stand at *positions*: the sequence number plus a shift that changes with each segment of the stream. A
+/// new segment begins at the start, with each new epoch, when numbering jumps further than the ring reaches, and when a
+/// source restarts its numbering. Its first-arrived packet is placed `reach` positions after the old end, so that packets
+/// sent before it, but arriving after it, still find their place.
 ///
 /// A packet far ahead of all others is set aside until another one nearby confirms the jump, so that one
 /// forged or damaged number cannot make a good stream look late.
@@ -27,8 +26,8 @@ public struct ReorderBuffer: ~Copyable {
     /// A packet this many numbers ahead of the highest one needs another one nearby to be believed.
     public static let jumpLimit = SequenceJump.limit
 
-    /// So many packets in a row, none missing, doubled or out of place, show a path that keeps the order: were
-    /// one packet in a hundred held up on it, such a run would come once in a thousand million starts.
+    /// So many packets in a row, none missing, doubled or out of place, show a path that keeps the order: were one packet
+    /// in a hundred delayed on it, such a run would come once in a thousand million starts.
     public static let orderlyLimit = 2048
 
     /// What became of the packet at the front of an input.
@@ -184,7 +183,7 @@ public struct ReorderBuffer: ~Copyable {
 
     private mutating func makeSpace(for position: Int64) -> Admission {
         force(through: position &- Int64(capacity))
-        // Before the first packet of a segment there is room that nobody may need.
+        // Before the first packet of a segment there is space that nobody may need.
         guard let head, head.isReady || !isFirst(head.position) else { return .blocked }
         return .full
     }

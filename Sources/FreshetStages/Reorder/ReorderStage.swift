@@ -2,11 +2,10 @@ public import FreshetCore
 
 /// Gives RTP packets in the order in which they were sent, waiting at most `latency` for a missing one.
 ///
-/// A packet in order is handed on at once. Behind a gap packets wait until the gap is filled, or until one of
-/// them has waited `latency` since it arrived; then the gap is given up. The very first packets wait for
-/// `latency` too, for those that were sent before and arrive after them, unless 2048 in a row have come in
-/// order: at hundreds of Mbit/s that spares megabytes. Packets without a sequence number
-/// pass as they are.
+/// A packet in order is handed on at once. After a gap packets wait until the gap is filled, or until one of them has
+/// waited `latency` since it arrived; then the gap is given up. The very first packets wait for `latency` too, for those
+/// that were sent before and arrive after them, unless 2048 in a row have come in order: at hundreds of Mbit/s that spares
+/// megabytes. Packets without a sequence number pass as they are.
 public struct ReorderStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {

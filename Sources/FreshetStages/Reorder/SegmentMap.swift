@@ -1,7 +1,7 @@
 import FreshetCore
 
-/// Maps sequence numbers of the current segment of a stream, and of the one still being given out before it,
-/// to positions on one line; see ``ReorderBuffer``.
+/// Maps sequence numbers of the current segment of a stream, and of the one still being given out before it, to positions
+/// on one axis; see ``ReorderBuffer``.
 struct SegmentMap {
     /// The epoch of the current segment.
     private(set) var epoch: UInt32 = 0
@@ -62,8 +62,8 @@ struct SegmentMap {
     /// How many sequence numbers are given up when the playhead goes from position `next` to `target`.
     /// Crossing the boundary ends the older segment.
     ///
-    /// The room in front of a segment's first packet, kept for packets sent before it, is nobody's loss: as
-    /// long as no packet is reached (`isAtPacket`), the boundary only moves up.
+    /// The space in front of a segment's first packet, kept for packets sent before it, is nobody's loss: as long as no
+    /// packet is reached (`isAtPacket`), the boundary only moves up.
     mutating func lostCount(from next: Int64, to target: Int64, isAtPacket: Bool) -> Int {
         guard isBoundaryPending && target >= boundary else { return Int(target &- next) }
         if !isAtPacket && !countsLoss {
@@ -87,10 +87,10 @@ struct SegmentMap {
     }
 }
 
-/// Notices that a source has begun its numbering again below where it was (restarted with the same SSRC): a
-/// run of consecutive numbers behind the playhead while nothing has moved forward for two seconds.
+/// Notices that a source has restarted its numbering below where it was (with the same SSRC): a run of consecutive numbers
+/// behind the playhead while nothing has moved forward for two seconds.
 ///
-/// A stream that comes by several paths brings every number by each: as many runs, one behind the other.
+/// A stream that comes by several paths brings every number by each: as many runs, one after the other.
 struct RestartDetector {
     private static let runLimit = 32
     private static let silence = Nanoseconds.seconds(2)

@@ -1,6 +1,6 @@
 import FreshetCore
 
-/// Tells from the media times of a stream's datagrams that a burst has begun: they run well ahead of the mean rate.
+/// Detects from the media times of a stream's datagrams that a burst has begun: they run well ahead of the mean rate.
 struct BurstDetector {
     /// A burst is so many bytes more than this multiple of the mean rate carries.
     private static let byteLimit = 24_000.0

@@ -1,6 +1,6 @@
 import FreshetCore
 
-/// Tells the user once that a stream which passes bit for bit has a high peak rate.
+/// Notifies the user once that a stream which passes bit for bit has a high peak rate.
 struct BurstNotice {
     /// The mean rate is known after so long.
     private static let leastDuration = Nanoseconds.seconds(4)

@@ -4,7 +4,7 @@ import FreshetWire
 /// Holds the TS packets that wait to be smoothed, each with the times between which it may be sent. Times are media times,
 /// in ticks of 27 MHz. Null packets, and packets with nothing but a PCR, are removed.
 struct SmoothingBuffer: ~Copyable {
-    /// A change of the tracks or of the clock, at its place in the video's queue.
+    /// A change of the tracks or of the clock, at its position in the video's queue.
     struct Boundary {
         /// The `addedCount` of each queue at the change.
         var videoCount: Int

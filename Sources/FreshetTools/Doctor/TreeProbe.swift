@@ -4,7 +4,7 @@ internal import FreshetNet
 internal import FreshetWire
 
 /// Asks a coordinator for its stream's status, and then sends its reflectors and the source the stateless requests that a
-/// viewer would. It takes no place in the tree.
+/// viewer would. It takes no slot in the tree.
 struct TreeProbe {
     /// The longest datagram on a tree's links: an FEC packet for seven TS packets.
     static let fullByteCount = 1360

@@ -49,7 +49,7 @@ package struct HoldsMessage: Equatable, Sendable {
     package var address: PeerAddress?
     /// The fingerprint of the feed's certificate, in base64url.
     package var pin = ""
-    /// The key of the tickets for its feed, and the era that they are to carry.
+    /// The key of the admission tokens for its feed, and the key period that they are to carry.
     package var key = SipKey(low: 0, high: 0), keyPeriod: UInt32 = 0
     /// It is the stream's source, and is asked last.
     package var isSource = false
@@ -234,7 +234,7 @@ package enum DirectoryMessage: Equatable, Sendable {
     }
 }
 
-/// Why a connection joins without taking a place in the tree.
+/// Why a connection joins without taking a slot in the tree.
 package enum IdleRole: String, Sendable {
     /// A viewer that gets the whole stream from feeds. It counts as a viewer.
     case viewer

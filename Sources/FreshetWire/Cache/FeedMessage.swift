@@ -13,7 +13,7 @@ package struct FeedRequest: Equatable, Sendable {
     package var ranges = RangeSet<Int64>()
     /// How long the holder waits for wanted packets that its live stream has not reached.
     package var waitMilliseconds: Int64 = 0
-    /// Asks for no packets, but for the last keyframe that is at least this long before the newest packet held.
+    /// Requests no packets, but the last keyframe that is at least this long before the newest packet held.
     package var backMilliseconds: Int64?
 
     /// A request for nothing yet.
@@ -51,7 +51,7 @@ package struct FeedRequest: Equatable, Sendable {
 package struct FeedDone: Equatable, Sendable {
     /// The newest packet held.
     package var last: Int64?
-    /// The keyframe that was asked for, or else the first packet held after those wanted.
+    /// The keyframe that was requested, or else the first packet held after those wanted.
     package var next: Int64?
     /// The holder still receives this epoch.
     package var isLive = false

@@ -56,7 +56,7 @@ public struct JSONError: Error, Equatable, Sendable, CustomStringConvertible {
     }
 }
 
-/// The members of an object, read by name and kind; what is missing or of the wrong kind is told by a ``JSONError``
+/// The members of an object, read by name and kind; what is missing or of the wrong kind is reported by a ``JSONError``
 /// that names the object and the member.
 public struct JSONFields: Sendable {
     private let value: JSONValue

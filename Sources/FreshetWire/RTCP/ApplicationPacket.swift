@@ -31,7 +31,7 @@ public struct Heartbeat: Equatable, Sendable {
         public init(rawValue: UInt8) { self.rawValue = rawValue }
         /// The stream is over: `highestSequence` is its last packet.
         public static let isEnding = Flags(rawValue: 1 << 0)
-        /// The source keeps what it sent for a while and sends it again when asked.
+        /// The source keeps what it sent for a while and retransmits it on request.
         public static let retransmits = Flags(rawValue: 1 << 1)
         static let known: Flags = [.isEnding, .retransmits]
     }

@@ -1,5 +1,5 @@
 extension RTCPPacket {
-    /// How many sources a BYE says goodbye for, as far as its bytes reach; 0 in other kinds (RFC 3550 §6.6).
+    /// How many sources a BYE names, as far as its bytes reach; 0 in other kinds (RFC 3550 §6.6).
     public var byeCount: Int {
         kind == Kind.bye ? min(count, (bytes.byteCount &- 4) / 4) : 0
     }

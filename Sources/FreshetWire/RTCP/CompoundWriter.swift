@@ -14,7 +14,7 @@ public struct CompoundWriter: ~Copyable, ~Escapable {
     /// True once a packet did not fit.
     public private(set) var hasOverflowed = false
 
-    /// Room for SR, SDES with the longest ``CanonicalName``, heartbeat and BYE with a short reason.
+    /// Space for SR, SDES with the longest ``CanonicalName``, heartbeat and BYE with a short reason.
     public static let sufficientByteCount = 256
 
     /// Starts a packet of `byteCount` bytes (a multiple of 4); false when it does not fit.

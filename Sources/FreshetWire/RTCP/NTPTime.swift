@@ -35,13 +35,13 @@ public struct NTPTime: Equatable, Hashable, Sendable {
     /// The middle 32 bits, in 2⁻¹⁶ s: what LSR and round trips are told in (RFC 3550 §6.4.1).
     public var middle: UInt32 { UInt32(truncatingIfNeeded: bits >> 16) }
 
-    /// `duration` in 2⁻¹⁶ s, as DLSR is told (RFC 3550 §6.4.1); at most 18 hours, never negative.
+    /// `duration` in 2⁻¹⁶ s, as DLSR is given (RFC 3550 §6.4.1); at most 18 hours, never negative.
     public static func middle(of duration: Nanoseconds) -> UInt32 {
         if duration.count <= 0 { return 0 }
         return UInt32(clamping: Int128(duration.count) * 65_536 / 1_000_000_000)
     }
 
-    /// The span of `middle` ticks of 2⁻¹⁶ s, rounded down.
+    /// The duration of `middle` ticks of 2⁻¹⁶ s, rounded down.
     public static func duration(ofMiddle middle: UInt32) -> Nanoseconds {
         Nanoseconds(Int64(middle) &* 1_000_000_000 / 65_536)
     }

@@ -1,15 +1,15 @@
 public import FreshetCore
 
-/// One entry of a Freshet repair request: which packets are missing, in which round of asking, and what would help.
+/// One entry of a Freshet repair request: which packets are missing, in which NACK round, and what would help.
 public struct RepairEntry: Equatable, Sendable {
     /// The first missing packet, counted from the request's base.
     public var offset: UInt16
     /// Bit i, from the lowest, set: the packet `offset` + i + 1 is missing too.
     public var lostMask: UInt16
-    /// How often these packets were asked for before, 0 to 127. An entry that comes again with the same round
-    /// is the same request, sent again because the first may have been lost; it is answered once.
+    /// How often these packets were requested before, 0 to 127. An entry that comes again with the same round is the same
+    /// request, repeated because the first may have been lost; it is served once.
     public var round: UInt8
-    /// Parity over the missing packets is as welcome as copies.
+    /// FEC over the missing packets is as welcome as copies.
     public var allowsFEC: Bool
     /// How many copies of each are wanted, in quarters; less than one whole copy is one.
     public var quarterCopies: UInt8
@@ -35,9 +35,8 @@ public struct RepairEntry: Equatable, Sendable {
 /// Freshet's own request for repair: an RTCP APP packet named "FRSH", subtype 1. Its layout is in
 /// docs/internals/wire-protocol.md.
 ///
-/// Beyond RIST's requests it tells the round, so that a request may be sent several times and is answered
-/// once; how many copies are wanted, and how far apart; and how long a copy is of use. Sent only to sources
-/// that showed a heartbeat.
+/// Beyond RIST's requests it carries the round, so that a request may be sent several times and is served once; how many
+/// copies are wanted, and how far apart; and how long a copy is of use. Sent only to sources that showed a heartbeat.
 public struct RepairRequest: Equatable, Sendable {
     /// Who asks.
     public var senderSSRC: UInt32
@@ -46,7 +45,7 @@ public struct RepairRequest: Equatable, Sendable {
     /// Time that should pass between two copies of one packet, in tenths of a millisecond: more than a burst
     /// of loss lasts.
     public var spacing: UInt16
-    /// The round trip as the asker measured it, in tenths of a millisecond; 0: not known.
+    /// The round trip as the requester measured it, in tenths of a millisecond; 0: not known.
     public var roundTrip: UInt16
     /// The 64-bit extended sequence number that entries count from.
     public var base: Int64
@@ -89,7 +88,7 @@ public struct RepairRequest: Equatable, Sendable {
     /// `span` in tenths of a millisecond, held inside 16 bits.
     public static func tenths(_ span: Nanoseconds) -> UInt16 { UInt16(clamping: span.count / 100_000) }
 
-    /// The span of `tenths` of a millisecond.
+    /// The duration of `tenths` of a millisecond.
     public static func duration(tenths: UInt16) -> Nanoseconds { .microseconds(Int64(tenths) * 100) }
 }
 

@@ -26,7 +26,7 @@ public struct NACKRange: Equatable, Sendable {
     }
 }
 
-/// A request to send packets again, in either of RIST's two forms: whom it asks, and how many entries follow.
+/// A NACK, in either of RIST's two forms: which source it names, and how many entries follow.
 public struct RetransmissionRequest: Equatable, Sendable {
     /// How the lost packets are named.
     public enum Form: Sendable {

@@ -6,7 +6,7 @@ public struct RoundTripEcho: Equatable, Sendable {
     public var isResponse: Bool
     /// The source that the exchange is about, retransmission bit clear.
     public var mediaSSRC: UInt32
-    /// The asker's clock when it asked: 64 bits that mean something to the asker only.
+    /// The requester's clock when it asked: 64 bits that mean something to the requester only.
     public var stamp: UInt64
     /// In a response: microseconds from the request's arrival to the response. 0 in a request.
     public var delayMicroseconds: UInt32
@@ -21,7 +21,7 @@ public struct RoundTripEcho: Equatable, Sendable {
 
     static let requestSubtype = 2
     static let responseSubtype = 3
-    /// Bytes of an echo without the padding that an asker may add to measure with longer packets.
+    /// Bytes of an echo without the padding that a requester may add to measure with longer packets.
     public static let byteCount = 24
 
     /// The echo in `packet`; `nil` when it is something else or too short. Padding behind it is passed over, and a

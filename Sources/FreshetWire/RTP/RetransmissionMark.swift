@@ -1,4 +1,4 @@
-/// Tells retransmissions of one source by the lowest bit of the SSRC, where that bit means anything.
+/// Recognises retransmissions of one source by the lowest bit of the SSRC, where that bit means anything.
 ///
 /// RIST sends a packet first with the bit clear. A sender that knows nothing of RIST takes any SSRC at
 /// random, and half of the time the bit is set in all it sends. So a set bit says "retransmission" only once

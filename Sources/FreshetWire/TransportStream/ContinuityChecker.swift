@@ -1,4 +1,4 @@
-/// Watches the continuity counters of all PIDs (ISO/IEC 13818-1 §2.4.3.3) and tells losses from what is allowed.
+/// Watches the continuity counters of all PIDs (ISO/IEC 13818-1 §2.4.3.3) and distinguishes losses from what is allowed.
 ///
 /// 8192 bytes, taken once. Null packets and damaged ones are not looked at.
 public struct ContinuityChecker: ~Copyable {
@@ -70,7 +70,7 @@ public struct ContinuityChecker: ~Copyable {
         return count
     }
 
-    /// Forgets the counters, as a stream that starts anew requires; the counts stand.
+    /// Forgets the counters, as a stream that restarts requires; the counts stand.
     public mutating func reset() {
         for pid in last.indices { last[pid] = 0xFF }
     }

@@ -43,7 +43,7 @@ public struct SectionAssembler: Sendable {
         guard payload.byteCount > 0 else { return drop() }
         let start = 1 &+ Int(payload.uint8(at: 0))
         guard start <= payload.byteCount else { return drop() }
-        // What is before the pointer's place ends the section before; what follows begins anew.
+        // What is before the pointer's place ends the section before; what follows begins a new one.
         append(payload.extracting(1..<start), body)
         drop()
         isCollecting = true

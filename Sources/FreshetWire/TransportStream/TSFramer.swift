@@ -62,14 +62,14 @@ package struct TSFramer: ~Copyable {
         @inline(__always) get { isAligned && carriedByteCount == 0 }
     }
 
-    /// Forgets what came: the input begins anew.
+    /// Forgets what came: the input restarts.
     mutating func restart() {
         carriedByteCount = 0
         isAligned = true
     }
 
-    /// Hears that `bytes` are next, and that some may be missing in front of them: then packets do not begin where the
-    /// one carried over ends. Drops that one, and looks for packets anew.
+    /// Hears that `bytes` are next, and that some may be missing in front of them: then packets do not begin where the one
+    /// carried over ends. Drops that one, and looks for packets again.
     /// - Returns: False when bytes are missing.
     mutating func resume(with bytes: RawSpan) -> Bool {
         guard isAligned else { return true }

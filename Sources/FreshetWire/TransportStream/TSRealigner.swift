@@ -1,14 +1,14 @@
 public import FreshetCore
 
-/// Puts together the packets of a bare transport stream that cross the borders of its datagrams.
+/// Puts together the packets of a raw transport stream that cross the borders of its datagrams.
 ///
 /// To some senders a stream is bytes, and a datagram has as many of them as it can hold: FFmpeg's have up to 1472
 /// unless it is told a `pkt_size`. The packets that end in such a datagram are copied to one of their own; what
 /// begins in it waits for the next. A datagram of whole packets, the usual case, passes as it is.
 ///
-/// A lost datagram takes with it the packets that it had a part of, and no others: the next one shows that packets
-/// no longer begin where they must, and they are looked for anew (see `TSFramer`). Bytes that are in no packet are
-/// dropped; each datagram that has such counts as `malformed`.
+/// A lost datagram takes with it the packets that it had a part of, and no others: the next one shows that packets no
+/// longer begin where they must, and they are looked for again (see `TSFramer`). Bytes that are in no packet are dropped;
+/// each datagram that has such counts as `malformed`.
 public struct TSRealigner: ~Copyable {
     private var framer = TSFramer()
     /// Empty; packets are copied to it, and the datagram that they were copied from takes its place.

@@ -1,9 +1,10 @@
 public import FreshetCore
 
-/// The coordinator's leave for one child to subscribe at one parent. The child carries it without reading it; the parent
-/// checks the tag with the key that the coordinator gave it, so nobody but the coordinator makes tickets for it.
+/// The coordinator's permission for one child to subscribe at one parent. The child carries it without reading it; the
+/// parent checks the tag with the key that the coordinator gave it, so nobody but the coordinator makes admission tokens
+/// for it.
 public struct AdmissionToken: Hashable, Sendable {
-    /// The stream's SSRC: a ticket is good for one epoch.
+    /// The stream's SSRC: an admission token is good for one epoch.
     public var epoch: UInt32
     /// Who may be asked.
     public var parent: MemberID
@@ -11,9 +12,9 @@ public struct AdmissionToken: Hashable, Sendable {
     public var child: MemberID
     /// The stripes that the parent is to send.
     public var stripes: StripeSet
-    /// The stripes for which the parent is a warm backup: a place is reserved.
+    /// The stripes for which the parent is a warm backup: a slot is reserved.
     public var backupStripes: StripeSet
-    /// When it was made, in the coordinator's eras; a parent takes this era's tickets and the last two's.
+    /// When it was made, in the coordinator's key periods; a parent takes the tokens of this period and of the last two.
     public var keyPeriod: UInt32
     /// One of a kind per parent, so that a parent can tell a second use from a repeated datagram.
     public var serial: UInt32
@@ -27,8 +28,8 @@ public struct AdmissionToken: Hashable, Sendable {
     /// Bytes on the wire.
     public static let byteCount = 36
 
-    /// A ticket of these values, with its tag under `key`; vouched for at `seenAt`, or at any port of its host where that
-    /// is all that is known.
+    /// An admission token of these values, with its tag under `key`; vouched for at `seenAt`, or at any port of its host
+    /// where that is all that is known.
     public init(
         epoch: UInt32, parent: MemberID, child: MemberID, stripes: StripeSet, backupStripes: StripeSet,
         keyPeriod: UInt32, serial: UInt32, seenAt: PeerAddress? = nil, isPortKnown: Bool = false,
@@ -78,8 +79,8 @@ public struct AdmissionToken: Hashable, Sendable {
         return 1 + UInt32(truncatingIfNeeded: hash.tag() % 0xFF_FFFF)
     }
 
-    /// True when the coordinator saw the child at `address`, or at that host at least where the ticket names no port. The
-    /// ticket must be genuine.
+    /// True when the coordinator saw the child at `address`, or at that host at least where the admission token names no
+    /// port. The token must be genuine.
     public func vouches(for address: PeerAddress, key: SipKey) -> Bool {
         vouch != 0
             && (vouch == AdmissionToken.vouch(for: address, key: key)
@@ -89,7 +90,7 @@ public struct AdmissionToken: Hashable, Sendable {
     /// True when the tag was made with `key`.
     public func isGenuine(key: SipKey) -> Bool { tag(under: key) == tag }
 
-    /// The ticket that `reader` is at; `nil` when there are too few bytes.
+    /// The admission token that `reader` is at; `nil` when there are too few bytes.
     @_lifetime(reader: copy reader)
     public init?(_ reader: inout ByteReader) {
         guard let head = reader.uint32(), head >> 24 == 1, let epoch = reader.uint32(),
@@ -108,7 +109,7 @@ public struct AdmissionToken: Hashable, Sendable {
         self.tag = tag
     }
 
-    /// Writes the ticket's 36 bytes.
+    /// Writes the admission token's 36 bytes.
     @_lifetime(writer: copy writer)
     public func write(into writer: inout ByteWriter) {
         writer.write(1 << 24 | vouch)
@@ -122,7 +123,7 @@ public struct AdmissionToken: Hashable, Sendable {
         writer.write(tag)
     }
 
-    /// The ticket that 72 hexadecimal digits spell.
+    /// The admission token that 72 hexadecimal digits spell.
     public init?(hexadecimal text: String) {
         var rest = Substring(text)
         guard let head = AdmissionToken.take(8, from: &rest), head >> 24 == 1,
@@ -155,7 +156,7 @@ public struct AdmissionToken: Hashable, Sendable {
         return value
     }
 
-    /// The ticket as 72 hexadecimal digits.
+    /// The admission token as 72 hexadecimal digits.
     public var hexadecimal: String {
         var text: [UInt8] = []
         text.reserveCapacity(2 * AdmissionToken.byteCount)

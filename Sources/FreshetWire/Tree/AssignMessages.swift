@@ -6,7 +6,7 @@ public struct ParentOffer: Equatable, Sendable {
     public var address: PeerAddress
     /// Where it is within the network that both are in, behind one NAT: tried first.
     public var inside: PeerAddress?
-    /// Which stripes to ask for, and for which it is a warm backup.
+    /// Which stripes to request, and for which it is a warm backup.
     public var admissionToken: AdmissionToken
     /// It is in the member's own site.
     package var isInSite = false
@@ -22,11 +22,11 @@ public struct ParentOffer: Equatable, Sendable {
     }
 }
 
-/// A member's parents, whole: for the stripes it names it takes the place of what was assigned before.
+/// A member's parents, whole: for the stripes it names it replaces what was assigned before.
 public struct AssignMessage: Equatable, Sendable {
     /// The stripes that this is about.
     public var stripes: StripeSet = []
-    /// The parents, primary or backup by their tickets.
+    /// The parents, primary or backup by their admission tokens.
     public var offers: [ParentOffer] = []
     /// How far the tree has come when this is sent: the extended sequence number to ask from; `nil` to start at the
     /// parent's last keyframe.
@@ -64,12 +64,12 @@ public struct AssignMessage: Equatable, Sendable {
     }
 }
 
-/// Whom a member may turn to when its parent and its warm backups fail while the coordinator is away. It takes the place
-/// of the one before.
+/// Whom a member may turn to when its parent and its warm backups fail while the coordinator is away. It replaces the one
+/// before.
 public struct ColdBackupsMessage: Equatable, Sendable {
     /// How many parents a message may name.
     public static let offerLimit = 16
-    /// In the order in which they are to be called. They know nothing of it, and keep no place.
+    /// In the order in which they are to be called. They know nothing of it, and keep no slot.
     public var offers: [ParentOffer]
 
     /// A message that names `offers`.
@@ -83,7 +83,7 @@ public struct ColdBackupsMessage: Equatable, Sendable {
 }
 
 /// A parent is told of a child that comes (figure 9C, step 920). The child subscribes by itself; the parent opens its own
-/// NAT towards it and keeps a place.
+/// NAT towards it and keeps a slot.
 public struct ForwardMessage: Equatable, Sendable {
     /// Who.
     public var child: MemberID
@@ -91,11 +91,11 @@ public struct ForwardMessage: Equatable, Sendable {
     public var address: PeerAddress
     /// Where it is within the network that both are in, behind one NAT.
     public var inside: PeerAddress?
-    /// What it will ask for.
+    /// What it will request.
     public var stripes: StripeSet
     /// What it holds the parent as a warm backup for.
     public var backupStripes: StripeSet
-    /// It is no member any more: its places are free at once.
+    /// It is no member any more: its slots are free at once.
     public var isGone: Bool
     /// The link crosses a site's uplink, so history is not sent in a burst.
     package var isPaced = false

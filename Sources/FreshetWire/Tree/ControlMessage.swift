@@ -26,7 +26,7 @@ public enum ControlMessage: Equatable, Sendable {
     case leave(LeaveMessage)
     /// Member: I moved to another parent on my own.
     case moved(MovedMessage)
-    /// Member: so the coordinator's mirrors saw me.
+    /// Member: so the coordinator's reflectors saw me.
     case outside(OutsideMessage)
     /// Coordinator: measure the way to these, to know where you are.
     case survey(SurveyMessage)

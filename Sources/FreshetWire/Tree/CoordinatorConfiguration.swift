@@ -11,7 +11,7 @@ public struct CoordinatorConfiguration: Sendable {
     /// Stripes that the stream is split into, 1 to 15. One is enough for small groups; more limit what one
     /// failure takes.
     public var stripeCount = 1
-    /// A parity stripe is sent behind the others.
+    /// An FEC stripe is sent after the others.
     public var hasParity = false
     /// Members between the source and the farthest viewer, at most; the source has depth 0.
     public var depthLimit = 10
@@ -27,7 +27,7 @@ public struct CoordinatorConfiguration: Sendable {
     public var backupCount = 2
     /// Cold backups that a member is given, the source among them, 0 to 16.
     public var coldBackupCount = 8
-    /// Promises of a place that share one reserved place: all are not called at once.
+    /// How many warm backups share one reserved slot, since they are not all activated at once.
     public var promisesPerPlace = 4
     /// Good reception before a member counts as stable, and may be moved up.
     public var maturityInterval: Nanoseconds = .seconds(5)
@@ -40,7 +40,7 @@ public struct CoordinatorConfiguration: Sendable {
     public var receiveThresholdPerMille = 950
     /// Complaints about one parent within this span belong together.
     public var complaintInterval: Nanoseconds = .seconds(10)
-    /// A convicted parent is offered to nobody for so long.
+    /// A parent that was marked as failed is offered to nobody for so long.
     public var convictionInterval: Nanoseconds = .seconds(30)
     /// A branch below a member that starves is left in peace for so long (figure 8, step 806).
     public var branchFlagInterval: Nanoseconds = .milliseconds(200)
@@ -48,11 +48,11 @@ public struct CoordinatorConfiguration: Sendable {
     public var pingTimeout: Nanoseconds = .milliseconds(500)
     /// A member whose control connection is gone is kept for so long, unless a child complains.
     public var absenceLimit: Nanoseconds = .seconds(10)
-    /// A move for a better place must win so much of the delay, in thousandths; B2's hysteresis.
+    /// A move for a better position must win so much of the delay, in thousandths; B2's hysteresis.
     public var moveGainPerMille = 200
-    /// Moves for better places a second, for every 25 members, at least one; 0: nobody is moved for that.
+    /// Moves for better positions a second, for every 25 members, at least one; 0: nobody is moved for that.
     public var moveBudgetPerSecond = 1
-    /// A member that does well is looked at for a better place so often.
+    /// A member that does well is looked at for a better position so often.
     public var reviewInterval: Nanoseconds = .seconds(10)
     /// Members wait for this many before the first is given a parent (figure 5); 0 starts at once.
     public var waitForMembers = 0
@@ -62,14 +62,14 @@ public struct CoordinatorConfiguration: Sendable {
     public var awaitsNextStream = true
     /// UDP ports of its host at which there are ``AddressReflector``s, in their order; none: nobody is behind a NAT.
     public var mirrorPorts: [UInt16] = []
-    /// The mirrors' key.
+    /// The reflectors' key.
     public var mirrorKey = SipKey(low: 0, high: 0)
-    /// The era it starts in; an era is a minute. An edge that restarts gives one that is not less.
+    /// The key period in which it starts. Each lasts a minute. After a restart, the I/O layer must not give an earlier one.
     public var firstEra: UInt32 = 1
 
     /// The defaults.
     public init() {}
 
-    /// Stripes in all, parity counted.
+    /// Stripes in all, FEC counted.
     public var totalStripes: Int { min(15, max(1, stripeCount)) + (hasParity ? 1 : 0) }
 }

@@ -62,7 +62,7 @@ public struct JoinMessage: Equatable, Sendable {
     package var multicast = MulticastOffer()
     /// Where and when the stream began: told by the source.
     package var origin: StreamOrigin?
-    /// Set on a connection that takes no place in the tree, and carries ``DirectoryMessage``s.
+    /// Set on a connection that takes no slot in the tree, and carries ``DirectoryMessage``s.
     package var idle: IdleRole?
     /// It comes from the tree of another rendition.
     package var isSwitching = false
@@ -112,7 +112,7 @@ public struct JoinMessage: Equatable, Sendable {
         features = try Features(fields)
     }
 
-    /// What only `member` and the coordinator can say: a tag over its number under the key of the tickets for it.
+    /// What only `member` and the coordinator can say: a tag over its number under the key of the admission tokens for it.
     public static func proof(of member: MemberID, under key: SipKey) -> UInt64 {
         var hash = SipHash(key: key)
         hash.combine(UInt64(member.number) << 32 | 0x6261_636B)
@@ -158,19 +158,19 @@ public struct WelcomeMessage: Equatable, Sendable {
     public var member = MemberID.none
     /// The stream's SSRC; 0 while there is no source.
     public var epoch: UInt32 = 0
-    /// How many stripes the stream is split into, parity not counted.
+    /// How many stripes the stream is split into, FEC not counted.
     public var stripeCount = 1
-    /// A parity stripe is behind them.
+    /// An FEC stripe is after them.
     public var hasParity = false
     /// Children (of one stripe each) that the member may take in all.
     public var slotLimit: UInt32 = 0
     /// How often it is to report, milliseconds.
     public var reportMilliseconds: UInt32 = 2_000
-    /// The era by which it judges tickets.
+    /// The key period by which it judges admission tokens.
     public var keyPeriod: UInt32 = 0
     /// How far the stream has come, as far as the coordinator knows; 0 when it does not.
     public var highestSequence: Int64 = 0
-    /// The key of the tickets for it, 32 hexadecimal digits: two numbers of 64 bits.
+    /// The key of the admission tokens for it, 32 hexadecimal digits: two numbers of 64 bits.
     public var admissionKey = SipKey(low: 0, high: 0)
     /// UDP ports of the coordinator's host that say where a datagram comes from; none: nobody there does.
     public var reflectorPorts: [UInt16] = []
@@ -243,9 +243,9 @@ public struct WelcomeMessage: Equatable, Sendable {
     }
 }
 
-/// A small data echo: the asker measures the time it takes (figure 4, step 406).
+/// A small data echo: the requester measures the time it takes (figure 4, step 406).
 public struct ProbeMessage: Equatable, Sendable {
-    /// The asker's number for it.
+    /// The requester's number for it.
     public var serial: UInt32 = 0
     /// What is sent back as it is; its length makes the echo a measure of the rate too.
     public var fill = ""

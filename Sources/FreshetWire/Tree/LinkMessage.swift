@@ -1,21 +1,21 @@
 /// What two neighbours of a tree say to each other on their link: RTCP APP packets named "FRSH", subtypes 16 to 31, beside
 /// RTP and RTCP on one UDP flow. Layouts are in docs/internals/wire-protocol.md.
 ///
-/// ``hello(nonce:)`` and ``cookie(nonce:cookie:)`` prove that an address hears what is sent to it; everything behind them
-/// carries the link's `token`, the cookie's low half, which nobody off the path knows. A child that a ticket vouches for
-/// begins with ``subscribe(_:)`` and a cookie of its own.
+/// ``hello(nonce:)`` and ``cookie(nonce:cookie:)`` prove that an address hears what is sent to it; everything after them
+/// carries the link's `token`, the cookie's low half, which nobody off the path knows. A child that an admission token
+/// vouches for begins with ``subscribe(_:)`` and a cookie of its own.
 public enum LinkMessage: Equatable, Sendable {
     /// A child asks whether somebody is there. 44 bytes, longer than the answer.
     case hello(nonce: UInt64)
     /// The answer, made without remembering anybody: 32 bytes.
     case cookie(nonce: UInt64, cookie: UInt64)
-    /// A child asks for stripes, with its ticket.
+    /// A child requests stripes, with its admission token.
     case subscribe(Subscription)
     /// A parent's yes, to a subscription or an activation.
     case accept(token: UInt32, Acceptance)
     /// A parent's no.
     case refuse(token: UInt32, Refusal)
-    /// Are you there; `stamp` is the asker's own and comes back as it is.
+    /// Are you there; `stamp` is the requester's own and comes back as it is.
     case ping(token: UInt32, stamp: UInt64)
     /// Yes; where the answerer is in the network.
     case pong(token: UInt32, stamp: UInt64, NetworkCoordinate)
@@ -30,15 +30,15 @@ public enum LinkMessage: Equatable, Sendable {
     /// A child wants these stripes no more; it stays as a warm child when `keepsSlot`.
     case leave(token: UInt32, stripes: StripeSet, keepsSlot: Bool)
     /// A child gets these stripes by multicast: it keeps its slots, and is sent only the packets that it requests. It is a
-    /// LEAVE with detail 3, which a parent of the first release takes for one that keeps the place.
+    /// LEAVE with detail 3, which a parent of the first release takes for one that keeps the slot.
     case park(token: UInt32, stripes: StripeSet)
-    /// A member asks a mirror of the coordinator from which address its datagrams come. 52 bytes, as long as the answer.
+    /// A member asks a reflector of the coordinator from which address its datagrams come. 52 bytes, as long as the answer.
     case locate(nonce: UInt64)
-    /// A mirror's answer.
+    /// A reflector's answer.
     case located(Sighting)
-    /// One packet of a train by which a member measures its uplink: 1200 bytes, all but a few of them nothing.
+    /// One packet of a probe burst by which a member measures its uplink: 1200 bytes, all but a few of them nothing.
     case probePacket(nonce: UInt64, index: UInt8)
-    /// A mirror's answer: when the packet came, in nanoseconds of its own clock. 32 bytes.
+    /// A reflector's answer: when the packet came, in nanoseconds of its own clock. 32 bytes.
     case probeArrival(nonce: UInt64, index: UInt8, stamp: UInt64)
 
     /// The APP subtypes, 16 to 31.
@@ -91,13 +91,13 @@ public enum LinkMessage: Equatable, Sendable {
     public static let probePacketByteCount = 1_200
 }
 
-/// What a mirror of the coordinator saw of a member: where its datagrams come from.
+/// What a reflector of the coordinator saw of a member: where its datagrams come from.
 public struct Sighting: Equatable, Sendable {
     /// The nonce that was asked with.
     public var nonce: UInt64
     /// The address that the datagram came from: behind a NAT the outside one.
     public var address: PeerAddress
-    /// The mirror's tag over both: who shows it to the coordinator hears what is sent to ``address``.
+    /// The reflector's tag over both: who shows it to the coordinator hears what is sent to ``address``.
     public var cookie: UInt64
 
     /// A sighting of these values.
@@ -114,7 +114,7 @@ public struct Subscription: Equatable, Sendable {
     public var cookie: UInt64
     /// The nonce that the cookie was asked with.
     public var nonce: UInt64
-    /// The stripes to send from now on; within the ticket's primary or backup stripes.
+    /// The stripes to send from now on; within the admission token's primary or backup stripes.
     public var stripes: StripeSet
     /// The first packet wanted, extended sequence number.
     public var fromSequence: Int64
@@ -143,7 +143,7 @@ public struct Acceptance: Equatable, Sendable {
     public var nonce: UInt64
     /// The stripes that are sent from now on.
     public var stripes: StripeSet
-    /// The stripes for which a place is kept.
+    /// The stripes for which a slot is kept.
     public var backupStripes: StripeSet
     /// Those of `stripes` that the parent itself is waiting for.
     public var starvingStripes: StripeSet
@@ -167,11 +167,11 @@ public struct Acceptance: Equatable, Sendable {
 public struct Refusal: Equatable, Sendable {
     /// Why.
     public enum Reason: UInt8, Sendable {
-        /// No place is free.
+        /// No slot is free.
         case full = 1
         /// The child is an ancestor of the parent on one of the stripes.
         case loop = 2
-        /// The ticket is forged, old, used by another address or for something else.
+        /// The admission token is forged, old, used by another address or for something else.
         case admissionToken = 3
         /// The cookie is not the address's own, or too old: say hello again.
         case cookie = 4
@@ -207,7 +207,7 @@ public struct Keepalive: Equatable, Sendable {
     /// The highest extended sequence number sent on this link.
     public var highestSequence: Int64
 
-    /// A pulse of these values.
+    /// A keepalive of these values.
     public init(
         stripes: StripeSet, starvingStripes: StripeSet, starvingLevel: UInt8 = 0, highestSequence: Int64
     ) {

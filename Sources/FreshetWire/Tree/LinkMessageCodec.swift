@@ -22,7 +22,7 @@ extension LinkMessage {
     }
 
     /// Writes the message as a datagram of its own (RFC 5506: no report in front); its length in bytes, 0 when it does not
-    /// fit. ``byteCountLimit`` bytes are always enough, but for a train ``probePacketByteCount``.
+    /// fit. ``byteCountLimit`` bytes are always enough, except for a probe packet, which needs ``probePacketByteCount``.
     public func write(into bytes: inout MutableRawSpan, ssrc: UInt32) -> Int {
         var compound = CompoundWriter(&bytes)
         let total = 12 &+ bodyByteCount

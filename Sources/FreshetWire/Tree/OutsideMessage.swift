@@ -1,12 +1,12 @@
-/// Where a member's datagrams come from, as the coordinator's mirrors saw it and as they vouch for with their cookies.
+/// Where a member's datagrams come from, as the coordinator's reflectors saw it and as they vouch for with their cookies.
 public struct OutsideMessage: Equatable, Sendable {
-    /// What one mirror saw.
+    /// What one reflector saw.
     public struct Seen: Equatable, Sendable {
-        /// Which of `welcome`'s mirrors it was.
+        /// Which of `welcome`'s reflectors it was.
         public var reflector: UInt8
         /// The address.
         public var address: PeerAddress
-        /// The mirror's tag.
+        /// The reflector's tag.
         public var cookie: UInt64
 
         /// `reflector` saw `address`.
@@ -17,7 +17,7 @@ public struct OutsideMessage: Equatable, Sendable {
         }
     }
 
-    /// What each mirror that answered saw; empty when none did.
+    /// What each reflector that answered saw; empty when none did.
     public var seen: [Seen] = []
 
     /// A message of nothing.

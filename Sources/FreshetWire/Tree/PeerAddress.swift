@@ -1,5 +1,5 @@
 /// A UDP address as the tree's messages and nodes know it: an IPv6 address, or an IPv4 one mapped into it (RFC 4291
-/// §2.5.5.2), and a port. The edge turns it into a socket address and back.
+/// §2.5.5.2), and a port. The I/O layer turns it into a socket address and back.
 public struct PeerAddress: Hashable, Sendable, CustomStringConvertible {
     /// The first eight bytes of the IPv6 address, most significant first.
     public var high: UInt64

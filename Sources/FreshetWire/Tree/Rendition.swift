@@ -1,4 +1,4 @@
-/// Which picture of a stream: the source's own, or a scaled copy, named by its height. A better one is greater.
+/// Which video of a stream: the source's own, or a scaled copy, named by its height. A better one is greater.
 package struct Rendition: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The untouched stream.
     package static let source = Rendition(lineCount: .max)

@@ -169,7 +169,7 @@ public struct StreamStateMessage: Equatable, Sendable {
     public var hasEnded: Bool
     /// How far it has come.
     public var highestSequence: Int64
-    /// The coordinator's era, by which tickets are judged.
+    /// The coordinator's key period, by which admission tokens are judged.
     public var keyPeriod: UInt32
     /// The groups that carry the stream too.
     package var multicast = MulticastOffer()
@@ -254,7 +254,7 @@ public struct InspectMessage: Equatable, Sendable {
     public var stream: String
     /// What lets one look; empty where the stream is open.
     public var token: String
-    /// What the asker understands.
+    /// What the requester understands.
     package var features: Features = []
 
     /// How is `stream`?

@@ -1,4 +1,4 @@
-/// A member whose place in the network is known: the round trip to it says where another is.
+/// A member whose network coordinate is known: the round trip to it says where another is.
 public struct Landmark: Equatable, Sendable {
     /// Where it answers a HELLO.
     public var address: PeerAddress
@@ -12,7 +12,7 @@ public struct Landmark: Equatable, Sendable {
     }
 }
 
-/// The coordinator asks a member to measure the way to some others, and so to find its own place.
+/// The coordinator asks a member to measure the round trip to some others, and so to find its own coordinate.
 public struct SurveyMessage: Equatable, Sendable {
     /// How many landmarks a message may name.
     public static let landmarkLimit = 32

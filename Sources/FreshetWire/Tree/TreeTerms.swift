@@ -12,7 +12,7 @@ public struct MemberID: Hashable, Comparable, Sendable {
     @inlinable public static func < (a: MemberID, b: MemberID) -> Bool { a.number < b.number }
 }
 
-/// A set of the stripes that a stream is split into: packet n is in stripe n mod k; parity is the stripe behind the last.
+/// A set of the stripes that a stream is split into: packet n is in stripe n mod k; FEC is the stripe after the last.
 public struct StripeSet: OptionSet, Hashable, Sendable {
     /// One bit a stripe, stripe 0 the lowest.
     public let rawValue: UInt16
@@ -24,7 +24,7 @@ public struct StripeSet: OptionSet, Hashable, Sendable {
     public init(first count: Int) {
         rawValue = count >= Self.countLimit ? .max : 1 << UInt16(truncatingIfNeeded: count) &- 1
     }
-    /// How many stripes a stream may have, parity counted.
+    /// How many stripes a stream may have, FEC counted.
     public static let countLimit = 16
     /// How many stripes are in the set.
     @inlinable public var count: Int { rawValue.nonzeroBitCount }
@@ -79,12 +79,12 @@ public struct AncestorPath: Sendable, Equatable {
     }
 }
 
-/// Where a node is in the network, as Vivaldi tells it (Dabek, Cox, Kaashoek, Morris, SIGCOMM 2004): the round trip
+/// Where a node is in the network, as Vivaldi reports it (Dabek, Cox, Kaashoek, Morris, SIGCOMM 2004): the round trip
 /// between two nodes is about the distance of their points plus both heights. Integers, in microseconds.
 public struct NetworkCoordinate: Hashable, Sendable {
-    /// Place on the plane, microseconds.
+    /// Position on the plane, microseconds.
     public var x: Int32
-    /// Place on the plane, microseconds.
+    /// Position on the plane, microseconds.
     public var y: Int32
     /// The way from the node to the plane (its access link), microseconds, never negative.
     public var height: Int32

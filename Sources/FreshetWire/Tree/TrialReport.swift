@@ -9,7 +9,7 @@ package struct TrialReport: Equatable, Sendable {
     package var proven: [MemberID] = []
     /// Children on trial that have filled its uplink, and that it has dropped.
     package var failed: [MemberID] = []
-    /// The result of the padding test that the coordinator has asked for.
+    /// The result of the padding test that the coordinator has requested.
     package var hasCarriedPadding: Bool?
 
     /// No news.

@@ -47,7 +47,7 @@ struct FeedMeter {
     private(set) var roundTrip = Nanoseconds.milliseconds(700)
     private var unacknowledged: [Sent] = []
     private var lastSent: Sent?
-    /// Those of the last three spans, and two more.
+    /// Those of the last three intervals, and two more.
     private var samples: [Sample] = []
 
     /// A message of `byteCount` bytes, which the gateway has had since `dueAt`, brings the connection to `total`.
@@ -132,7 +132,7 @@ struct FeedMeter {
         return Self.rate(from: first, to: last)
     }
 
-    /// The rate before the last acknowledgement. A late one can make that of one span too high.
+    /// The rate before the last acknowledgement. A late one can make that of one interval too high.
     var latestRate: Int { [Self.interval, Self.interval * 2].compactMap { rate(over: $0) }.min() ?? 0 }
 
     /// The newest acknowledgement that is at least `duration` older than the last one, or else the oldest.
@@ -173,7 +173,8 @@ struct FeedMeter {
             && !keepsUp(with: rate, at: now)
     }
 
-    /// True when a stream of `rate` is late, and has been slow for two spans in a row. A dip or an outage is over sooner.
+    /// True when a stream of `rate` is late, and has been slow for two intervals in a row. A dip or an outage is over
+    /// sooner.
     ///
     /// Bytes and media time must both be short. A large keyframe takes long, and a still picture has few bytes.
     func isFallingBehind(_ rate: Int, isStrict: Bool = false, at now: Instant) -> Bool {

@@ -23,7 +23,7 @@ package enum ReplayGrant: Equatable, Sendable {
 
 /// Gives a site's replays what its live feeds leave of the uplink. Rates are in bytes a second.
 ///
-/// A replay has few bytes on its way, so it cannot build a queue, and none while the live feeds have one.
+/// A replay has few bytes in flight, so it cannot build a queue, and none while the live feeds have one.
 struct ReplayBudget {
     typealias PageID = BrowserDirector.PageID
 

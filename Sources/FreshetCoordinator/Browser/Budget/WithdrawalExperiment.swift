@@ -42,7 +42,7 @@ struct WithdrawalExperiment {
     private static let shortestDuration = Nanoseconds.milliseconds(300)
     /// Pages wait meanwhile, so a page that stops acknowledging must not prolong it beyond this.
     private static let longestDuration = Nanoseconds.seconds(20)
-    /// A smaller gain, in percent of the stream, may be chance.
+    /// A smaller gain, in percent of the stream, may be random.
     private static let leastGainPercent = 10
     /// A withdrawn feed that owes an acknowledgement for so long no longer loads the uplink.
     private static let silenceTime = Nanoseconds.seconds(4)

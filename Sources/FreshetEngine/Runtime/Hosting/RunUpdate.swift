@@ -87,7 +87,7 @@ final class RunUpdate {
         }
     }
 
-    /// Has the network loop change its lines by `body`, which returns whether it could.
+    /// Has the network loop change its segments by `body`, which returns whether it could.
     private func edit(_ body: @escaping @Sendable (inout SegmentEditor) -> Bool) {
         handover.result.withLock { $0 = nil }
         let packetLimit = handover.builder.options.packetLimit

@@ -81,7 +81,7 @@ struct StageChanges {
         return last
     }
 
-    /// `output` as the end of a line.
+    /// `output` as the end of a pipeline segment.
     private static func sink(_ output: PlannedStage) -> PlannedStage {
         let texts = output.arguments.givenTexts.filter { $0.name != "pass" } + [("pass", "false")]
         guard let arguments = try? StageArguments(descriptor: output.kind.descriptor, texts: texts) else {

@@ -1,7 +1,7 @@
 internal import FreshetCore
 internal import FreshetNet
 
-/// Tells a channel of the failures that an output goes on through by itself, and reports in notices.
+/// Reports to a channel the failures that an output goes on through by itself, and mentions in notices.
 struct OutputMonitor {
     /// Drops are judged over this time.
     private static let interval = Nanoseconds.seconds(1)

@@ -260,7 +260,7 @@ final class StageSupervisor {
     }
 }
 
-/// A ``StageSupervisor`` as a stage of a line.
+/// A ``StageSupervisor`` as a stage of a pipeline segment.
 struct SupervisedStage: Stage, ~Copyable {
     private let supervisor: StageSupervisor
 

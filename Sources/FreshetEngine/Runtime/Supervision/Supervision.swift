@@ -4,7 +4,7 @@ internal import FreshetNet
 /// Which stages of a channel fail alone, and the outputs that depend on each.
 ///
 /// These are its outputs, and every stage whose failure would otherwise end something that does not depend on it: those
-/// behind a `tee`, another output, or a member of a tree, and a source that has a backup.
+/// after a `tee`, another output, or a member of a tree, and a source that has a backup.
 package final class Supervision: Sendable {
     /// More destinations of one `udp-send` share a stage, unless they have host names.
     private static let separateLimit = 16

@@ -22,7 +22,7 @@ package protocol Cluster: AnyObject, Sendable {
     func log(_ line: String)
 }
 
-/// What a ``Cluster`` is told of its coordinator.
+/// What a ``Cluster`` knows of its coordinator.
 package struct ClusterSeat: Sendable {
     /// A host by which others reach it.
     package var host: String

@@ -40,7 +40,7 @@ struct CoordinatorStart: Sendable {
         loop.stop()
     }
 
-    /// The first mirror's tag, below which others are.
+    /// The first reflector's tag, below which others are.
     private static let reflectorTag: UInt64 = 16
 
     private func reflectors(_ poller: inout Poller) -> [ReflectorPort] {
@@ -55,7 +55,7 @@ struct CoordinatorStart: Sendable {
         return reflectors
     }
 
-    /// The key of the mirrors' cookies: the same after a restart.
+    /// The key of the reflectors' cookies: the same after a restart.
     var reflectorKey: SipKey? {
         (try? certificate.derivedKey(label: "mirrors")).map { SipKey(low: $0.low, high: $0.high) }
     }
@@ -258,7 +258,7 @@ final class CoordinatorLoop {
         drain(stream, now)
     }
 
-    /// True when there is room for one more stream, if need be in place of another: the one that has been empty for
+    /// True when there is space for one more stream, if need be in place of another: the one that has been empty for
     /// longest, or else, for a source, one that never had any. Whoever is thrown out with it may come back.
     private func makeSpace(for role: JoinMessage.Role, in new: CoordinatedStream) -> Bool {
         // The trees of a stream's renditions count as one. Viewers may name some that are not sent.
@@ -304,7 +304,7 @@ final class CoordinatorLoop {
             configuration.mirrorPorts = reflectorPorts
             configuration.mirrorKey = key
         }
-        // Minutes of the wall clock: after a restart the era is not less than before.
+        // Minutes of the wall clock: after a restart the key period is not less than before.
         configuration.firstEra = UInt32(truncatingIfNeeded: WallTime.now.nanoseconds / 60_000_000_000)
         let coordinator = Coordinator(
             configuration: configuration, key: SipKey(low: key.low, high: key.high),

@@ -3,7 +3,7 @@ internal import FreshetGateway
 public import FreshetNet
 public import FreshetOverlay
 
-/// What a ``CoordinatorService`` is told before it starts.
+/// The settings of a ``CoordinatorService``.
 public struct CoordinatorOptions: Sendable {
     /// The TCP address that is listened on, `ADDRESS:PORT`; no address or `*` is any of IPv4, `[::]` any of both.
     public var listen = ":\(ControlURL.defaultPort)"
@@ -35,7 +35,7 @@ public struct CoordinatorOptions: Sendable {
     public var streamLimit = 256
     /// What connections may cost.
     public var limits = ControlServerLimits()
-    /// All chance comes from it.
+    /// All randomness comes from it.
     public var seed: UInt64 = 1
     /// The host that join URLs name; empty: an address of this host by which others reach it.
     public var publicHost = ""

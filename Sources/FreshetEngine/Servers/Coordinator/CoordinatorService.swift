@@ -53,7 +53,7 @@ public final class CoordinatorService: Sendable {
 
     deinit { stop() }
 
-    /// Says goodbye to everybody and ends. Members keep streaming, and come back when there is a coordinator again.
+    /// Closes all connections and ends. Members keep streaming, and come back when there is a coordinator again.
     public func stop() {
         board.isStopping.store(true, ordering: .relaxed)
         wakeup.signal()

@@ -17,7 +17,7 @@ final class ReflectorPort {
     /// Datagrams answered before others have their turn.
     private static let datagramsPerTurn = 256
 
-    /// Mirrors of a coordinator that listens at `address`: at the two ports behind its own where those are free, or else
+    /// Reflectors of a coordinator that listens at `address`: at the two ports after its own where those are free, or else
     /// anywhere. None where the system gives none.
     static func open(behind address: SocketAddress, key: SipKey) -> [ReflectorPort] {
         (0..<2).compactMap { index in
@@ -32,7 +32,7 @@ final class ReflectorPort {
     private init(_ address: SocketAddress, _ reflector: AddressReflector) throws(SystemCallError) {
         let socket = try UDPSocket(address.family)
         try socket.bind(address, isShared: false)
-        // When a packet of a train came is the kernel's to say.
+        // When a packet of a probe burst came is the kernel's to say.
         socket.reportTimestamps()
         socket.reportDestination()
         port = socket.localAddress?.port ?? 0
@@ -69,7 +69,7 @@ final class ReflectorPort {
         let count = reflector.answer(packet.bytes, from: sender.peerAddress, arrival: arrival, into: &bytes)
         if count == 0 { return }
         let message = UnsafeRawBufferPointer(rebasing: answer[..<count])
-        // What the socket has no room for now is asked for again.
+        // What the socket has no space for now is asked for again.
         _ = socket.send(RawSpan(_unsafeBytes: message), to: sender, from: reader.localAddress)
     }
 }

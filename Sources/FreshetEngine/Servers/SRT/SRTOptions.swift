@@ -12,7 +12,7 @@ package struct SRTOptions: Equatable, Sendable {
 
     /// The packets that a publisher's receive buffer can hold: 50 Mbit/s for 7 s more than the latency.
     ///
-    /// libsrt fixes this before it tells which latency and MSS a caller has negotiated, so it has room for those. Only its
-    /// index is allocated at once, with 32 bytes a packet. The packets take memory while they wait.
+    /// libsrt fixes this before it reports which latency and MSS a caller has negotiated, so it has space for those. Only
+    /// its index is allocated at once, with 32 bytes a packet. The packets take memory while they wait.
     package var publisherPacketCount: Int { Int((latency + .seconds(7)).count / 200_000) }
 }

@@ -14,7 +14,7 @@ final class PacketCache: LocalCache {
 
     /// Where the feed listens, and its certificate's fingerprint.
     private let feed: (address: SocketAddress, pin: String)?
-    /// The key of the feed's tickets.
+    /// The key of the feed's admission tokens.
     private let key = SipKey(low: SystemRandom.next(), high: SystemRandom.next())
     /// The thread's last report.
     private var status = CacheMailbox.Output()
@@ -130,7 +130,7 @@ final class PacketCache: LocalCache {
         return (host.with(port: bound.port).peerAddress, pin, key)
     }
 
-    /// Asks for packets as a peer would. The answer covers all that was stored before.
+    /// Requests packets as a peer would. The answer covers all that was stored before.
     func fetch(_ request: FeedRequest) {
         serial += 1
         mailbox.input.withLock { [serial] in $0.request = (serial, request) }

@@ -26,7 +26,7 @@ final class PacketStore: PacketArchive {
     }
 
     private static let openFileLimit = 8
-    /// A keyframe is looked for in so many packets before the time that is asked for.
+    /// A keyframe is looked for in so many packets before the time that is requested.
     private static let searchCounts: [Int64] = [512, 8192]
 
     /// The oldest first.
@@ -207,7 +207,7 @@ final class PacketStore: PacketArchive {
         return position
     }
 
-    /// Removes the oldest files that the limits do not keep; false when there is no room for another file.
+    /// Removes the oldest files that the limits do not keep; false when there is no space for another file.
     private func evict() -> Bool {
         guard let limits else { return false }
         var span = epochs.reduce(0) { $0 + $1.milliseconds }

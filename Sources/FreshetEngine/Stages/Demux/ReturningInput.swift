@@ -2,9 +2,9 @@ internal import FreshetCore
 internal import FreshetMedia
 internal import FreshetNet
 
-/// A medium that may be opened again when it has ended or broken off: a server that starts anew, a camera that was
-/// unplugged. While it is not there it is tried again, soon at first, then every few seconds. A listener whose
-/// publisher has left listens again at once.
+/// A medium that may be opened again when it has ended or broken off: a server that restarts, a camera that was unplugged.
+/// While it is not there it is tried again, soon at first, then every few seconds. A listener whose publisher has left
+/// listens again at once.
 struct ReturningInput: ~Copyable {
     private static let waits = Nanoseconds.milliseconds(250)...Nanoseconds.seconds(5)
     private static let noticeInterval = Nanoseconds.milliseconds(20)

@@ -14,11 +14,11 @@ final class ChildProgram {
     private static let lengthByteCount = 4
     /// How often the end of the program is looked for once its pipes are closed.
     private static let reapInterval = Nanoseconds.milliseconds(10)
-    /// How long a program may take nothing, once the end was asked for, before it gets no more; and what it has left
-    /// behind may give nothing, before it is not heard any more.
+    /// How long a program may take nothing, once the end was requested, before it gets no more; and what it has left behind
+    /// may give nothing, before it is not heard any more.
     private static let stuckInterval = Nanoseconds.milliseconds(500)
-    /// How long a program may take to end after its input was closed, before somebody is told that it is waited for; or
-    /// it is told to end, once the end was asked for.
+    /// How long a program may take to end after its input was closed, before the user is notified that it is waited for; or
+    /// it is told to end, once the end was requested.
     private static let noticeTimeout = Nanoseconds.seconds(5)
     /// How long it may take from then on, before it is ended.
     private static let terminationTimeout = Nanoseconds.seconds(2)
@@ -43,7 +43,7 @@ final class ChildProgram {
     /// Freshet has cut the program short: what it ends with is no failure of its own.
     private var isCutShort = false
     private var isEndRequested = false
-    /// Somebody was told that the program is waited for.
+    /// The user was notified that the program is waited for.
     private var isWaitReported = false
     private var exitStatus: Int32?
     /// What the program's output inherits from its input: the source, and how that delivers.
@@ -183,7 +183,7 @@ final class ChildProgram {
 
     // MARK: Reading
 
-    /// Reads the program's output into packets as far as there is some and room for it.
+    /// Reads the program's output into packets as far as there is some and space for it.
     func read(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
         guard outputPipe >= 0 else { return }
         while !output.isFull {
@@ -210,7 +210,7 @@ final class ChildProgram {
             if packet.byteCount > 0 && !isFramed { give(packet, into: &output, context: &context) }
             return
         }
-        // There was no room: if anybody waits, it is the program.
+        // There was no space: if anybody waits, it is the program.
         lastMove = context.now
     }
 
@@ -271,8 +271,8 @@ final class ChildProgram {
 
     /// True when the program has ended and its output was read; throws when it ended with an error of its own.
     ///
-    /// It has all the time that it takes, as in a shell's pipeline. Once the end was asked for, one that takes nothing
-    /// gets no more, and one that gives nothing is told to end.
+    /// It has all the time that it takes, as in a shell's pipeline. Once the end was requested, one that takes nothing gets
+    /// no more, and one that gives nothing is told to end.
     func hasEnded(context: inout StageContext) throws(StageError) -> Bool {
         nextDeadline = nil
         if context.isStopping { breakStuckInput(context.now) }
@@ -317,8 +317,8 @@ final class ChildProgram {
         }
     }
 
-    /// Takes note of the exit status if the program has ended. When its time is over, it is hurried if the end was asked
-    /// for.
+    /// Takes note of the exit status if the program has ended. When its time is over, it is hurried if the end was
+    /// requested.
     private func reap(context: inout StageContext) {
         var status: Int32 = 0
         if waitpid(pid, &status, WNOHANG) == pid {

@@ -226,7 +226,7 @@ public struct ExecSinkStage: Stage, ~Copyable {
         return try child.hasEnded(context: &context)
     }
 
-    /// Readable when the pipe has room.
+    /// Readable when the pipe has space.
     public var pollDescriptor: Int32 { child.pollDescriptor }
     /// While the program is being waited for.
     public var nextDeadline: Instant? { child.nextDeadline }

@@ -1,7 +1,7 @@
 internal import FreshetCore
 internal import FreshetStages
 
-/// Tells whether a transport stream is scrambled, so that a backup can take its place.
+/// Detects whether a transport stream is scrambled, so that a backup can take its place.
 struct ScramblingWatch: ~Copyable {
     /// A source that has been silent for so long is away, and no longer counts as scrambled.
     private static let silenceLimit = Nanoseconds.seconds(3)

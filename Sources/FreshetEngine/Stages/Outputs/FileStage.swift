@@ -1,7 +1,7 @@
 public import FreshetCore
 import FreshetMedia
 
-/// `file`: writes the line's bytes to a file as they come.
+/// `file`: writes the stream's bytes to a file as they come.
 public struct FileStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {

@@ -2,7 +2,7 @@ public import FreshetCore
 internal import FreshetGateway
 internal import FreshetNet
 
-/// `http-serve`: lets browsers and players watch the line by a URL.
+/// `http-serve`: lets browsers and players watch the stream by a URL.
 public struct HTTPServeStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {

@@ -2,7 +2,7 @@ public import FreshetCore
 import FreshetMedia
 internal import Glibc
 
-/// `stdout`: writes the line's bytes to standard output, for a player or another program.
+/// `stdout`: writes the stream's bytes to standard output, for a player or another program.
 public struct StdoutStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {

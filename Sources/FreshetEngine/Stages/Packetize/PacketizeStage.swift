@@ -2,8 +2,8 @@ public import FreshetCore
 import FreshetMedia
 import FreshetStages
 
-/// `packetize`: makes RTP packets of a transport stream, each with its place on the stream's own
-/// schedule; samples are muxed to a transport stream first, without coding them anew.
+/// `packetize`: makes RTP packets of a transport stream, each with its position on the stream's own schedule; samples are
+/// muxed to a transport stream first, without transcoding.
 ///
 /// A transport stream passes bit for bit, unless `mux-rate` pads it. Packets that are RTP already pass untouched.
 public struct PacketizeStage: Stage, ~Copyable {
@@ -162,7 +162,7 @@ public struct PacketizeStage: Stage, ~Copyable {
         }
     }
 
-    /// Hands what the muxer made to the packetizer; false when not all of it found room.
+    /// Hands what the muxer made to the packetizer; false when not all of it found space.
     private mutating func giveMuxed(into output: inout PacketBatch, context: inout StageContext) -> Bool {
         defer { wasFull = output.isFull }
         if muxer.unread.isEmpty { return true }

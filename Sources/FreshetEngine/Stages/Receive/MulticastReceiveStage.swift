@@ -1,8 +1,8 @@
 internal import FreshetCore
 internal import FreshetNet
 
-/// `multicast-receive`: from a group, of any source or of one. It may be told the group as an address; a URL that
-/// names no group is listened on as a local address. See ``ReceiveStage``.
+/// `multicast-receive`: from a group, of any source or of one. It may be given the group as an address; a URL that names no
+/// group is listened on as a local address. See ``ReceiveStage``.
 struct MulticastReceiveVariant: DirectVariant {
     static var descriptor: StageDescriptor {
         StageDescriptor(

@@ -18,7 +18,7 @@ final class NodeDriver: NodeRunner {
         var delivers = true
         /// The node waits for the next stream when one ends.
         var stays = false
-        /// What a receiver has asked for.
+        /// What a receiver has requested.
         var request: NodeRequest?
         /// What the node does when its link is slower than the stream.
         var congestion = CongestionMonitor.Mode.on
@@ -33,7 +33,7 @@ final class NodeDriver: NodeRunner {
     /// With long read intervals, the pipeline gets so many packets at a time. The next ones reuse their slots, which
     /// keeps the pool small and in the processor's cache.
     private static let portion = 8
-    /// So long a tree's member waits for room in the pipeline, before it goes on for its children's sake.
+    /// So long a tree's member waits for space in the pipeline, before it goes on for its children's sake.
     private static let stallLimit = Nanoseconds.milliseconds(30)
     /// While media is read when it comes, so often is it decided whether it may wait again.
     private static let reviewInterval = Nanoseconds.milliseconds(250)
@@ -70,7 +70,7 @@ final class NodeDriver: NodeRunner {
     @exclusivity(unchecked) private var backlogDeadline = Instant.distantFuture
     /// Only the packets that wait are left to deliver: the node runs no more.
     @exclusivity(unchecked) private var isDraining = false
-    /// Since when the output has had no room.
+    /// Since when the output has had no space.
     @exclusivity(unchecked) private var fullSince: Instant?
     /// Finds the routers towards the coordinator during the TLS handshake, which takes longer.
     @exclusivity(unchecked) private var route: RouteProbe?
@@ -197,7 +197,7 @@ final class NodeDriver: NodeRunner {
 
     // MARK: A turn
 
-    /// Does all there is to do now. Packets go to `output` as far as it has room.
+    /// Does all there is to do now. Packets go to `output` as far as it has space.
     @discardableResult
     func run(into output: inout PacketBatch, context: inout StageContext) throws(StageError) -> Bool {
         if context.isControlReadable {
@@ -268,7 +268,7 @@ final class NodeDriver: NodeRunner {
 
     private func readMedia(into output: inout PacketBatch, context: inout StageContext) {
         let now = context.now
-        // What has come must be read before the node acts on a deadline, even beyond the pipeline's room.
+        // What has come must be read before the node acts on a deadline, even beyond the pipeline's space.
         let isDue = batch > .zero && node.nextDeadline.map { $0 <= now } ?? false
         if isDue { context.isReadable = true }
         if batch > .zero, now >= readDeadline {
@@ -356,7 +356,7 @@ final class NodeDriver: NodeRunner {
         }
     }
 
-    /// Whose room limits a read.
+    /// Whose space limits a read.
     private enum ReadLimit { case pipeline, nodeQueue, unlimited }
 
     /// Reads `socket` into the node.

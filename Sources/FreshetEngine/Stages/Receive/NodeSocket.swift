@@ -124,7 +124,7 @@ final class NodeSocket {
         switch reader.receive(listening.socket, limit: wanted, pool: context.pool) {
         case .success(let count):
             if count == readCount { readCount = min(2 * readCount, reader.capacity) }
-            // With the pool used up, fewer were asked for: the socket may hold more.
+            // With the pool used up, fewer were requested: the socket may hold more.
             if count < wanted, context.pool.freeCount > 0 { isReadable = false }
             if count == 0, isReadable { context.counters.add(.poolExhausted) }
             activity?.noteMedia(at: context.now)

@@ -166,7 +166,7 @@ final class NodeSockets: NodeOutput {
         if let notice = failures.takeNotice(now: context.now) { context.report(.notice(notice)) }
     }
 
-    /// When the packets that the kernel had no room for are tried again.
+    /// When the packets that the kernel had no space for are tried again.
     var retryDeadline: Instant? { queues.reduce(nil) { earliest($0, $1.retryDeadline) } }
 
     // MARK: NodeOutput

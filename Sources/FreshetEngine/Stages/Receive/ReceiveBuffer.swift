@@ -6,7 +6,7 @@ internal import FreshetCore
 /// the buffer is too small.
 struct ReceiveBuffer {
     var headroom: BufferHeadroom
-    /// What the kernel has granted, and what was asked for.
+    /// What the kernel has granted, and what was requested.
     private let byteCount: Int
     private let wantedByteCount: Int
     private var dropCount = 0

@@ -25,12 +25,12 @@ package struct ReceiveOptions {
     /// No `batch` is given, and the latency is fixed: see ``ReadBatching``.
     var choosesBatch: Bool
     var bufferByteCount: Int
-    /// The user has asked for that size.
+    /// The user has requested that size.
     var hasStatedBuffer: Bool
     var hasControl: Bool
     var fec: FECMode
     var repair: RepairMode
-    /// How long the stages behind wait for what is missing; at first, when that fits itself to the link.
+    /// How long the downstream stages wait for what is missing; at first, when that fits itself to the link.
     var latency: Nanoseconds
     /// How long they wait follows from how long repairs take, and is said with each packet.
     var hasAutomaticLatency: Bool

@@ -10,7 +10,7 @@ protocol ReceiveVariant {
     static func output(_ arguments: StageArguments) -> PortKinds
 }
 
-/// A place that the source sends to itself.
+/// A variant that receives directly from the source, without a tree.
 protocol DirectVariant: ReceiveVariant {
     static func urls(_ arguments: StageArguments) throws(StageError) -> [StreamURL]
 }
@@ -20,7 +20,7 @@ extension DirectVariant {
         .direct(try ReceiveOptions(try urls(arguments), arguments))
     }
 
-    /// RTP or bare transport stream, as the address says.
+    /// RTP or raw transport stream, as the address says.
     static func output(_ arguments: StageArguments) -> PortKinds {
         guard !arguments.flag("detect"), let urls = try? urls(arguments) else { return descriptor.gives }
         return urls[0].scheme == .udp ? .transportStream : .rtp

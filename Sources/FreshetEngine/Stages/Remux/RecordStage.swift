@@ -3,7 +3,7 @@ package import FreshetMedia
 internal import FreshetNet
 internal import Synchronization
 
-/// `record`: writes the line to a file that can be played, or to several.
+/// `record`: writes the stream to a file that can be played, or to several.
 public struct RecordStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
@@ -127,12 +127,12 @@ public struct RecordStage: Stage, ~Copyable {
     /// Opens and locks the files whose names are known.
     public mutating func start(context: inout StageContext) throws(StageError) { try recorder.open() }
 
-    /// Writes what comes; leaves what a slow disk has no room for.
+    /// Writes what comes; leaves what a slow disk has no space for.
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
         try recorder.take(&input, context: &context)
-        // The worker has had no room for it: nothing else may come that would bring it back here.
+        // The worker has had no space for it: nothing else may come that would bring it back here.
         retry = input.isEmpty ? nil : context.now + .milliseconds(5)
     }
 

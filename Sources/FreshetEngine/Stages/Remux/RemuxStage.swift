@@ -1,7 +1,7 @@
 public import FreshetCore
 import FreshetMedia
 
-/// `remux`: the line in another container, without coding anew, for a player, a program or a file behind it.
+/// `remux`: the stream in another container, without transcoding, for a player, a program or a file downstream.
 public struct RemuxStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
@@ -31,7 +31,7 @@ public struct RemuxStage: Stage, ~Copyable {
         remuxer = try Remuxer(options, streams: arguments.text("streams"))
     }
 
-    /// Hands on what there is, both ways, as far as there is room.
+    /// Hands on what there is, in both directions, as far as there is space.
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
@@ -55,7 +55,7 @@ public struct RemuxStage: Stage, ~Copyable {
         return isDone
     }
 
-    /// Soon, while the worker has no room or is not at its end.
+    /// Soon, while the worker has no space or is not at its end.
     public var nextDeadline: Instant? { retry }
     /// Readable when there are bytes to give.
     public var pollDescriptor: Int32 { remuxer.descriptor }

@@ -1,8 +1,8 @@
 internal import FreshetCore
 internal import FreshetNet
 
-/// The control socket of one path: hears reports, and speaks from the same port (RTCP is symmetric, so that a
-/// translator on the way lets answers through, RFC 4961).
+/// The control socket of one path: hears reports, and speaks from the same port (RTCP is symmetric, so that a NAT on the
+/// way lets answers through, RFC 4961).
 final class ControlPort {
     // Unchecked exclusivity: a port belongs to one stage on one thread.
     @exclusivity(unchecked) private var listening: ListeningSocket

@@ -3,7 +3,7 @@ internal import FreshetNet
 internal import FreshetOverlay
 internal import FreshetWire
 
-/// One place to send to, as it was asked for.
+/// One destination, as it was requested.
 struct DestinationRequest: Equatable {
     var url: StreamURL
     /// Filled in from the stage's parameters where the address does not say.
@@ -111,7 +111,7 @@ final class DestinationSet: SenderOutput {
         hasRTP = requests.contains { $0.url.scheme != .udp }
     }
 
-    /// When packets that found no room are tried again; `nil` if none wait.
+    /// When packets that found no space are tried again; `nil` if none wait.
     var retryDeadline: Instant? { hasQueued ? queue.retryDeadline : nil }
 
     /// Interfaces or addresses have changed: follows them; false when some socket has no route now, and this is to be
@@ -125,7 +125,7 @@ final class DestinationSet: SenderOutput {
     func send(_ packets: borrowing PacketBatch, limit: Int, context: inout StageContext) throws(StageError)
         -> Int
     {
-        // What waits goes first, and makes room.
+        // What waits goes first, and makes space.
         if hasQueued { flush(hasBacklog: queue.freeCount < packets.count, context: &context) }
         guard limit > 0 else { return 0 }
         let freeCount = queue.freeCount

@@ -1,7 +1,7 @@
 internal import FreshetCore
 internal import FreshetOverlay
 
-/// What a sender keeps to send it again.
+/// What a sender keeps for retransmission.
 struct HistoryOptions {
     /// How long; zero: nothing is kept, and no request heard.
     var duration: Nanoseconds

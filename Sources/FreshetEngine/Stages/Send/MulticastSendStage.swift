@@ -28,7 +28,7 @@ struct MulticastSendVariant: SendVariant {
     }
 }
 
-/// How a stage is told its group: as an address, or as a URL.
+/// How a stage is given its group: as an address, or as a URL.
 enum GroupParameters {
     static let all = [
         StageParameter("group", .text, default: "", "ADDRESS:PORT of the group"),

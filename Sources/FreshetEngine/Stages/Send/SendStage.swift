@@ -134,7 +134,7 @@ struct SendStage<Variant: SendVariant>: Stage, ~Copyable {
             failure: "cannot send to \(url): \(unsent.cause?.description ?? congestion)")
     }
 
-    /// Says goodbye.
+    /// Sends BYE.
     mutating func finish(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {

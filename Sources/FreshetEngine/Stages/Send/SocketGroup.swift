@@ -46,7 +46,7 @@ final class SocketGroup {
             }
             self.egress = egress
             let speaker = try SocketGroup.socket(for: requests)
-            // Reports for hosts that are down wait in this buffer, and must leave room for the others'.
+            // Reports for hosts that are down wait in this buffer, and must leave space for the others'.
             _ = speaker.setSendBuffer(max(sendBufferByteCount, 1 << 20))
             let first = requests[0]
             control = ControlPort(

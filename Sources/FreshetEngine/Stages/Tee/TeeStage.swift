@@ -1,11 +1,11 @@
 public import FreshetCore
 
-/// Gives every packet to several lines. Payloads are shared, not copied.
+/// Gives every packet to several branches. Payloads are shared, not copied.
 ///
-/// Each branch has its own queue. A branch that cannot keep up loses packets by its own policy and never
-/// holds up its siblings, unless its policy is `wait`. What comes at once and is more than a queue holds is given
-/// in several turns, between which the branches have theirs. A branch that ends, well or by an error, ends alone;
-/// the line in front of the tee ends with the last.
+/// Each branch has its own queue. A branch that cannot keep up loses packets by its own policy and never stalls its
+/// siblings, unless its policy is `wait`. What comes at once and is more than a queue holds is given in several turns,
+/// between which the branches have theirs. A branch that ends, well or by an error, ends alone; the segment in front of the
+/// tee ends with the last.
 public struct TeeStage: Stage, ~Copyable {
     private let branches: [TeeBranch]
     /// At once, when packets were left for the next turn.

@@ -2,7 +2,7 @@ internal import FreshetCore
 internal import FreshetNet
 internal import FreshetOverlay
 
-/// The way to a coordinator by ``ControlClient``: one WebSocket over TLS, made again by itself.
+/// The connection to a coordinator by ``ControlClient``: one WebSocket over TLS, made again by itself.
 final class CoordinatorChannel: MemberChannel {
     private var url: ControlURL
     /// Of all clients, one after the other.

@@ -7,7 +7,7 @@ internal import FreshetWire
 package struct CoordinatorFilter: ControlFilter {
     /// A coordinator counts as gone when an answer is this late.
     private static let answerTimeout = Nanoseconds.seconds(4)
-    /// Older revisions are accepted after so long: an etcd that was set up anew counts from one again.
+    /// Older revisions are accepted after so long: an etcd that was set up again counts from one again.
     private static let fenceInterval = Nanoseconds.seconds(30)
     /// Only pages are longer, and they need no reading.
     private static let byteCountLimit = 16_384

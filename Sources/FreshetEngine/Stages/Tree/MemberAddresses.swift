@@ -2,7 +2,7 @@ internal import FreshetNet
 internal import FreshetOverlay
 internal import FreshetWire
 
-/// The addresses that a member of a tree tells its coordinator, as this host's interfaces and routes give them.
+/// The addresses that a member of a tree reports to its coordinator, as this host's interfaces and routes give them.
 struct MemberAddresses {
     /// A `join` holds no more.
     private static let countLimit = 8

@@ -2,7 +2,7 @@ internal import FreshetCore
 internal import FreshetNet
 internal import FreshetOverlay
 
-/// The way from a member of a tree to its coordinator, as the member uses it.
+/// The connection from a member of a tree to its coordinator, as the member uses it.
 ///
 /// A base class, so that tests put a coordinator of their own behind it. Rare calls only: never one a packet.
 class MemberChannel: CoordinatorLink {

@@ -47,7 +47,7 @@ enum MulticastOptions {
     }
 }
 
-/// The groups that a tree's source tells its viewers of.
+/// The groups that a tree's source reports to its viewers.
 struct AnnouncedGroups {
     private let group: StreamURL?
     let island: StreamURL?

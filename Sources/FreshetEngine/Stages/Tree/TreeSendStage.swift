@@ -217,7 +217,7 @@ struct TreeSendStage: Stage, ~Copyable {
         context.isControlReadable = true
     }
 
-    /// Says goodbye down the tree, and answers for the end of the stream as long as somebody asks.
+    /// Sends BYE down the tree, and retransmits the end of the stream as long as NACKs come.
     mutating func finish(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {

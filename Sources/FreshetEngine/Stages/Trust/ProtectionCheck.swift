@@ -7,7 +7,7 @@ package enum ProtectionCheck {
     static let parameter = StageParameter(
         "plain", .flag, default: "false", "allow outputs that send this stream to the network unencrypted")
 
-    /// Throws for the first output of `stages` that would leak, unless the user has asked for `plain`.
+    /// Throws for the first output of `stages` that would leak, unless the user has requested `plain`.
     static func check(_ stages: [PlannedStage], allowsPlain: Bool) throws(PipelineError) {
         let holders = stages.flattened.filter(\.hasStreamSecret)
         if holders.isEmpty || allowsPlain { return }

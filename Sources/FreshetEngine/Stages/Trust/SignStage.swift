@@ -57,7 +57,7 @@ struct SignStage: Stage, ~Copyable {
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        // A signed run waits here for room: signing only what fits would cut the runs short.
+        // A signed run waits here for space: signing only what fits would cut the runs short.
         while give(into: &output) {
             while !run.isFull, let packet = input.popFirstUnique(context: &context) {
                 if try accepts(packet, context: &context) { run.append(packet) }

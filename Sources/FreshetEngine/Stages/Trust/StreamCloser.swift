@@ -3,7 +3,7 @@ internal import FreshetNet
 internal import FreshetTrust
 internal import FreshetWire
 
-/// Follows the signed packets that a stage gives, and makes the end packets that belong behind the last.
+/// Follows the signed packets that a stage gives, and makes the end packets that belong after the last.
 struct StreamCloser {
     /// The info of the last packet given.
     private(set) var last: PacketInfo?

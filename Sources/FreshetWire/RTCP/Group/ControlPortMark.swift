@@ -1,6 +1,7 @@
-/// "Answer on the control port": an RTCP APP packet named "FRS2", subtype 16, in front of a group member's NACK or digest.
+/// "Retransmit on the control port": an RTCP APP packet named "FRS2", subtype 16, in front of a group member's NACK or
+/// digest.
 ///
-/// It says that the requester reads ``GroupRetransmission``. A request without it is answered on the media port.
+/// It says that the requester reads ``GroupRetransmission``. A request without it is served on the media port.
 package struct ControlPortMark: Equatable, Sendable {
     /// The requester.
     package var senderSSRC: UInt32

@@ -1,8 +1,8 @@
 /// What the source of a group tells all members about the group: an RTCP APP packet named "FRSH", subtype 8,
 /// sent with its heartbeats. Its layout is in docs/internals/wire-protocol.md.
 ///
-/// Members cannot know how far apart they are or how many, and both decide how long to wait before asking
-/// (RFC 5401 §3.2.2 has the sender advertise them too).
+/// Members cannot know how far apart they are or how many, and both decide how long to wait before a NACK (RFC 5401 §3.2.2
+/// has the sender advertise them too).
 public struct GroupAdvice: Equatable, Sendable {
     /// Marks; bits not named here are sent as zero and ignored.
     public struct Flags: OptionSet, Sendable {
@@ -13,7 +13,8 @@ public struct GroupAdvice: Equatable, Sendable {
         /// Members do not hear each other on this group (source-specific multicast): they ask the source by
         /// unicast.
         public static let isSourceSpecific = Flags(rawValue: 1 << 0)
-        /// The caller that is named asks the group: it answers for its segment, or has asked the group before.
+        /// The designated requester that is named sends its NACKs to the group: it is its segment's local repairer, or has
+        /// done so before.
         public static let hasGroupRequester = Flags(rawValue: 1 << 1)
     }
 
@@ -29,7 +30,7 @@ public struct GroupAdvice: Equatable, Sendable {
     public var reportInterval: UInt32
     /// The source's clock in microseconds, for members' reports to give back; wraps.
     public var stamp: UInt32
-    /// The member that is to ask at once when it misses a packet, by its SSRC; 0 when none is named.
+    /// The member that is to send a NACK at once when it misses a packet, by its SSRC; 0 when none is named.
     public var designatedRequester: UInt32
 
     /// Advice of these values.

@@ -1,8 +1,8 @@
 /// One member's report to the source of a group: an RTCP APP packet named "FRSH", subtype 11. Its layout is in
 /// docs/internals/wire-protocol.md.
 ///
-/// It says how often its sender reports, so that the source can tell the size of the group from the few
-/// reports of one moment: each stands for as many members as would have reported in its interval.
+/// It says how often its sender reports, so that the source can estimate the size of the group from the few reports of one
+/// moment: each stands for as many members as would have reported in its interval.
 public struct GroupReport: Equatable, Sendable {
     /// Marks; bits not named here are sent as zero and ignored.
     public struct Flags: OptionSet, Sendable {
@@ -10,8 +10,8 @@ public struct GroupReport: Equatable, Sendable {
         public let rawValue: UInt8
         /// The marks whose bits are set in `rawValue`.
         public init(rawValue: UInt8) { self.rawValue = rawValue }
-        /// The sender answers for its segment and would ask for the whole group. Such a report comes out of turn and
-        /// stands for nobody else.
+        /// The sender is its segment's local repairer, and offers to send NACKs for the whole group. Such a report comes
+        /// out of turn and stands for nobody else.
         public static let isOffer = Flags(rawValue: 1 << 0)
     }
 

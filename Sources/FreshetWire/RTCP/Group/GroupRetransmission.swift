@@ -1,9 +1,9 @@
 /// A retransmission on a group's control port: a receiver report, then an RTCP APP packet named "FRS2", subtype 17, that
 /// holds the whole RTP packet.
 ///
-/// The media port carries each packet once, because plain players do not expect duplicates or a second SSRC. Any other
-/// port may belong to FEC or to another stream. The control port is the stream's own, but FFmpeg plays bare RTP that
-/// arrives there, so the packet travels as RTCP, which players skip.
+/// The media port carries each packet once, because plain players do not expect duplicates or a second SSRC. Any other port
+/// may belong to FEC or to another stream. The control port is the stream's own, but FFmpeg plays plain RTP that arrives
+/// there, so the packet travels as RTCP, which players skip.
 ///
 /// | byte of the APP packet | bits | field |
 /// |---|---|---|

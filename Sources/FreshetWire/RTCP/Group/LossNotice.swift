@@ -1,5 +1,5 @@
-/// "These are known to be missing, and their repair is under way": an RTCP APP packet named "FRSH", subtype
-/// 9, so that others need not ask. PGM's NAK confirmation (RFC 3208 §5.2) is the idea. Its layout is in
+/// "These are known to be missing, and their repair is under way": an RTCP APP packet named "FRSH", subtype 9, so that
+/// others need not send a NACK. PGM's NAK confirmation (RFC 3208 §5.2) is the idea. Its layout is in
 /// docs/internals/wire-protocol.md.
 ///
 /// A promise: whoever gives it and does not keep it is not listened to for long.

@@ -1,5 +1,5 @@
-/// "I answer for this segment": an RTCP APP packet named "FRSH", subtype 10, which the elected local
-/// repairer sends to its segment about once a second. Its layout is in docs/internals/wire-protocol.md.
+/// "I retransmit for this segment": an RTCP APP packet named "FRSH", subtype 10, which the elected local repairer sends to
+/// its segment about once a second. Its layout is in docs/internals/wire-protocol.md.
 public struct RepairerNotice: Equatable, Sendable {
     /// Marks; bits not named here are sent as zero and ignored.
     public struct Flags: OptionSet, Sendable {

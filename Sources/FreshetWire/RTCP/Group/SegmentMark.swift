@@ -1,15 +1,14 @@
-/// "This datagram is for the segment": an RTCP APP packet named "FRSH", subtype 13, in front of a request
-/// that members of the own segment are to answer. Its layout is in docs/internals/wire-protocol.md.
+/// "This datagram is for the segment": an RTCP APP packet named "FRSH", subtype 13, in front of a request that members of
+/// the own segment are to serve. Its layout is in docs/internals/wire-protocol.md.
 ///
-/// A hop limit keeps such a datagram near where it can; the mark says so where it cannot, and tells the
-/// source, when it is near itself, that it is not the one asked.
+/// A hop limit keeps such a datagram near where it can; the mark says so where it cannot, and tells the source, when it is
+/// near itself, that the NACK is not for it.
 public struct SegmentMark: Equatable, Sendable {
     /// Who asks.
     public var senderSSRC: UInt32
 
-    /// How long the asker waits for an answer before it asks again, in hundredths of a millisecond; 0: it
-    /// does not say. Who answers takes requests within most of that time for ones that the answer has not
-    /// reached yet.
+    /// How long the requester waits for a retransmission before it repeats its NACK, in hundredths of a millisecond; 0: it
+    /// does not say. A repairer takes NACKs within most of that time to have crossed its retransmission.
     public var retryTimeout: UInt16
 
     /// A mark by `senderSSRC`.
